@@ -1,4 +1,5 @@
-"""Compiled modules are used only for the sources that they were made from, and behave like these."""
+"""Tests that compiled modules are used only with the sources they were built from, and behave like those
+sources."""
 
 import os
 import shutil
@@ -27,7 +28,7 @@ def test_all_listed_modules_are_imported_in_their_compiled_form() -> None:
     assert {Path(import_module(name).__file__ or "").suffix for name in MODULES} == {".so"}
 
 
-def test_a_variable_makes_all_modules_run_interpreted() -> None:
+def test_an_environment_variable_disables_all_compiled_modules() -> None:
     program = f"import {MODULES[0]} as module; print(module.__file__)"
     assert subprocess.check_output([sys.executable, "-c", program], env=_INTERPRETED).endswith(b".py\n")
 
@@ -51,7 +52,7 @@ def test_the_modules_work_when_a_test_tool_imports_them_again() -> None:
 
 
 @needs_compiled
-def test_a_build_that_is_finished_while_a_process_runs_is_not_used(tmp_path: Path) -> None:
+def test_a_running_process_ignores_a_build_that_finishes_after_it_starts(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "src", tmp_path / "src", ignore=shutil.ignore_patterns("__pycache__"))
     program = (
         f"import os, {MODULES[0]}; os.symlink({str(ROOT / 'build')!r}, '../build')\n"
@@ -61,9 +62,7 @@ def test_a_build_that_is_finished_while_a_process_runs_is_not_used(tmp_path: Pat
 
 
 @pytest.mark.parametrize("changed", [MODULES[0], "ottla.protocol.records.batch"])
-def test_a_change_of_a_module_or_of_one_that_it_imports_needs_another_build(
-    changed: str, tmp_path: Path
-) -> None:
+def test_changing_a_module_or_its_imports_requires_a_rebuild(changed: str, tmp_path: Path) -> None:
     shutil.copytree(ROOT / "src/ottla", tmp_path / "ottla", ignore=shutil.ignore_patterns("__pycache__"))
     assert build_name.__wrapped__(str(tmp_path)) == build_name()
     with Path(source_of(changed, str(tmp_path))).open("a") as source:
@@ -71,7 +70,7 @@ def test_a_change_of_a_module_or_of_one_that_it_imports_needs_another_build(
     assert build_name.__wrapped__(str(tmp_path)) != build_name()
 
 
-def test_no_compiled_file_lies_among_the_sources() -> None:
+def test_the_source_tree_contains_no_compiled_files() -> None:
     assert not list((ROOT / "src").rglob("*.so"))
 
 

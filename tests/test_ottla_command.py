@@ -1,4 +1,4 @@
-"""Suggested commands work in a shell."""
+"""Tests that suggested commands work in a shell."""
 
 import os
 import subprocess
@@ -12,7 +12,9 @@ from tests.support.paths import ROOT
 
 
 @pytest.mark.parametrize("folder", ["", "bin", "docs", "src/ottla/cli"])
-def test_a_suggested_command_runs_in_the_current_folder(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_suggested_command_runs_in_the_current_directory(
+    folder: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(ROOT / folder)
     done = subprocess.run(ottla_command("help"), shell=True, capture_output=True, text=True)
     assert "Usage: " in done.stdout, done.stderr
@@ -23,7 +25,7 @@ def test_a_command_on_the_path_is_suggested_by_name(monkeypatch: pytest.MonkeyPa
     assert ottla_command("topics", "two words") == "ottla topics 'two words'"
 
 
-def test_a_checkout_suggests_the_script_of_a_tool(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_checkout_suggests_the_bin_script_for_a_tool(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(ROOT)
     assert tool_command("features", "describe") == "bin/kafka-features.sh describe"
 
@@ -48,7 +50,7 @@ def output(installed: Path, *arguments: str, path: str = "scripts") -> str:
     return done.stdout + done.stderr
 
 
-def test_an_installed_package_suggests_the_ottla_command_of_a_tool(installed: Path) -> None:
+def test_an_installed_package_suggests_the_ottla_subcommand_for_a_tool(installed: Path) -> None:
     code = "from ottla.ottla_command import tool_command; print(tool_command('features', 'describe'))"
     assert output(installed, "-c", code) == "ottla features describe\n"
     assert output(installed, "-c", code, path="elsewhere").endswith(" -m ottla features describe\n")
@@ -78,9 +80,7 @@ def test_advice_under_uvx_works_outside_its_temporary_environment(
     assert output(installed, "-c", f"import sys; sys.prefix = {prefix!r}; {code}").endswith(f"{ending}\n")
 
 
-def test_a_suggested_command_does_not_name_the_interpreter_that_uv_run_deletes(
-    installed: Path, tmp_path: Path
-) -> None:
+def test_a_suggested_command_avoids_the_temporary_uv_run_interpreter(installed: Path, tmp_path: Path) -> None:
     (tmp_path / "CACHEDIR.TAG").touch()
     prefix = str(tmp_path / "builds-v0/.tmpabc")
     code = "from ottla.ottla_command import *; print(ottla_command('status'))"
@@ -88,7 +88,7 @@ def test_a_suggested_command_does_not_name_the_interpreter_that_uv_run_deletes(
 
 
 @pytest.mark.parametrize("name", ["a\nb", "\x1b[2J'\\n$HOME", "é\x85\u202e1"])
-def test_a_word_with_control_characters_is_printable_and_arrives_unchanged(name: str) -> None:
+def test_control_characters_in_an_argument_are_escaped_and_survive_the_shell(name: str) -> None:
     line = ottla_command(name)
     done = subprocess.run(["bash", "-c", f'set -- {line}; printf %s "${{@: -1}}"'], capture_output=True)
     assert (line.isprintable(), done.stdout.decode()) == (True, name)

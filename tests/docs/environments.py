@@ -1,4 +1,4 @@
-"""Virtual environments that have Ottla with one extra, and nothing else."""
+"""Virtual environments that contain only Ottla and one of its extras."""
 
 import sys
 import sysconfig

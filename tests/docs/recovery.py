@@ -1,4 +1,4 @@
-"""Follow the restore drill and the recovery runbook, and watch what a sink's target receives meanwhile."""
+"""Follow the restore drill and the recovery runbook while watching what a sink delivers to its target."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""Install and operate the Helm chart in a real Kubernetes."""
+"""Install and operate the Helm chart in a real Kubernetes cluster."""
 
 import shutil
 from base64 import b64decode

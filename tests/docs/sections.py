@@ -1,4 +1,4 @@
-"""Run the blocks of a page by their headings, so that a test can act between them."""
+"""Run a page's code blocks section by section, so that a test can act between sections."""
 
 import re
 from collections import defaultdict

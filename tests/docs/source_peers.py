@@ -1,4 +1,4 @@
-"""The systems that the documentation's sources read from."""
+"""The external systems that the source connectors in the documentation read from."""
 
 import json
 import socket

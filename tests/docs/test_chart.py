@@ -1,4 +1,4 @@
-"""The Helm chart renders what Helm's conventions and docs/operations/kubernetes.md promise."""
+"""Tests that the rendered Helm chart follows Helm's conventions and docs/operations/kubernetes.md."""
 
 import json
 import shlex
@@ -113,19 +113,19 @@ def requirements(pod: Any) -> Iterator[tuple[str, str]]:
         "broker.serviceAccount.name=existing,broker.serviceAccount.annotations.would-be=ignored",
     ],
 )
-def test_the_schema_refuses_invalid_values(value: str) -> None:
+def test_the_schema_rejects_invalid_values(value: str) -> None:
     assert "schema" in template(f"--set {value}", succeeds=False)
 
 
-def test_the_same_values_give_the_same_objects() -> None:
+def test_rendering_is_deterministic() -> None:
     assert template(_ALL_OBJECTS) == template(_ALL_OBJECTS)
 
 
-def test_without_a_cluster_the_chart_creates_no_secrets_and_says_what_to_set() -> None:
+def test_creating_secrets_without_a_cluster_fails_and_says_what_to_set() -> None:
     assert "Set secrets.create=false" in template("--set secrets.create=true", succeeds=False)
 
 
-def test_the_first_hook_of_argo_cd_needs_only_objects_of_earlier_waves() -> None:
+def test_the_first_argo_cd_hook_depends_only_on_earlier_sync_waves() -> None:
     extras = "--set 'admin.volumes[0].name=own,admin.volumes[0].configMap.name=own'"
     accounts, (job,), *_ = waves_of_argo_cd(template(extras))
     existing = {(found["kind"], found["metadata"]["name"]) for found in accounts}
@@ -153,14 +153,14 @@ def restart_nodes(directory: Path) -> list[str]:
     return shell(command, directory).splitlines()
 
 
-def test_an_upgrade_first_gives_all_nodes_their_secrets_and_then_logs_in_at_each(tmp_path: Path) -> None:
+def test_an_upgrade_refreshes_secrets_on_all_nodes_before_logging_in_to_each(tmp_path: Path) -> None:
     assert restart_nodes(tmp_path)[:6] == [
         *(f"refresh pods/kafka-broker-{index}" for index in range(3)),
         *(f"health kafka-broker-{index}.kafka-broker.test:9091" for index in range(3)),
     ]
 
 
-def test_an_upgrade_asks_before_it_restarts_a_broker_whose_sidecar_is_broken(tmp_path: Path) -> None:
+def test_an_upgrade_runs_may_stop_before_restarting_a_broker_with_a_broken_sidecar(tmp_path: Path) -> None:
     assert restart_nodes(tmp_path)[6:-1] == [
         line
         for index in range(3)
@@ -168,7 +168,7 @@ def test_an_upgrade_asks_before_it_restarts_a_broker_whose_sidecar_is_broken(tmp
     ]
 
 
-def test_a_namespace_of_digits_stays_a_string() -> None:
+def test_a_numeric_namespace_stays_a_string() -> None:
     subjects = [subject for found in render("-n 2024").values() for subject in found.get("subjects", [])]
     assert {subject["namespace"] for subject in subjects} == {"2024"}
 
@@ -180,7 +180,7 @@ def test_null_means_an_empty_map(name: str) -> None:
     assert template(f"{_ALL_OBJECTS} --set {name}=null") == template(_ALL_OBJECTS)
 
 
-def test_a_storage_class_of_digits_stays_a_string() -> None:
+def test_a_numeric_storage_class_stays_a_string() -> None:
     brokers = render("--set-string broker.storage.className=2024")["StatefulSet", "kafka-broker"]
     assert brokers["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"] == "2024"
 
@@ -191,7 +191,7 @@ def test_a_parent_chart_switches_the_chart_on_and_off(tmp_path: Path) -> None:
     assert not shell("helm template kafka . --set ottla.enabled=false", tmp_path).strip()
 
 
-def test_every_object_has_the_standard_labels_and_the_common_ones() -> None:
+def test_every_object_carries_the_standard_and_common_labels() -> None:
     objects = render(commonLabels={"team": "data"}, commonAnnotations={"owner": "ana"})
     standard = {f"app.kubernetes.io/{name}" for name in ("name", "instance", "version", "managed-by")}
     for found in objects.values():
@@ -201,13 +201,13 @@ def test_every_object_has_the_standard_labels_and_the_common_ones() -> None:
         assert found["metadata"]["annotations"]["owner"] == "ana"
 
 
-def test_overrides_replace_the_names_everywhere() -> None:
+def test_name_overrides_apply_everywhere() -> None:
     rendered = template(f"{_ALL_OBJECTS} --set nameOverride=log,fullnameOverride=events")
     assert "kafka-" not in rendered
     assert 'app.kubernetes.io/name":"ottla' not in rendered
 
 
-def test_every_pod_takes_the_values_for_all_pods() -> None:
+def test_shared_pod_values_apply_to_every_pod() -> None:
     common = {"priorityClassName": "high", "tolerations": [{"key": "kafka"}], "nodeSelector": {"disk": "ssd"}}
     for pod in pods(render(pods=common | {"podLabels": {"a": "b"}}, imagePullPolicy="Always")).values():
         assert {key: pod["spec"][key] for key in common} == common
@@ -216,7 +216,7 @@ def test_every_pod_takes_the_values_for_all_pods() -> None:
 
 
 @pytest.mark.parametrize("group", _GROUPS)
-def test_extras_reach_their_group_and_no_other_pod(group: str) -> None:
+def test_extras_apply_only_to_pods_in_their_group(group: str) -> None:
     extras: dict[str, Any] = {
         "env": [{"name": "EXTRA", "value": "extra"}],
         "envFrom": [{"secretRef": {"name": "extra"}}],
@@ -241,11 +241,11 @@ def test_a_volume_can_have_a_common_name(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["data", "ottla-secrets"])
-def test_a_volume_with_a_name_of_the_chart_is_refused(name: str) -> None:
+def test_a_volume_name_reserved_by_the_chart_is_rejected(name: str) -> None:
     assert f"Rename the volume {name}" in template(f"--set 'broker.volumes[0].name={name}'", succeeds=False)
 
 
-def test_settings_reach_controllers_and_brokers_and_a_group_overrides_them() -> None:
+def test_settings_apply_to_all_nodes_and_can_be_overridden_per_group() -> None:
     rendered = pods(
         render(config={"log.retention.ms": 604800000}, broker={"config": {"log.retention.ms": 1}})
     )
@@ -253,14 +253,14 @@ def test_settings_reach_controllers_and_brokers_and_a_group_overrides_them() -> 
     assert variables(rendered["broker"])["KAFKA_LOG_RETENTION_MS"] == "1"
 
 
-def test_connect_can_have_an_image_of_its_own() -> None:
+def test_connect_can_use_a_custom_image() -> None:
     rendered = pods(render(f"{_ALL_GROUPS} --set connect.image=connectors"))
     assert [name for name, pod in rendered.items() if pod["spec"]["containers"][0]["image"] != "ottla"] == [
         "connect"
     ]
 
 
-def test_a_service_account_is_an_existing_one_or_gets_annotations() -> None:
+def test_service_accounts_can_be_reused_or_annotated() -> None:
     objects = render(
         f"{_ALL_GROUPS} --set broker.serviceAccount.name=own,backup.serviceAccount.annotations.role=s3"
     )
@@ -271,7 +271,7 @@ def test_a_service_account_is_an_existing_one_or_gets_annotations() -> None:
     assert objects["ServiceAccount", "kafka-backup"]["metadata"]["annotations"] == {"role": "s3"}
 
 
-def test_a_group_with_annotations_gets_its_own_account_although_the_others_share_one() -> None:
+def test_an_annotated_group_uses_its_own_service_account_instead_of_the_shared_one() -> None:
     objects = render(
         f"{_ALL_GROUPS} --set pods.serviceAccount.name=own,backup.serviceAccount.annotations.role=s3"
     )
@@ -288,7 +288,7 @@ def open_ports(objects: Objects) -> set[int]:
     return {port["port"] for rule in rules for port in rule["ports"]}
 
 
-def test_only_the_ports_for_clients_are_open_to_every_pod() -> None:
+def test_only_client_ports_are_open_to_every_pod() -> None:
     assert open_ports(render(networkPolicy={"metrics": []})) == {9092, 9094, 8081, 8083, 9021}
 
 
@@ -296,21 +296,21 @@ def test_no_port_is_open_to_every_pod_if_the_clients_are_listed() -> None:
     assert not open_ports(render(networkPolicy={"clients": [{"ipBlock": {"cidr": "10.0.0.0/8"}}]}))
 
 
-def test_no_certificate_is_valid_for_a_name_of_another_group() -> None:
+def test_certificates_are_not_valid_for_hostnames_in_other_groups() -> None:
     objects = render()
     names = [objects["Certificate", f"kafka-{group}"]["spec"].get("dnsNames", []) for group in _GROUPS]
     for own, others in permutations(names, 2):
         assert not [name for name in others for pattern in own if fnmatch(name, pattern)]
 
 
-def test_a_bundle_of_authorities_replaces_the_one_beside_each_certificate() -> None:
+def test_a_ca_bundle_replaces_the_per_certificate_ca() -> None:
     for pod in pods(render(f"{_ALL_GROUPS} --set secrets.trust=bundle")).values():
         (volume,) = [volume for volume in pod["spec"]["volumes"] if volume["name"] == "ottla-secrets"]
         (source,) = [source for source in volume["projected"]["sources"] if "ca.crt" in json.dumps(source)]
         assert source["configMap"]["name"] == "bundle"
 
 
-def test_the_port_of_a_connector_is_open_in_the_container_the_service_and_the_policy() -> None:
+def test_a_connector_port_is_open_in_the_container_service_and_network_policy() -> None:
     objects = render(f"{_ALL_GROUPS} --set connect.ports.hl7=2575")
     assert {"name": "hl7", "containerPort": 2575} in pods(objects)["connect"]["spec"]["containers"][0][
         "ports"
@@ -324,32 +324,32 @@ def test_nodes_and_services_have_disruption_budgets() -> None:
     assert budgets == {f"kafka-{group}" for group in _GROUPS[:5]}
 
 
-def test_load_balancers_take_source_ranges() -> None:
+def test_load_balancers_accept_source_ranges() -> None:
     objects = render(f"{_ALL_OBJECTS} --set 'external.loadBalancerSourceRanges={{10.0.0.0/8}}'")
     assert objects["Service", "kafka-external-0"]["spec"]["loadBalancerSourceRanges"] == ["10.0.0.0/8"]
 
 
-def test_certificates_take_a_duration() -> None:
+def test_the_certificate_duration_is_configurable() -> None:
     assert (
         render(f"{_ALL_OBJECTS},secrets.duration=720h")["Certificate", "kafka-broker"]["spec"]["duration"]
         == "720h"
     )
 
 
-def test_a_cluster_for_development_has_one_node() -> None:
+def test_a_development_cluster_has_one_node() -> None:
     objects = render("--set development=true")
     assert [found["spec"]["replicas"] for (kind, _), found in objects.items() if kind == "StatefulSet"] == [1]
     assert variables(pods(objects)["broker"])["KAFKA_PROCESS_ROLES"] == "broker,controller"
 
 
-def test_connect_keeps_one_copy_of_its_topics_only_in_a_cluster_for_development() -> None:
+def test_connect_topics_are_unreplicated_only_in_a_development_cluster() -> None:
     one_copy = {f"--override={kind}.storage.replication.factor=1" for kind in ("config", "offset", "status")}
     for development, expected in [(True, one_copy), (False, set())]:
         (worker,) = pods(render(development=development))["connect"]["spec"]["containers"]
         assert one_copy & set(worker["args"]) == expected
 
 
-def test_a_standby_runs_only_nodes_and_the_administrator() -> None:
+def test_a_standby_runs_only_nodes_and_the_admin_pod() -> None:
     objects = render(restore={"follow": True, "url": "s3://old", "brokers": 3})
     assert set(pods(objects)) == {"controller", "broker", "admin", "pre-upgrade", "post-upgrade"}
     assert variables(pods(objects)["broker"])["OTTLA_RESTORE_FOLLOW"] == "true"
@@ -368,7 +368,7 @@ def backup_access(pod: Any) -> tuple[str, str, bool] | None:
     return secret, claim, not mounts["ottla-backups"]["readOnly"]
 
 
-def test_the_kubelet_may_change_the_ownership_only_of_the_release_s_own_backup() -> None:
+def test_the_kubelet_can_change_backup_ownership_only_if_the_release_owns_the_backup() -> None:
     def is_read_only(restore: dict[str, Any]) -> bool:
         admin = pods(render(backup=_NEW_STORE, restore=restore | {"brokers": 3}))["admin"]
         volumes = {volume["name"]: volume for volume in admin["spec"]["volumes"]}
@@ -387,7 +387,7 @@ def test_the_kubelet_may_change_the_ownership_only_of_the_release_s_own_backup()
         pytest.param({"at": _POINT}, ("new-key", "new", False), id="after the recovery"),
     ],
 )
-def test_the_administrator_can_write_only_to_the_old_backup_and_only_during_a_recovery(
+def test_the_admin_pod_can_write_only_to_the_old_backup_and_only_during_recovery(
     restore: dict[str, Any], expected: tuple[str, str, bool]
 ) -> None:
     rendered = pods(render("", backup=_NEW_STORE, restore=restore | {"brokers": 3}))
@@ -395,7 +395,7 @@ def test_the_administrator_can_write_only_to_the_old_backup_and_only_during_a_re
     assert backup_access(rendered["broker"]) in (None, ("old-key", "old", False))
 
 
-def test_the_readme_names_every_value() -> None:
+def test_the_readme_documents_every_value() -> None:
     readme = (_CHART / "README.md").read_text()
     schema = json.loads((_CHART / "values.schema.json").read_text())
     defaults = yaml.safe_load((_CHART / "values.yaml").read_text())
@@ -408,7 +408,7 @@ def test_the_readme_names_every_value() -> None:
     assert not [name for name in names if f"`{name}`" not in readme]
 
 
-def test_load_balancers_and_the_objects_of_the_prometheus_operator_are_rendered() -> None:
+def test_load_balancers_and_prometheus_operator_objects_are_rendered() -> None:
     alerts = ROOT / "deploy/monitoring/alerts.yml"
     objects = render(f"{_ALL_OBJECTS} --set-file metrics.rules='{alerts}'")
     assert objects["Service", "kafka-external-2"]["spec"]["type"] == "LoadBalancer"

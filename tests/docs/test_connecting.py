@@ -1,6 +1,7 @@
-"""The listeners of "Connect your services" admit clients from the network that they are for.
+"""Tests that the listeners in "Connect your services" accept clients from the intended network.
 
-The node and its client each have a network namespace, and so the addresses and ports of the page.
+The node and its client run in separate network namespaces, so they can use the addresses and ports on the
+page.
 """
 
 import os
@@ -83,7 +84,7 @@ def started(command: str, directory: Path) -> Iterator[tuple[Python, Python]]:
 
 
 @pytest.mark.needs(*TOOLS)
-def test_a_container_reaches_only_the_listener_on_the_bridge_and_the_host_keeps_all_services(
+def test_a_container_reaches_only_the_bridge_listener_while_the_host_keeps_all_services(
     tmp_path: Path,
 ) -> None:
     with started(ON_THE_BRIDGE, tmp_path) as (on_host, in_container):
@@ -103,6 +104,6 @@ def test_another_machine_connects_to_the_advertised_name(tmp_path: Path) -> None
 @pytest.mark.parametrize(
     "page", ["clients/connecting.md", "operations/topics-and-groups.md", "troubleshooting.md"]
 )
-def test_the_translation_of_a_page_for_tasks_has_the_same_blocks_in_all_languages(page: str) -> None:
+def test_a_translated_how_to_page_has_the_same_code_blocks_as_the_original(page: str) -> None:
     english, spanish = ([block.text for block in blocks(ROOT / top / page)] for top in ("docs", "docs/es"))
     assert spanish == english

@@ -1,4 +1,4 @@
-"""The tutorial for connectors works with a real Mosquitto and a real PostgreSQL."""
+"""Tests for the connector tutorial, with real Mosquitto and PostgreSQL servers."""
 
 import re
 from contextlib import closing

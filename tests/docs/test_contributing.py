@@ -1,4 +1,4 @@
-"""CONTRIBUTING.md's walk-through and its commands for finding bugs work."""
+"""Tests for the walk-through and the bug-finding commands in CONTRIBUTING.md."""
 
 import re
 import shlex
@@ -30,7 +30,7 @@ _NEED_A_PEER = ("make nightly",)
 @pytest.mark.parametrize(
     "command", [command for command in _COMMANDS if not command.startswith(_NEED_A_PEER)]
 )
-def test_a_command_for_finding_bugs_prints_its_result(command: str, tmp_path: Path) -> None:
+def test_each_bug_finding_command_prints_its_result(command: str, tmp_path: Path) -> None:
     [(arguments, result)] = [form for start, form in _SHORTEST_FORMS.items() if command.startswith(start)]
     arguments = arguments.format(directory=tmp_path)
     added = [f"ARGS+={arguments}"] if command.startswith("make") else arguments.split()

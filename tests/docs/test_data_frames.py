@@ -1,4 +1,4 @@
-"""The examples in docs/clients/data-frames.md keep a column that only later records have."""
+"""Tests that the examples in docs/clients/data-frames.md keep a column that appears only in later records."""
 
 import subprocess
 from pathlib import Path
@@ -26,13 +26,13 @@ def oxygen_by_library(example: str, directory: Path, servers: str = "") -> list[
     return subprocess.check_output(command, cwd=directory, env=environment, text=True).split()
 
 
-def test_each_library_reads_a_late_field_of_a_topic(tmp_path: Path) -> None:
+def test_each_library_reads_a_field_that_appears_late_in_a_topic(tmp_path: Path) -> None:
     with broker() as kafka:
         kafka.produce("vitals", *[b'{"pulse": 70}'] * 200, b'{"pulse": 80, "oxygen": 97}', key=b"ana")
         assert oxygen_by_library(TOPIC, tmp_path, kafka.bootstrap) == ["97"] * 3
 
 
-def test_each_library_reads_a_late_column_of_the_archive(tmp_path: Path) -> None:
+def test_each_library_reads_a_column_that_appears_late_in_the_archive(tmp_path: Path) -> None:
     archive = tmp_path / "archive"
     archive.mkdir()
     with SinkDriver(S3SinkConnector, {"store.folder": str(archive), "topics": "vitals"} | PARQUET) as sink:

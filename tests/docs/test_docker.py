@@ -1,4 +1,4 @@
-"""The Docker commands of the documentation work. Needs a Docker engine."""
+"""Tests for the Docker commands in the documentation. They require a Docker engine."""
 
 import os
 import re
@@ -90,7 +90,7 @@ def expect_healthy(name: str) -> None:
     )
 
 
-def test_the_image_works_if_only_the_owner_could_read_the_checkout(tmp_path: Path) -> None:
+def test_the_image_works_when_built_from_a_checkout_readable_only_by_its_owner(tmp_path: Path) -> None:
     context = "Dockerfile .dockerignore LICENSE NOTICE pyproject.toml bin deploy requirements src tools"
     run("cp", "-R", *context.split(), tmp_path)
     shell("find bin src deploy -name certificates -prune -o -exec chmod a=,u=rwX {} +", tmp_path)
@@ -134,7 +134,7 @@ def test_a_node_without_a_named_volume_warns(variable: str) -> None:
 
 
 @pytest.mark.usefixtures("image")
-def test_a_controller_that_listens_on_all_interfaces_founds_a_dynamic_quorum() -> None:
+def test_a_controller_listening_on_all_interfaces_bootstraps_a_dynamic_quorum() -> None:
     variables = {
         "NODE_ID": "1",
         "PROCESS_ROLES": "controller",
@@ -149,7 +149,7 @@ def test_a_controller_that_listens_on_all_interfaces_founds_a_dynamic_quorum() -
 
 
 @pytest.mark.usefixtures("image")
-def test_the_usual_health_checks_of_compose_files_work() -> None:
+def test_common_compose_health_checks_work() -> None:
     directories = ("/usr/bin/", "/opt/bitnami/kafka/bin/", "")
     with container("ottla") as name:
         expect_healthy(name)
@@ -160,7 +160,7 @@ def test_the_usual_health_checks_of_compose_files_work() -> None:
 
 @pytest.mark.usefixtures("image")
 @pytest.mark.parametrize("path", VOLUME_PATHS)
-def test_a_new_container_finds_the_topics_on_a_volume_at_a_usual_path(path: str) -> None:
+def test_a_new_container_finds_its_topics_on_a_volume_at_a_conventional_path(path: str) -> None:
     volume = f"ottla-test-{os.getpid()}"
     topics = ("kafka-topics", "--bootstrap-server=localhost:9092", "--topic=vitals")
     try:
@@ -174,20 +174,20 @@ def test_a_new_container_finds_the_topics_on_a_volume_at_a_usual_path(path: str)
 
 
 @pytest.mark.usefixtures("image")
-def test_a_node_names_the_owner_of_a_volume_to_which_it_may_not_write() -> None:
+def test_a_node_reports_the_owner_of_an_unwritable_volume() -> None:
     command = "docker run --rm --tmpfs=/var/lib/kafka/data:uid=1001,mode=755 ottla"
     assert 'user: "1001"' in shell(command, ROOT, succeeds=False).splitlines()[-1]
 
 
 @pytest.mark.usefixtures("image")
-def test_a_node_ignores_the_users_scripts_at_wurstmeisters_path(tmp_path: Path) -> None:
+def test_a_node_ignores_user_scripts_at_the_wurstmeister_path(tmp_path: Path) -> None:
     with container(f"--volume={tmp_path}:/kafka:ro", "ottla") as name:
         expect_healthy(name)
 
 
 @pytest.mark.usefixtures("image")
 @pytest.mark.parametrize(("mode", "log_dir"), [("rw", "/kafka/kafka-logs"), ("ro", "/var/lib/kafka/data")])
-def test_a_paste_names_wurstmeisters_path_unless_it_is_read_only(
+def test_the_suggested_config_uses_the_wurstmeister_path_unless_it_is_read_only(
     mode: str, log_dir: str, tmp_path: Path
 ) -> None:
     options = (f"--volume={tmp_path}:/kafka:{mode}", "--env=KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181")
@@ -209,7 +209,7 @@ def test_properties_at_an_old_path_are_neither_ignored_nor_overwritten(
 
 
 @pytest.mark.usefixtures("image")
-def test_a_node_with_roles_warns_of_a_mounted_copy_of_its_properties_and_keeps_it(tmp_path: Path) -> None:
+def test_a_node_with_roles_warns_about_a_mounted_properties_copy_and_leaves_it_intact(tmp_path: Path) -> None:
     (file := tmp_path / "server.properties").write_bytes(content := GENERATED + b"num.partitions=3")
     file.chmod(0o666)
     with_roles = f"--volume={ROOT}/deploy/docker/server.properties:/mnt/shared/config/server.properties:ro"
@@ -220,7 +220,7 @@ def test_a_node_with_roles_warns_of_a_mounted_copy_of_its_properties_and_keeps_i
 
 
 @pytest.mark.usefixtures("image")
-def test_a_container_restarts_with_the_properties_that_it_has_written() -> None:
+def test_a_container_restarts_with_the_properties_it_generated() -> None:
     with container("ottla") as name:
         expect_healthy(name)
         run("docker", "restart", name)
@@ -231,18 +231,18 @@ def test_a_container_restarts_with_the_properties_that_it_has_written() -> None:
 @pytest.mark.parametrize(
     "script", ["/etc/confluent/docker/run", "/opt/bitnami/scripts/kafka/run.sh", "start-kafka.sh"]
 )
-def test_the_start_script_of_another_image_runs_the_node(script: str) -> None:
+def test_a_start_script_from_another_image_runs_the_node(script: str) -> None:
     with container("ottla", "sh", "-c", script) as name:
         expect_healthy(name)
 
 
 @pytest.mark.usefixtures("image")
-def test_the_image_has_the_libraries_of_all_connectors() -> None:
+def test_the_image_includes_all_connector_libraries() -> None:
     libraries = "Crypto, botocore, obstore, paho.mqtt.client, psycopg, pyarrow.parquet, pymysql, sqlalchemy"
     run("docker", "run", "--rm", "ottla", "python3", "-c", f"import {libraries}")
 
 
-def test_the_commands_of_the_image_page_build_and_start_the_image() -> None:
+def test_the_documented_commands_build_and_start_the_image() -> None:
     name = f"ottla-docs-{os.getpid()}"
 
     def with_unique_name_and_port(text: str) -> str:
@@ -276,7 +276,7 @@ def composed(tmp_path: Path) -> Iterator[Path]:
 
 
 @pytest.mark.needs("docker-compose")
-def test_the_compose_commands_work_when_pasted_although_two_brokers_start_late(composed: Path) -> None:
+def test_pasted_compose_commands_work_even_if_two_brokers_start_late(composed: Path) -> None:
     late = "{command: [sh, -c, 'sleep 25; exec /etc/kafka/docker/run']}"
     (composed / "compose.override.yaml").write_text(f"services: {{broker-2: {late}, broker-3: {late}}}")
     runner = PageRunner(composed, lambda text: text, timeout_s=600)
@@ -286,7 +286,7 @@ def test_the_compose_commands_work_when_pasted_although_two_brokers_start_late(c
 
 @pytest.mark.needs("docker-compose")
 @pytest.mark.usefixtures("image")
-def test_a_service_of_another_compose_file_joins_the_cluster(composed: Path) -> None:
+def test_a_service_from_another_compose_file_joins_the_cluster(composed: Path) -> None:
     recipes = blocks(ROOT / "docs/clients/connecting.md")
     [text] = [block.text for block in recipes if block.language == "yaml" and "ottla_default" in block.text]
     (project := composed / f"own-service-{os.getpid()}").mkdir()
@@ -302,7 +302,7 @@ def test_a_service_of_another_compose_file_joins_the_cluster(composed: Path) -> 
 
 
 @pytest.mark.usefixtures("image")
-def test_a_container_connects_to_a_node_in_the_network_of_the_host() -> None:
+def test_a_container_connects_to_a_node_on_the_host_network() -> None:
     bridge = run("docker", "network", "inspect", "bridge", "--format={{(index .IPAM.Config 0).Gateway}}")
     local_port, bridge_port = free_ports(2)
     address = f"{bridge.strip()}:{bridge_port}"

@@ -1,4 +1,4 @@
-"""The procedures of docs/operations/docker.md keep all records of a running application."""
+"""Tests that the procedures in docs/operations/docker.md preserve all of a running application's records."""
 
 import json
 import os
@@ -87,7 +87,7 @@ def production(image: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
 @pytest.mark.slow
 @pytest.mark.alone
 @pytest.mark.needs("docker")
-def test_no_procedure_loses_or_doubles_a_record(production: Production) -> None:
+def test_no_procedure_loses_or_duplicates_a_record(production: Production) -> None:
     password = production.follow("Install").splitlines()[-1]
     production.follow("Add an application")
     add_connector_and_backup(production)
@@ -289,7 +289,7 @@ def follow_drill_with_mirror(production: Production, store: history.Store, point
 @pytest.mark.slow
 @pytest.mark.alone
 @pytest.mark.needs("docker")
-def test_each_secret_changes_under_load_and_the_old_one_never_works_again(production: Production) -> None:
+def test_each_secret_can_be_rotated_under_load_and_the_old_one_stops_working(production: Production) -> None:
     production.follow("Install")
     production.follow("Add an application")
     add_connector_and_backup(production)
@@ -411,7 +411,7 @@ def test_each_container_mounts_only_its_own_secrets() -> None:
 @pytest.mark.slow
 @pytest.mark.needs("docker-compose")
 @pytest.mark.parametrize(("restore_directory", "expected"), [("/old", "/old"), ("", "/new")])
-def test_the_administrator_can_change_the_old_backup_during_a_recovery(
+def test_the_admin_container_can_modify_the_old_backup_during_recovery(
     restore_directory: str, expected: str
 ) -> None:
     config = compose_config(_COMPOSE, BACKUP_DIRECTORY="/new", RESTORE_DIRECTORY=restore_directory)

@@ -1,4 +1,5 @@
-"""The files and commands of docs/operations/restore-drill.md can't reach production or change its backup."""
+"""Tests that the files and commands in docs/operations/restore-drill.md can't reach production or change its
+backup."""
 
 import shutil
 from pathlib import Path
@@ -26,7 +27,7 @@ _PRODUCTION_VALUES = {
 }
 
 
-def test_every_command_names_the_drill_and_none_hands_the_backup_over() -> None:
+def test_every_command_targets_the_drill_and_none_hands_over_the_backup() -> None:
     commands = "".join(steps_of(DRILL_PAGE, "Docker") + steps_of(DRILL_PAGE, "Kubernetes"))
     for command in commands.splitlines():
         if "docker " in command:
@@ -36,7 +37,7 @@ def test_every_command_names_the_drill_and_none_hands_the_backup_over() -> None:
     assert "hand-over" not in commands
 
 
-def test_the_drill_has_the_node_ids_and_roles_of_production() -> None:
+def test_the_drill_uses_the_production_node_ids_and_roles() -> None:
     for name in _NODES:
         drill = _DRILL["services"][name]
         production = _PRODUCTION["services"][name]
@@ -59,7 +60,7 @@ def composed(tmp_path_factory: pytest.TempPathFactory) -> Any:
 @pytest.mark.slow
 @pytest.mark.needs("docker-compose")
 class TestDocker:
-    def test_the_project_its_volumes_and_its_network_have_their_own_names(self, composed: Any) -> None:
+    def test_the_project_volumes_and_network_have_drill_specific_names(self, composed: Any) -> None:
         assert composed["name"] == "ottla-drill" != _PRODUCTION["name"]
         for found in [*composed["volumes"].values(), *composed["networks"].values()]:
             assert found["name"].startswith("ottla-drill_")
@@ -73,13 +74,13 @@ class TestDocker:
             assert not service.get("ports")
             assert service.get("network_mode") in (None, "none")
 
-    def test_all_files_of_the_machine_are_mounted_read_only(self, composed: Any) -> None:
+    def test_all_host_files_are_mounted_read_only(self, composed: Any) -> None:
         for name, service in composed["services"].items():
             (mount,) = [mount for mount in service["volumes"] if mount["type"] != "volume"]
             assert mount["read_only"]
             assert name == "secrets" or (mount["source"], mount["target"]) == ("/mnt/share", "/backups")
 
-    def test_the_containers_get_the_key_but_not_the_credentials_of_production(self, composed: Any) -> None:
+    def test_containers_receive_the_key_but_not_the_production_credentials(self, composed: Any) -> None:
         for name in (*_NODES, "admin"):
             variables = composed["services"][name]["environment"]
             assert "OTTLA_BACKUP_KEY" in variables
@@ -104,7 +105,7 @@ def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
 @pytest.mark.slow
 @pytest.mark.needs("helm")
 class TestHelm:
-    def test_all_objects_are_in_the_drills_namespace(self, release: Objects) -> None:
+    def test_all_objects_are_in_the_drill_namespace(self, release: Objects) -> None:
         assert {found["metadata"].get("namespace") for found in release.values()} == {"ottla-drill"}
 
     def test_neither_connect_nor_a_backup_runs(self, release: Objects) -> None:

@@ -1,4 +1,4 @@
-"""The examples in docs/clients/testing.md run unchanged."""
+"""Tests that the examples in docs/clients/testing.md run unchanged."""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""The commands of the guide work in a running hospital."""
+"""Tests that the commands in the guide work against the running hospital demo."""
 
 import re
 import sys
@@ -36,7 +36,7 @@ def repeat_until_printed(runner: PageRunner, command: Block, output: Block) -> N
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--secure",)], ids=["open", "secure"])
-def test_every_block_of_the_guide_works_in_a_running_hospital(
+def test_every_block_in_the_guide_works_against_the_hospital_demo(
     tmp_path: Path, options: tuple[str, ...]
 ) -> None:
     start, greeting, *steps = blocks(ROOT / "docs/guide.md")

@@ -1,4 +1,4 @@
-"""Another project can install Ottla from a checkout, and test its services with it."""
+"""Tests that another project can install Ottla from a checkout and use it to test its services."""
 
 import os
 import subprocess
@@ -29,7 +29,7 @@ def run(commands: str, directory: Path) -> str:
 
 
 @pytest.mark.slow
-def test_the_project_of_the_tutorial_works_in_a_new_environment(tmp_path: Path) -> None:
+def test_the_tutorial_project_works_in_a_fresh_environment(tmp_path: Path) -> None:
     found = list(blocks(ROOT / "docs/clients/tutorial.md"))
     [installation] = [block.text for block in found if "pip install" in block.text]
     project = tmp_path / "laboratory"
@@ -40,7 +40,7 @@ def test_the_project_of_the_tutorial_works_in_a_new_environment(tmp_path: Path) 
     assert "2 passed" in run(". .venv/bin/activate && pytest -q", project)
 
 
-def test_to_import_the_client_only_the_package_for_checksums_is_needed(tmp_path: Path) -> None:
+def test_importing_the_client_requires_only_the_checksum_package(tmp_path: Path) -> None:
     [package] = Path(sysconfig.get_path("purelib")).glob("crc32c")
     (tmp_path / "crc32c").symlink_to(package)
     program = "import ottla.client.blocking, ottla.client.admin, ottla.client.share_consumer, ottla.testing"

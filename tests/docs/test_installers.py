@@ -1,4 +1,4 @@
-"""The commands on the installation page work with the built wheel and the real installers."""
+"""Tests for the commands on the installation page, with the built wheel and the real installers."""
 
 import os
 import re

@@ -1,4 +1,5 @@
-"""The procedures of docs/operations/kubernetes.md keep all records of a running application."""
+"""Tests that the procedures in docs/operations/kubernetes.md preserve all of a running application's
+records."""
 
 import json
 import os
@@ -78,7 +79,7 @@ def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Release
 
 @pytest.mark.alone
 @pytest.mark.needs("kubernetes")
-def test_no_procedure_loses_or_doubles_a_record(release: Release) -> None:
+def test_no_procedure_loses_or_duplicates_a_record(release: Release) -> None:
     release.follow("Install")
     release.follow("Add an application")
     add_connector_and_backup(release)
@@ -232,7 +233,7 @@ def test_a_promoted_standby_has_all_records(release: Release) -> None:
 
 @pytest.mark.alone
 @pytest.mark.needs("kubernetes")
-def test_every_secret_changes_under_load_and_stays_changed(release: Release) -> None:
+def test_every_secret_can_be_rotated_under_load_and_stays_rotated(release: Release) -> None:
     release.follow("Install")
     release.follow("Add an application")
     add_connector_and_backup(release)
@@ -269,7 +270,7 @@ def test_every_secret_changes_under_load_and_stays_changed(release: Release) -> 
 
 @pytest.mark.alone
 @pytest.mark.needs("kubernetes")
-def test_argo_cd_installs_and_upgrades_the_chart_with_secrets_that_others_renew(release: Release) -> None:
+def test_argo_cd_installs_and_upgrades_the_chart_with_externally_managed_secrets(release: Release) -> None:
     def waves(options: str = "") -> list[list[Any]]:
         values = "image=ottla,development=true,secrets.create=false"
         return waves_of_argo_cd(release.run(f"helm template kafka deploy/helm --set {values} {options}"))
@@ -302,7 +303,7 @@ def test_argo_cd_installs_and_upgrades_the_chart_with_secrets_that_others_renew(
 
 @pytest.mark.alone
 @pytest.mark.needs("kubernetes")
-def test_as_a_dependency_the_chart_installs_and_stops_bad_upgrades_with_the_reason(release: Release) -> None:
+def test_the_chart_installs_as_a_dependency_and_explains_why_it_stops_a_bad_upgrade(release: Release) -> None:
     values = {"image": "ottla", "development": True, "fullnameOverride": "events"}
     write_parent_chart(release.directory / "hospital", values)
     release.run("helm install kafka hospital --wait --timeout 10m; helm test kafka")

@@ -1,4 +1,4 @@
-"""Each pair of programs in docs/clients/migration.md produces the same results."""
+"""Tests that each pair of programs in docs/clients/migration.md produces the same results."""
 
 import json
 import os

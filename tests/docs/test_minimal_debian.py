@@ -1,4 +1,4 @@
-"""The README's commands work on a new Debian without a compiler, for a user who is not root."""
+"""Tests that the README's commands work for a non-root user on a fresh Debian system without a compiler."""
 
 import re
 import subprocess
@@ -44,7 +44,7 @@ def debian() -> Iterator[str]:
         docker("rm", "--force", container)
 
 
-def test_the_two_commands_and_the_hospital_work_with_the_package_that_make_names(
+def test_both_commands_and_the_demo_work_after_installing_the_package_that_make_suggests(
     debian: str, record_property: Callable[[str, object], None]
 ) -> None:
     advice = docker("exec", "--user=ana", debian, "make", "start", expected_code=2)

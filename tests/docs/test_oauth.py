@@ -1,4 +1,4 @@
-"""The OAuth example in docs/clients/python.md fetches a token and authenticates with it."""
+"""Tests that the OAuth example in docs/clients/python.md fetches a token and authenticates with it."""
 
 import json
 from base64 import b64encode

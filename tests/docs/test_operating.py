@@ -1,4 +1,5 @@
-"""The documented procedures lose no record, and the units of systemd start their programs."""
+"""Tests that the documented procedures don't lose records, and that the systemd units start their
+programs."""
 
 import re
 import shutil
@@ -101,7 +102,7 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
     assert "ottla" not in done.stderr  # an unknown key is only a warning
 
 
-def test_each_documented_audit_log_is_in_the_only_directory_that_the_unit_creates() -> None:
+def test_documented_audit_logs_are_in_the_directory_that_the_unit_creates() -> None:
     (state,) = re.findall(r"StateDirectory=(.*)", (ROOT / "deploy/systemd/ottla@.service").read_text())
     pages = "".join(page.read_text() for page in ROOT.glob("docs/**/operations/*.md"))
     directories = re.findall(r"^ottla.audit.log.file=(.*)/", pages, re.MULTILINE)
@@ -119,7 +120,7 @@ def test_all_production_setups_use_the_same_small_segments() -> None:
         assert f"\n{name}={size}\n" in (ROOT / "docs/operations/systemd.md").read_text()
 
 
-def test_nodes_in_containers_write_their_audit_log_to_standard_output() -> None:
+def test_containerized_nodes_write_the_audit_log_to_stdout() -> None:
     settings = parse_properties((ROOT / "deploy/docker/production/node.properties").read_bytes())
     assert settings["ottla.audit.log.file"] == "/dev/stdout"
 
@@ -157,7 +158,7 @@ def test_no_record_is_lost_in_any_procedure(machine: Machine) -> None:
 
 
 @pytest.mark.slow
-def test_after_the_failover_runbook_the_cluster_survives_the_loss_of_each_node(machine: Machine) -> None:
+def test_the_cluster_survives_losing_any_node_after_the_failover_runbook(machine: Machine) -> None:
     start(machine)
     machine.tool("kafka-topics", "--create", "--topic", "numbers", "--partitions", "1")
     machine.run("echo 0 | ottla produce numbers $brokers --no-schema")

@@ -1,4 +1,4 @@
-"""The recipe for an interrupted commit and the table of shutdown times hold in simulated outages."""
+"""Tests for the interrupted-commit recipe and the table of shutdown times, using simulated outages."""
 
 import asyncio
 import re
@@ -58,7 +58,7 @@ def test_the_recipe_bills_once_after_a_long_outage(
     assert calls.count("X-ray") == attempts
 
 
-def test_the_recipe_does_not_repeat_the_work_of_a_fenced_producer() -> None:
+def test_the_recipe_does_not_repeat_work_done_by_a_fenced_producer() -> None:
     recipe: dict[str, Any] = {}
     exec(RECIPES["billing.py"], recipe)
 
@@ -161,6 +161,6 @@ PAGE = (ROOT / "docs/clients/error-handling.md").read_text()
 
 
 @pytest.mark.parametrize(("row", "seconds"), re.findall(r"^\| (.+) \| (\d+) s \|$", PAGE, re.MULTILINE))
-def test_a_stop_without_a_broker_takes_the_documented_time(row: str, seconds: str) -> None:
+def test_shutdown_without_a_broker_takes_the_documented_time(row: str, seconds: str) -> None:
     longest_s = max(duration_s(STOPS[row], fault) for fault in ("kill", "cut_power"))
     assert longest_s == pytest.approx(int(seconds), abs=2)

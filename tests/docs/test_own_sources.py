@@ -1,4 +1,5 @@
-"""After a closed connection, an invalid message or a restart, a source delivers or shows a problem."""
+"""Tests that a custom source delivers records or reports a problem after a disconnect, an invalid message or
+a restart."""
 
 import re
 import socket
@@ -108,11 +109,13 @@ def server() -> Iterator[socket.socket]:
         yield listening
 
 
-def test_each_example_has_a_test_here() -> None:
+def test_every_example_is_tested() -> None:
     assert set(EXAMPLES) == {"Analyser", "Counter", "Monitors", "Orders", "Results", "Sensors"}
 
 
-def test_the_analyser_reconnects_and_stores_no_half_line(source: Connector, server: socket.socket) -> None:
+def test_the_analyser_reconnects_without_storing_a_partial_line(
+    source: Connector, server: socket.socket
+) -> None:
     source.start("documented.Analyser", host="127.0.0.1", port=server.getsockname()[1])
     with server.accept()[0] as connection:
         connection.sendall(b"4.2\n5.")
@@ -125,7 +128,9 @@ def test_the_analyser_reconnects_and_stores_no_half_line(source: Connector, serv
         source.expect("4.2", r"\xff", "5.1", "3.9")
 
 
-def test_the_sensors_deliver_or_show_their_dead_thread(source: Connector, server: socket.socket) -> None:
+def test_the_sensors_source_delivers_records_or_reports_its_dead_thread(
+    source: Connector, server: socket.socket
+) -> None:
     source.start("documented.Sensors", port=server.getsockname()[1])
     server.accept()[0].close()
     with server.accept()[0] as connection:
@@ -138,7 +143,7 @@ def test_the_sensors_deliver_or_show_their_dead_thread(source: Connector, server
         assert not source.has_alert
 
 
-def test_the_monitors_store_and_acknowledge_only_whole_valid_lines(source: Connector) -> None:
+def test_the_monitors_source_stores_and_acknowledges_only_complete_valid_lines(source: Connector) -> None:
     def is_listening() -> bool:
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) == 0
@@ -158,7 +163,7 @@ def test_the_monitors_store_and_acknowledge_only_whole_valid_lines(source: Conne
     source.expect("72", "73")
 
 
-def test_the_results_continue_at_a_refused_row(source: Connector) -> None:
+def test_the_results_source_resumes_at_a_rejected_row(source: Connector) -> None:
     path = source.worker.directory / "lab.db"
     with closing(sqlite3.connect(path, isolation_level=None)) as database:
         database.execute("create table results (id integer primary key, value)")
@@ -169,7 +174,7 @@ def test_the_results_continue_at_a_refused_row(source: Connector) -> None:
     source.expect("1", "2", "3")
 
 
-def test_a_refused_order_loses_no_other_order_of_its_page(source: Connector) -> None:
+def test_a_rejected_order_does_not_lose_other_orders_on_the_same_page(source: Connector) -> None:
     items = ["1", "2", _TOO_LARGE, "4", "5", "6"]
     with source_peers.paged(items) as url:
         source.start("documented.Orders", url=url)
@@ -197,21 +202,23 @@ def test_a_run_that_returns_raises_the_alert_and_is_not_repeated(source: Connect
     source.expect("1")
 
 
-def test_a_dead_thread_is_shown_beside_the_own_warning_without_the_payload(source: Connector) -> None:
+def test_a_dead_thread_is_reported_alongside_the_source_warning_without_the_payload(
+    source: Connector,
+) -> None:
     source.start("ending.LosesThread")
     assert "ValueError (ending.py, line 12)" in source.trace_with(_OWN_WARNING)
     assert "private" not in source.log
 
 
 @pytest.mark.parametrize("name", ["FailsInLoop", "Reconnects"])
-def test_an_error_that_the_source_survives_is_only_logged(source: Connector, name: str) -> None:
+def test_a_recoverable_source_error_is_only_logged(source: Connector, name: str) -> None:
     source.start(f"ending.{name}")
     assert source.trace_with(_OWN_WARNING) == _OWN_WARNING
     assert "ValueError" in source.log
     assert "private" not in source.log
 
 
-def test_an_orderly_end_of_a_run_or_a_thread_is_no_problem(source: Connector) -> None:
+def test_a_clean_exit_from_run_or_a_thread_is_not_reported_as_a_problem(source: Connector) -> None:
     source.start("ending.EndsInOrder")
     source.restart()
     assert source.trace_with(_OWN_WARNING) == _OWN_WARNING
@@ -220,7 +227,7 @@ def test_an_orderly_end_of_a_run_or_a_thread_is_no_problem(source: Connector) ->
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["MllpSource", "WebhookSource", "FhirWebhookSource", "GeneratorSource"])
-def test_an_idle_built_in_source_has_no_warning(source: Connector, name: str) -> None:
+def test_an_idle_built_in_source_does_not_warn(source: Connector, name: str) -> None:
     source.start(name, port=free_ports(1)[0], records_max=1)
     source.restart()
     assert not source.has_alert

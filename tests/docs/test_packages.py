@@ -1,6 +1,8 @@
-"""Ottla works in a new environment without a checkout: the base package as a client, and each extra alone.
+"""Tests that Ottla works in a fresh environment without a checkout: the base package as a client, and each
+extra on its own.
 
-The slow form of a test installs the wheel. The other links the same packages from this environment.
+The slow variant of each test installs the wheel. The fast variant links the same packages from this
+environment.
 """
 
 import json
@@ -143,7 +145,7 @@ def advice(extra: str) -> re.Pattern[str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["*.whl", "*.tar.gz"])
-def test_a_package_starts_a_node_and_runs_the_examples_of_the_readme(
+def test_a_package_starts_a_node_and_runs_the_readme_examples(
     packages: Path, pattern: str, tmp_path: Path
 ) -> None:
     [package] = packages.glob(pattern)
@@ -151,13 +153,13 @@ def test_a_package_starts_a_node_and_runs_the_examples_of_the_readme(
     run_blocks(README, tmp_path)
 
 
-def test_the_base_runs_the_producer_and_the_consumer_of_the_readme(
+def test_the_base_package_runs_the_readme_producer_and_consumer(
     with_extra: Environments, node: Kafka
 ) -> None:
     run_blocks(readme_from("import Producer", 3), with_extra(""), node.bootstrap)
 
 
-def test_the_base_has_all_compressions_with_scram_and_with_certificates(
+def test_the_base_package_supports_all_codecs_with_scram_and_with_certificates(
     with_extra: Environments, tmp_path: Path
 ) -> None:
     directory = with_extra("")
@@ -171,7 +173,7 @@ def test_the_base_has_all_compressions_with_scram_and_with_certificates(
         assert run(".venv/bin/python clients.py", directory) == "gzi sna lz4 zst\n" * 3
 
 
-def test_streams_alone_runs_an_application_and_its_tests(with_extra: Environments, node: Kafka) -> None:
+def test_the_streams_extra_runs_an_application_and_its_tests(with_extra: Environments, node: Kafka) -> None:
     directory = with_extra("streams")
     (directory / "words.py").write_text(WORD_COUNT.format(bootstrap=node.bootstrap))
     assert "2 passed" in run(".venv/bin/python -m pytest --streams-seeds 1 words.py", directory)
@@ -184,25 +186,27 @@ def test_streams_alone_runs_an_application_and_its_tests(with_extra: Environment
         assert node.read("totals", 1, timeout_ms=60_000)[0].key == b"hello", terminal.output()
 
 
-def test_schemas_alone_compares_json_schemas_unless_it_must_match_a_pattern(with_extra: Environments) -> None:
+def test_the_schemas_extra_compares_json_schemas_unless_pattern_matching_is_needed(
+    with_extra: Environments,
+) -> None:
     directory = with_extra("schemas")
     (directory / "versions.py").write_text(TWO_VERSIONS)
     run(".venv/bin/python versions.py title", directory)
     assert advice("server").search(failure(".venv/bin/python versions.py pattern", directory)[-1])
 
 
-def test_schemas_alone_does_not_start_a_test_broker_that_only_half_works(with_extra: Environments) -> None:
+def test_the_schemas_extra_does_not_start_a_partly_working_test_broker(with_extra: Environments) -> None:
     code = "from ottla.testing import broker"
     assert advice("server").search(failure(f".venv/bin/python -c '{code}'", with_extra("schemas"))[-1])
 
 
-def test_connect_alone_runs_the_worker_and_the_commands_of_the_readme(
+def test_the_connect_extra_runs_the_worker_and_the_readme_commands(
     with_extra: Environments, node: Kafka
 ) -> None:
     run_blocks(readme_from("ottla connect start", 4), with_extra("connect"), node.bootstrap)
 
 
-def test_the_server_alone_runs_a_node_with_its_console_and_its_registry(with_extra: Environments) -> None:
+def test_the_server_extra_runs_a_node_with_its_console_and_registry(with_extra: Environments) -> None:
     port, console, registry = free_ports(3)
     with closing(Terminal(with_extra("server"))) as terminal:
         ports = f"--port {port} --console-port {console} --registry-port {registry}"
@@ -217,14 +221,14 @@ def test_the_server_alone_runs_a_node_with_its_console_and_its_registry(with_ext
                 assert "id" in json.load(answer)
 
 
-def test_the_server_alone_has_the_test_broker(with_extra: Environments) -> None:
+def test_the_server_extra_includes_the_test_broker(with_extra: Environments) -> None:
     names = ", ".join(name for name, extra in FIXTURES.items() if extra == "server")
     directory = with_extra("server")
     (directory / "test_brokers.py").write_text(f"def test_it({names}):\n    kafka_process.topic()\n")
     assert "1 passed" in run(".venv/bin/python -m pytest test_brokers.py", directory)
 
 
-def test_the_server_alone_imports_all_commands(with_extra: Environments) -> None:
+def test_the_server_extra_can_import_all_commands(with_extra: Environments) -> None:
     modules = ", ".join((OWN_MODULES | TOOL_MODULES).values())
     run(f".venv/bin/python -c 'import {modules}'", with_extra("server"))
 
@@ -261,13 +265,13 @@ def test_a_command_without_its_extra_prints_one_line(
         ("import ottla.client.tracing", "tracing"),
     ],
 )
-def test_an_import_without_its_extra_ends_with_the_command_that_installs_it(
+def test_an_import_error_for_a_missing_extra_ends_with_the_install_command(
     with_extra: Environments, statement: str, extra: str
 ) -> None:
     assert advice(extra).search(failure(f".venv/bin/python -c '{statement}'", with_extra(""))[-1])
 
 
-def test_the_base_loads_the_plugin_and_each_fixture_names_its_extra(with_extra: Environments) -> None:
+def test_the_base_package_loads_the_plugin_and_each_fixture_names_its_extra(with_extra: Environments) -> None:
     directory = with_extra("")
     tests = [f"def test_{name}({name}): pass" for name in FIXTURES]
     (directory / "test_fixtures.py").write_text("\n".join([*tests, "def test_no_fixture(): pass"]))

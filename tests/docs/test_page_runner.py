@@ -1,4 +1,4 @@
-"""The page runner detects differences between a page and the actual output."""
+"""Tests that the page runner detects differences between a page and the actual output."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -42,7 +42,7 @@ def test_commands_run_in_another_terminal_while_a_block_stays_open(
     assert (tmp_path / "typed").exists()
 
 
-def test_a_console_session_is_repeated_prompt_by_prompt(runner: PageRunner) -> None:
+def test_a_console_session_is_replayed_prompt_by_prompt(runner: PageRunner) -> None:
     with_input = "$ printf '>'; read name; echo hello $name\n>ana\nhello ana\n"
     interrupted = "$ echo ready | cat - /dev/tty\nready\n^C\n"
     runner.run_block(Block(1, "console", f"$ sh\n\n{with_input}{interrupted}$ echo over\nover\n", ""))
@@ -53,7 +53,7 @@ def test_different_output_in_a_console_session_is_a_mismatch(runner: PageRunner)
         runner.run_block(Block(1, "console", "$ echo bye\nhello\n", ""))
 
 
-def test_blocks_are_found_with_their_notes(tmp_path: Path) -> None:
+def test_blocks_are_parsed_with_their_annotations(tmp_path: Path) -> None:
     page = tmp_path / "page.md"
     page.write_text("Run:\n\n<!-- stays open -->\n```sh\nmake start\n```\n\n```\nready\n```\n")
     assert list(blocks(page)) == [Block(4, "sh", "make start\n", "stays open"), Block(8, "", "ready\n", "")]

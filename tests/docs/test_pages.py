@@ -1,4 +1,4 @@
-"""The commands in the documentation work and print the documented output."""
+"""Tests that the commands in the documentation work and print the documented output."""
 
 import re
 from collections.abc import Callable
@@ -117,7 +117,7 @@ def with_free_ports() -> Callable[[str], str]:
 
 
 @pytest.mark.parametrize("page", RUN_PAGES)
-def test_every_block_of_a_page_works_unchanged(page: str, tmp_path: Path) -> None:
+def test_every_block_on_a_page_works_unchanged(page: str, tmp_path: Path) -> None:
     runner = PageRunner(checkout(tmp_path), with_free_ports())
     try:
         for block in blocks(ROOT / page):
@@ -129,7 +129,7 @@ def test_every_block_of_a_page_works_unchanged(page: str, tmp_path: Path) -> Non
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["index.md", "quickstart.md"])
-def test_the_published_version_of_a_first_page_works(name: str, tmp_path: Path) -> None:
+def test_the_published_version_of_an_introductory_page_works(name: str, tmp_path: Path) -> None:
     page = tmp_path / name
     page.write_text(published(name, (ROOT / "docs" / name).read_text()))
     start = "ottla start --port 9092 --registry-port 8081 --console-port 9021 --metrics-port 9404\n"
@@ -146,7 +146,7 @@ def test_the_opening_event_time_example_prints_the_documented_count(tmp_path: Pa
         runner.run_block(output)
 
 
-def test_all_commands_of_the_documentation_are_tested() -> None:
+def test_all_documented_commands_are_tested() -> None:
     pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]
     pages_with_commands = {
         str(page.relative_to(ROOT))
@@ -159,7 +159,7 @@ def test_all_commands_of_the_documentation_are_tested() -> None:
     assert originals == {*RUN_PAGES, *RUN_BY_OTHER_TESTS, *WITH_FRAGMENTS}
 
 
-def test_commands_inside_sentences_can_be_copied() -> None:
+def test_inline_commands_can_be_copied() -> None:
     """Commands of a checkout are in bin/, and a command with `…` can't be run."""
     not_copyable = re.compile(r"`(?:source <\()?(?:ottla|kafka-[a-z-]+\.sh) [^`]*`|`bin/[^`]*…[^`]*`")
     pages = [*ROOT.glob("README*.md"), *ROOT.glob("docs/**/*.md")]
@@ -181,7 +181,7 @@ def test_a_translated_page_has_the_same_blocks(page: str) -> None:
 
 
 @pytest.mark.slow
-def test_the_walk_through_of_the_readme_works_without_docker(tmp_path: Path) -> None:
+def test_the_readme_walkthrough_works_without_docker(tmp_path: Path) -> None:
     readme = ROOT / "README.md"
     [start] = re.findall("Without Docker, run `(.*?)`", readme.read_text())
     [in_containers] = [block for block in blocks(readme) if block.note == "needs docker"]

@@ -1,4 +1,4 @@
-"""Each procedure of docs/operations/privacy.md removes a name from the files, which have it before."""
+"""Tests that each procedure in docs/operations/privacy.md erases a name from the files that contained it."""
 
 import json
 import subprocess
@@ -114,7 +114,9 @@ def test_a_tombstone_erases_only_its_key_from_a_compacted_topic(node: Node, page
     assert "patients-0" in page.run("Check it", name=f"'{OTHER}'", folders=node.data)
 
 
-def test_an_erased_name_leaves_a_backup_after_its_time(node: Node, page: Sections, tmp_path: Path) -> None:
+def test_an_erased_name_disappears_from_a_backup_after_the_retention_period(
+    node: Node, page: Sections, tmp_path: Path
+) -> None:
     node.create("patients", "compact")
     node.send("patients", ("P-1", NAME), ("P-2", OTHER))
     backup = tmp_path / "backup"
@@ -127,11 +129,11 @@ def test_an_erased_name_leaves_a_backup_after_its_time(node: Node, page: Section
     assert NAME not in (tmp_path / "backup.log").read_text()
 
 
-def test_a_folder_that_cannot_be_read_is_not_reported_as_clean(page: Sections, tmp_path: Path) -> None:
+def test_an_unreadable_directory_is_not_reported_as_clean(page: Sections, tmp_path: Path) -> None:
     assert "No file has the name" not in page.run("Check it", name="Ana", folders=tmp_path / "missing")
 
 
-def test_the_search_finds_a_name_that_json_has_escaped(page: Sections, tmp_path: Path) -> None:
+def test_the_search_finds_a_json_escaped_name(page: Sections, tmp_path: Path) -> None:
     (tmp_path / "patient.json").write_text(json.dumps({"family": "Muñoz"}))
     assert "patient.json" in page.run("Check it", name="Muñoz", folders=tmp_path / "patient.json")
 
@@ -146,7 +148,7 @@ def test_deleted_records_stay_in_the_newest_segment_until_it_expires(node: Node,
     wait_until(partial(holders, node.data), equals=[], timeout_s=120)
 
 
-def test_a_name_leaves_a_changelog_with_a_deadline_and_lmdb_with_its_folder(
+def test_a_name_is_erased_from_the_changelog_by_compaction_and_from_lmdb_by_deletion(
     node: Node, page: Sections, tmp_path: Path
 ) -> None:
     state, changelog = tmp_path / "state", "ward-names-changelog"
@@ -169,7 +171,7 @@ def test_a_name_leaves_a_changelog_with_a_deadline_and_lmdb_with_its_folder(
     assert NAME not in (tmp_path / "ward.log").read_text()
 
 
-def test_a_name_leaves_a_busy_repartition_topic_when_its_segment_ends(
+def test_a_name_disappears_from_a_busy_repartition_topic_when_its_segment_rolls(
     node: Node, page: Sections, tmp_path: Path
 ) -> None:
     for topic in ("names", "visits"):
@@ -187,7 +189,7 @@ def test_a_name_leaves_a_busy_repartition_topic_when_its_segment_ends(
         wait_until(visit_and_search, equals=[], timeout_s=180, interval_s=0.5)
 
 
-def test_the_name_of_a_file_leaves_the_offsets_of_connect(node: Node, page: Sections, tmp_path: Path) -> None:
+def test_a_file_name_can_be_erased_from_connect_offsets(node: Node, page: Sections, tmp_path: Path) -> None:
     (folder := tmp_path / "exports").mkdir()
     (folder / f"{NAME}.txt").write_text("a line\n")
     (port,) = free_ports(1)
@@ -209,7 +211,7 @@ def test_the_name_of_a_file_leaves_the_offsets_of_connect(node: Node, page: Sect
 
 
 @pytest.mark.needs("postgres", "psql")
-def test_a_deleted_row_leaves_the_tables_the_statistics_and_the_wal_of_postgresql(page: Sections) -> None:
+def test_a_deleted_row_is_erased_from_postgresql_tables_statistics_and_wal(page: Sections) -> None:
     with postgres_server() as server:
         database = server.database()
         for table in ("patients", "outbox"):
@@ -227,7 +229,9 @@ def test_a_deleted_row_leaves_the_tables_the_statistics_and_the_wal_of_postgresq
 
 
 @pytest.mark.needs("mosquitto_pub")
-def test_delivered_and_cleared_messages_leave_the_file_of_mosquitto(page: Sections, tmp_path: Path) -> None:
+def test_delivered_and_cleared_messages_are_erased_from_the_mosquitto_file(
+    page: Sections, tmp_path: Path
+) -> None:
     (folder := tmp_path / "mosquitto").mkdir()
     with Mosquitto(folder, "persistence true", "autosave_interval 1") as server:
         subscribe = [

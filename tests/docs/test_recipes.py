@@ -1,4 +1,4 @@
-"""The recipes in docs/clients/recipes.md and error-handling.md run with the real servers."""
+"""Tests for the recipes in docs/clients/recipes.md and error-handling.md, with real servers."""
 
 import os
 import signal
@@ -189,7 +189,7 @@ def test_fastapi_serves_records_and_stops_on_sigterm(kafka: Kafka) -> None:
         wait_until(lambda: call("GET", f"{url}/pulses/ana"), equals=b"72")
 
 
-def test_the_test_client_of_fastapi_can_be_used_twice(kafka: Kafka) -> None:
+def test_the_fastapi_test_client_can_be_used_twice(kafka: Kafka) -> None:
     output_of(TWO_TEST_CLIENTS)
 
 
@@ -211,12 +211,12 @@ def test_web_workers_write_their_records_before_they_stop(
     assert len(kafka.read("admissions")) == 20
 
 
-def test_clients_stay_open_between_the_cells_of_a_notebook(kafka: Kafka) -> None:
+def test_clients_stay_open_between_notebook_cells(kafka: Kafka) -> None:
     assert "b'first'" in output_of(NOTEBOOK, *(RECIPES[f"cell {number}"] for number in (1, 2, 3)))
 
 
 @pytest.mark.slow
-def test_celery_loses_no_record_when_it_replaces_workers(
+def test_celery_does_not_lose_records_when_it_replaces_workers(
     kafka: Kafka, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CELERY_BROKER_URL", "sqla+sqlite:///celery.db")
@@ -239,7 +239,7 @@ def test_a_record_is_handled_after_an_outage(kafka: Kafka) -> None:
     assert output_of(AROUND_RETRIES.format(RETRIES), kafka.bootstrap) == "b'ana'\n"
 
 
-def test_a_bill_waits_for_its_admission_and_outlasts_an_error_page(kafka: Kafka) -> None:
+def test_a_bill_waits_for_its_admission_and_survives_an_error_page(kafka: Kafka) -> None:
     kafka.produce("admissions", b"ana")
     assert output_of(AROUND_TRANSACTIONS.format(indent(TRANSACTIONS, " " * 8)), kafka.bootstrap) == "7\n"
 
@@ -282,7 +282,7 @@ def test_a_supervisor_runs_both_consumers_until_sigterm(kafka: Kafka) -> None:
         wait_until(send_and_check, interval_s=0.2)
 
 
-def test_several_web_workers_query_a_streams_application_that_runs_apart(kafka: Kafka) -> None:
+def test_several_web_workers_query_a_separate_streams_application(kafka: Kafka) -> None:
     [port] = free_ports(1)
     Path("census.py").write_text(RECIPES["census.py"].replace("8080", str(port)))
     with Admin(bootstrap_servers=kafka.bootstrap) as admin:
@@ -294,5 +294,5 @@ def test_several_web_workers_query_a_streams_application_that_runs_apart(kafka: 
 
 
 @pytest.mark.parametrize(("method", "exit_code"), [("fork", 0), ("spawn", -signal.SIGTERM)])
-def test_under_stop_on_signals_only_a_forked_child_ignores_terminate(method: str, exit_code: int) -> None:
+def test_only_a_forked_child_ignores_terminate_under_stop_on_signals(method: str, exit_code: int) -> None:
     assert int(output_of(TERMINATED_CHILD, method)) == exit_code

@@ -1,4 +1,5 @@
-"""A change is refused, or stops at its first node, or works. Writes go on, also after a new election."""
+"""Tests that a rolling change succeeds, is rejected, or stops at the first node. Writes continue, even after
+a new election."""
 
 import json
 import re
@@ -27,7 +28,7 @@ _FIXED_BY_POD_SECURITY = {
 _ADMIN = "kubectl exec deploy/kafka-admin -- ottla-admin"
 
 
-def test_each_variable_and_setting_of_the_docker_set_up_has_a_change() -> None:
+def test_every_docker_variable_and_setting_is_covered_by_a_test_case() -> None:
     settings = file_properties(str(ROOT / "deploy/docker/production/node.properties"))
     settings |= environment_properties(dict.fromkeys(re.findall(r"(KAFKA_\w+):", _COMPOSE), ""))
     assert set(settings) <= {
@@ -38,7 +39,7 @@ def test_each_variable_and_setting_of_the_docker_set_up_has_a_change() -> None:
     assert set(re.findall(r"\$\{(\w+)", _COMPOSE)) == set(changes.DOCKER_VARIABLES)
 
 
-def test_each_value_of_the_chart_that_reaches_a_node_has_a_change() -> None:
+def test_every_chart_value_that_affects_a_node_is_covered_by_a_test_case() -> None:
     names: set[str] = set()
     for name, value in yaml.safe_load((ROOT / "deploy/helm/values.yaml").read_text()).items():
         if name not in _OF_OTHER_PODS:

@@ -1,4 +1,4 @@
-"""The FastAPI, Spring Boot and NestJS services of "Connect your services" run as the page prints them."""
+"""Tests that the FastAPI, Spring Boot and NestJS services in "Connect your services" run exactly as shown."""
 
 import os
 import re
@@ -132,7 +132,7 @@ def committed(group: str, bootstrap: str) -> dict[int, int]:
         ),
     ],
 )
-def test_the_services_write_a_key_to_one_partition_and_their_groups_read_only_committed_records(
+def test_services_agree_on_partitioning_and_read_only_committed_records(
     frameworks: list[Callable[[Path, int], Service]], project: Path, node: Kafka
 ) -> None:
     services = [build(project, *free_ports(1)) for build in frameworks]
@@ -157,9 +157,7 @@ def test_the_services_write_a_key_to_one_partition_and_their_groups_read_only_co
 
 
 @pytest.mark.slow
-def test_fastapi_stops_if_its_handler_fails_and_does_not_commit_the_record(
-    project: Path, node: Kafka
-) -> None:
+def test_fastapi_stops_without_committing_the_record_if_its_handler_fails(project: Path, node: Kafka) -> None:
     (project / "ward.py").write_text(FILES["ward.py"].replace("print(", "missing_function("))
     node.produce("admissions", b"admitted")
     with running(fastapi(project, *free_ports(1)), project, node.bootstrap) as process:
@@ -170,7 +168,7 @@ def test_fastapi_stops_if_its_handler_fails_and_does_not_commit_the_record(
 
 @pytest.mark.slow
 @pytest.mark.needs("peer-nestjs", "kafka")
-def test_nestjs_exits_without_its_topic_as_with_apache_kafka(project: Path) -> None:
+def test_nestjs_exits_on_a_missing_topic_as_it_does_with_apache_kafka(project: Path) -> None:
     service = nestjs(project, *free_ports(1))
     with broker() as ours, apache_kafka(project / "kafka") as theirs:
         for bootstrap in (ours.bootstrap, theirs.bootstrap):

@@ -1,4 +1,5 @@
-"""The documentation site builds without broken links, has both languages, and needs no other site."""
+"""Tests that the documentation site builds without broken links, includes both languages and is
+self-contained."""
 
 import os
 import re
@@ -177,11 +178,11 @@ def test_the_site_builds_without_warnings(site: Path) -> None:
     assert (site / "quickstart/index.html").exists()
 
 
-def test_a_checklist_has_boxes(site: Path) -> None:
+def test_a_checklist_is_rendered_with_checkboxes(site: Path) -> None:
     assert "[ ]" not in (site / "operations/production/index.html").read_text(encoding="utf-8")
 
 
-def test_each_page_is_in_the_navigation_of_its_language() -> None:
+def test_each_page_appears_in_the_navigation_for_its_language() -> None:
     spanish = [f"es/{name}.md" for section in PROJECT["extra"]["spanish"] for name, _ in section["pages"]]
     pages = [str(page.relative_to(ROOT / "docs")) for page in ROOT.glob("docs/**/*.md")]
     assert sorted(pages_of(PROJECT["nav"]) + spanish) == sorted(
@@ -189,7 +190,7 @@ def test_each_page_is_in_the_navigation_of_its_language() -> None:
     )
 
 
-def test_each_diagram_has_its_picture_and_no_picture_is_unused() -> None:
+def test_each_diagram_has_an_image_and_no_image_is_unused() -> None:
     assert set(PICTURES.iterdir()) == set(sources()), "Run `make diagrams`."
 
 
@@ -214,7 +215,7 @@ def test_each_page_fits_a_phone_and_loads_nothing_from_other_sites(
 
 @pytest.mark.slow
 @pytest.mark.needs("chromium")
-def test_the_language_switch_leads_to_the_same_page_or_else_to_the_home_page(
+def test_the_language_switch_opens_the_same_page_or_falls_back_to_the_home_page(
     address: str, page: Page
 ) -> None:
     page.goto(f"{address}guide/")
@@ -252,9 +253,7 @@ def shown_results(page: Page) -> list[str]:
 
 @pytest.mark.slow
 @pytest.mark.needs("chromium")
-def test_a_search_for_a_standard_term_shows_its_page_among_the_first_three_results(
-    address: str, page: Page
-) -> None:
+def test_searching_for_a_standard_term_ranks_its_page_in_the_top_three(address: str, page: Page) -> None:
     search = open_search(page, address)
     missed = {}
     for name, terms in TERMS_BY_PAGE.items():
@@ -268,7 +267,7 @@ def test_a_search_for_a_standard_term_shows_its_page_among_the_first_three_resul
 @pytest.mark.slow
 @pytest.mark.needs("chromium")
 @pytest.mark.parametrize("home", ANSWERS)
-def test_a_search_for_an_everyday_task_shows_its_answer_first(home: str, address: str, page: Page) -> None:
+def test_searching_for_a_common_task_ranks_its_answer_first(home: str, address: str, page: Page) -> None:
     search = open_search(page, address + home)
     assert {query: search(query)[0] for query in ANSWERS[home]} == ANSWERS[home]
 
@@ -279,7 +278,7 @@ def test_a_search_for_an_everyday_task_shows_its_answer_first(home: str, address
     ("home", "order"),
     [("", ["English", "reference", "Spanish"]), ("es/", ["Spanish", "English", "reference"])],
 )
-def test_a_search_shows_references_and_the_other_language_last(
+def test_search_ranks_reference_pages_and_the_other_language_last(
     home: str, order: list[str], address: str, page: Page
 ) -> None:
     def kind(result: str) -> str:
@@ -337,5 +336,5 @@ def test_every_question_has_results_and_most_are_answered_in_the_top_three(
 
 
 @pytest.mark.slow
-def test_the_search_knows_all_generated_pages() -> None:
+def test_search_knows_about_all_generated_pages() -> None:
     assert {ROOT / f"docs/{name}.md" for name in PROJECT["extra"]["references"]} == set(generated_pages())

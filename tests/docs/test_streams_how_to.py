@@ -1,4 +1,4 @@
-"""The examples on the pages about windows and joins print exactly the documented output."""
+"""Tests that the examples on the windowing and join pages print exactly the documented output."""
 
 import runpy
 from itertools import pairwise

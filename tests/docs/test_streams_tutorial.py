@@ -1,4 +1,4 @@
-"""The tutorial's application keeps the pulses for which its join finds no patient."""
+"""Tests that the tutorial application keeps pulses that its join can't match to a patient."""
 
 import runpy
 from pathlib import Path
@@ -35,7 +35,7 @@ def test_a_pulse_is_kept_while_an_open_transaction_hides_its_patient(ward: Simpl
 
 
 @pytest.mark.parametrize("is_backlog", [False, True])
-def test_a_pulse_with_the_timestamp_of_the_discharge_is_unmatched_only_in_a_backlog(
+def test_a_pulse_at_the_discharge_timestamp_is_unmatched_only_in_a_backlog(
     ward: SimpleNamespace, *, is_backlog: bool
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -52,7 +52,7 @@ def test_a_pulse_with_the_timestamp_of_the_discharge_is_unmatched_only_in_a_back
     with_a_node(check)
 
 
-def test_a_pulse_of_a_backlog_is_kept_if_its_patient_is_behind_a_newer_row(ward: SimpleNamespace) -> None:
+def test_a_backlogged_pulse_is_kept_if_its_patient_record_follows_a_newer_row(ward: SimpleNamespace) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.producer.send(ward.patients, ward.Patient("Luis", 14), key="luis", timestamp_ms=2)
         await node.producer.send(ward.patients, ward.Patient("Ana", 12), key="ana", timestamp_ms=1)

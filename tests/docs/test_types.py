@@ -1,4 +1,4 @@
-"""The examples of the Python client have correct types."""
+"""Tests that the Python client examples pass type checking."""
 
 import os
 import subprocess
@@ -60,7 +60,7 @@ Topic("t", value=72)  # type: ignore
 """
 
 
-def test_mypy_accepts_each_example_and_records_have_the_types_of_their_topic(tmp_path: Path) -> None:
+def test_mypy_accepts_each_example_and_infers_record_types_from_the_topic(tmp_path: Path) -> None:
     (tmp_path / "typed_records.py").write_text(TYPED_RECORDS)
     (tmp_path / "type_forms.py").write_text(TYPE_FORMS)
     for page in PAGES:

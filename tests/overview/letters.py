@@ -1,4 +1,4 @@
-"""What an operator does with dead letters, for the tests of all readers."""
+"""Operator actions on dead letters, shared by the tests for every kind of reader."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable

@@ -1,4 +1,4 @@
-"""States of a small cluster."""
+"""Sample states for a small cluster."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Findings in the overview of a cluster."""
+"""Tests for the findings in the cluster overview."""
 
 from dataclasses import replace
 
@@ -71,19 +71,19 @@ def test_a_suggested_command_names_the_cluster() -> None:
     )
 
 
-def test_a_preferred_election_names_a_partition_that_needs_it() -> None:
+def test_a_suggested_preferred_election_targets_a_partition_that_needs_it() -> None:
     [finding] = findings(cluster(leader=2))
     assert finding.suggestion is not None
     assert finding.suggestion.command[5:] == ("--topic", "orders", "--partition", "0")
 
 
-def test_no_unclean_election_is_suggested_while_a_replica_in_sync_runs() -> None:
+def test_unclean_election_is_not_suggested_while_an_in_sync_replica_is_running() -> None:
     worst, *_ = findings(cluster(leader=None, isr=(2, 1), down=2))
     assert worst.suggestion is not None
     assert worst.suggestion.command == ()
 
 
-def test_a_partition_without_a_leader_comes_first_with_the_brokers_to_restart() -> None:
+def test_a_leaderless_partition_is_listed_first_with_the_brokers_to_restart() -> None:
     worst, *_ = findings(cluster(leader=None, isr=(2,), down=2))
     assert worst.severity is Severity.CRITICAL
     assert worst.what == "Clients can't read or write orders-0: no leader."
@@ -108,25 +108,25 @@ def test_the_advice_for_an_empty_isr_names_only_eligible_leader_replicas(
     assert worst.suggestion.text.startswith(advice)
 
 
-def test_partitions_below_min_insync_replicas_have_their_own_finding() -> None:
+def test_partitions_below_min_insync_replicas_are_reported_separately() -> None:
     assert any("acks=all" in each for each in findings_of(cluster(isr=(1,), down=2, min_isr={"orders": 2})))
 
 
-def test_a_lagging_replica_on_a_running_broker_is_a_finding() -> None:
+def test_a_lagging_replica_on_a_running_broker_is_reported() -> None:
     assert findings_of(cluster(isr=(1,))) == ["Replicas on unfenced brokers aren't keeping up with orders-0."]
 
 
-def test_a_replica_that_is_being_added_is_not_missing() -> None:
+def test_a_replica_being_added_is_not_reported_as_missing() -> None:
     assert findings_of(cluster(isr=(1,), moving=frozenset({ORDERS}))) == [
         "Being moved to other brokers: orders-0."
     ]
 
 
-def test_a_leader_that_is_not_the_preferred_one_is_a_finding() -> None:
+def test_a_non_preferred_leader_is_reported() -> None:
     assert findings_of(cluster(leader=2)) == ["The preferred leader is not leading orders-0."]
 
 
-def test_the_lag_of_a_broker_is_the_largest_of_its_replicas() -> None:
+def test_broker_lag_is_the_maximum_replica_lag() -> None:
     assert cluster(lags={(2, ORDERS): 7}).lag_of(2) == 7
 
 
@@ -134,7 +134,7 @@ def test_a_missing_lag_is_unknown() -> None:
     assert cluster().lag_of(2) is None
 
 
-def test_a_broker_that_runs_with_a_failed_disk_is_neither_to_be_started_nor_catching_up() -> None:
+def test_a_running_broker_with_a_failed_disk_is_not_reported_as_down_or_catching_up() -> None:
     partitions = {ORDERS: DescribedPartition(0, None, (1,), (), (1,), (1,))}
     [finding] = findings(ClusterState("id", "a:9092", cluster().nodes, partitions))
     assert finding.suggestion is not None
@@ -160,17 +160,17 @@ def advice_for_offline(*assignments: tuple[int, ...]) -> list[Suggestion]:
 
 
 @pytest.mark.parametrize("replicas", [(2,), (2, 3), (2, 9)], ids=["none", "fenced", "unregistered"])
-def test_no_election_is_suggested_without_another_replica_that_runs(replicas: tuple[int, ...]) -> None:
+def test_election_is_not_suggested_without_another_running_replica(replicas: tuple[int, ...]) -> None:
     [advice] = advice_for_offline(replicas)
     assert not advice.command
 
 
-def test_an_election_is_only_for_a_partition_that_needs_it() -> None:
+def test_election_is_suggested_only_for_a_partition_that_needs_it() -> None:
     [advice] = advice_for_offline((2,), (2, 1))
     assert advice.command[-5:] == ("unclean", "--topic", "orders", "--partition", "1")
 
 
-def test_brokers_that_have_different_partitions_must_all_start() -> None:
+def test_brokers_hosting_different_partitions_must_all_be_started() -> None:
     texts = [advice.text.partition(",")[0] for advice in advice_for_offline((2,), (3,), (2,))]
     assert texts == ["Start broker 2", "Start broker 3"]
 
@@ -180,7 +180,7 @@ def unreplicated(*topics: str) -> ClusterState:
     return replace(cluster(), partitions={TopicPartition(topic, 0): partition for topic in topics})
 
 
-def test_topics_with_one_replica_share_one_hint_with_the_remedy() -> None:
+def test_unreplicated_topics_share_one_hint_with_the_fix() -> None:
     [finding] = findings(unreplicated("labs", "orders"))
     assert finding.severity is Severity.INFO
     assert finding.suggestion is not None
@@ -188,7 +188,7 @@ def test_topics_with_one_replica_share_one_hint_with_the_remedy() -> None:
     assert " ".join(finding.suggestion.command[3:]) == "--topic labs --topic orders --replication-factor 2"
 
 
-def test_the_restart_of_a_third_broker_does_not_make_two_replicas_the_advice() -> None:
+def test_two_replicas_are_not_advised_while_a_third_broker_is_restarting() -> None:
     state = unreplicated("labs")
     nodes = [*state.nodes, NodeState(4, BROKER, "d:9092", is_fenced=True)]
     partitions = {**state.partitions, ORDERS: DescribedPartition(0, 1, (1, 2, 4), (1, 2), None, None)}

@@ -1,4 +1,5 @@
-"""Nodes that are listed twice after a disk was replaced, or not at all by Apache Kafka 3."""
+"""Tests for nodes that are listed twice after a disk replacement, or that Apache Kafka 3 doesn't list at
+all."""
 
 import asyncio
 
@@ -29,11 +30,11 @@ def second_node(voters: list[ReplicaState], observers: list[ReplicaState]) -> No
     return _nodes(cluster, DescribedQuorum(1, 1, 50, voters, observers, {}))[1]
 
 
-def test_a_broker_has_the_lag_of_its_new_disk() -> None:
+def test_broker_lag_is_taken_from_the_new_disk() -> None:
     assert second_node([LEADER], [NEW_DISK, OLD_DISK]).metadata_lag == 0
 
 
-def test_a_controller_is_down_until_its_new_disk_has_the_vote() -> None:
+def test_a_controller_counts_as_down_until_its_new_disk_is_a_voter() -> None:
     assert not second_node([LEADER, OLD_DISK], [NEW_DISK]).alive
     assert second_node([LEADER, NEW_DISK], [OLD_DISK]).alive
 

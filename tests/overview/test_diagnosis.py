@@ -1,4 +1,4 @@
-"""The verdict on clusters that are incomplete, or only partly visible."""
+"""Tests for the health verdict on clusters that are incomplete or only partly visible."""
 
 import asyncio
 from dataclasses import replace
@@ -81,14 +81,14 @@ def test_the_only_voter_is_at_risk_while_the_other_configured_controllers_are_st
 
 
 @pytest.mark.integration
-def test_no_group_works_with_too_few_brokers_for_the_offsets_topic() -> None:
+def test_groups_cannot_work_with_too_few_brokers_for_the_offsets_topic() -> None:
     state = diagnosis_of(_COMBINED, offsets_replicas=3)
     assert verdict(state) is Verdict.PROBLEMS
     assert findings(state)[0].what.endswith("can't be created with 3 replicas on 1 broker.")
 
 
 @pytest.mark.integration
-def test_too_few_brokers_for_transactions_are_a_hint_because_many_clusters_use_none() -> None:
+def test_too_few_brokers_for_transactions_is_only_a_hint() -> None:
     state = diagnosis_of(_COMBINED, transactions_replicas=3)
     assert verdict(state) is Verdict.HEALTHY
     assert "__transaction_state can't be created with 3 replicas" in findings(state)[0].what
@@ -99,7 +99,7 @@ def test_a_known_problem_outweighs_an_unreachable_broker() -> None:
     assert verdict(cluster(isr=(1,), down=2, silent_brokers=frozenset({1}))) is Verdict.PROBLEMS
 
 
-def test_no_command_that_loses_data_is_suggested_without_an_active_controller() -> None:
+def test_destructive_commands_are_not_suggested_without_an_active_controller() -> None:
     state = cluster(leader=None, isr=(2,), down=2)
     outdated = replace(state, nodes=[node._replace(leads_quorum=False) for node in state.nodes])
     assert not any(finding.suggestion and finding.suggestion.command for finding in findings(outdated))
@@ -123,5 +123,5 @@ def test_no_command_that_loses_data_is_suggested_without_an_active_controller() 
     ],
     ids=["nearly full", "failed", "no response", "forbidden"],
 )
-def test_the_disks_count_for_the_verdict(survey: DiskSurvey, expected: Verdict) -> None:
+def test_disk_health_affects_the_verdict(survey: DiskSurvey, expected: Verdict) -> None:
     assert verdict(cluster(disk_survey=survey)) is expected

@@ -1,4 +1,4 @@
-"""`ottla groups` shows the records that no member of a group reads."""
+"""Tests that `ottla groups` shows records that no group member is reading."""
 
 import asyncio
 import json
@@ -11,7 +11,7 @@ from ottla.streams import App, Topic
 from ottla.testing import broker
 
 
-def test_a_partition_without_an_owner_is_shown_with_its_lag(capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_unassigned_partition_is_shown_with_its_lag(capsys: pytest.CaptureFixture[str]) -> None:
     with broker() as kafka, Admin(bootstrap_servers=kafka.bootstrap) as admin:
         topic = kafka.topic()
         kafka.produce(topic, b"read")
@@ -29,7 +29,7 @@ def test_a_partition_without_an_owner_is_shown_with_its_lag(capsys: pytest.Captu
     assert [(each["lag"], len(each["members"])) for each in shown] == [(0, 1), (2, 0)]
 
 
-def test_an_application_that_merges_topics_of_different_widths_reads_only_partitions_that_exist(
+def test_merging_topics_with_different_partition_counts_lists_only_existing_partitions(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     with broker() as kafka:

@@ -1,4 +1,4 @@
-"""The overview names a broker that runs, but is cut off or has lost records."""
+"""Tests that the overview identifies a broker that is running but is isolated or has lost records."""
 
 import asyncio
 
@@ -25,7 +25,7 @@ def cut(cluster: SmallCluster, host: str, others: list[str]) -> None:
     cluster.world.network.cut([route for other in others for route in ((host, other), (other, host))])
 
 
-def test_a_leader_that_only_the_controllers_reach_is_named() -> None:
+def test_a_leader_reachable_only_by_controllers_is_reported() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader, *followers = cluster.brokers
         cut(cluster, leader.host, [current_host(), *(follower.host for follower in followers)])
@@ -35,7 +35,7 @@ def test_a_leader_that_only_the_controllers_reach_is_named() -> None:
     in_a_cluster(check)
 
 
-def test_a_leader_that_clients_reach_but_no_other_broker_is_named() -> None:
+def test_a_leader_reachable_by_clients_but_not_by_other_brokers_is_reported() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader, *followers = cluster.brokers
         cut(cluster, leader.host, [follower.host for follower in followers])
@@ -47,7 +47,7 @@ def test_a_leader_that_clients_reach_but_no_other_broker_is_named() -> None:
     in_a_cluster(check, {"replica.lag.time.max.ms": "2000"})
 
 
-def test_a_leader_is_not_blamed_for_one_follower_that_is_cut_off() -> None:
+def test_a_leader_is_not_blamed_for_one_isolated_follower() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader, follower, _ = cluster.brokers
         cut(cluster, leader.host, [follower.host])
@@ -58,7 +58,7 @@ def test_a_leader_is_not_blamed_for_one_follower_that_is_cut_off() -> None:
     in_a_cluster(check, {"replica.lag.time.max.ms": "2000"})
 
 
-def test_a_shortened_replica_is_named_as_the_reason_for_a_missing_leader() -> None:
+def test_a_truncated_replica_is_reported_as_the_reason_for_a_missing_leader() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.produce(10)
         leader, *followers = cluster.brokers
@@ -83,7 +83,7 @@ def test_a_shortened_replica_is_named_as_the_reason_for_a_missing_leader() -> No
 
 
 @pytest.mark.parametrize("longest", [0, 2])
-def test_the_advice_saves_the_longest_log_if_all_replicas_are_withheld(longest: int) -> None:
+def test_the_advice_preserves_the_longest_log_if_all_replicas_are_withheld(longest: int) -> None:
     async def check(cluster: SmallCluster) -> None:
         brokers = cluster.brokers
         best = brokers[longest]

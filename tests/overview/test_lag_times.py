@@ -1,4 +1,4 @@
-"""The lag of all groups in seconds."""
+"""Tests for measuring the lag of all groups in seconds."""
 
 import asyncio
 
@@ -21,7 +21,7 @@ async def behind_ms(cluster: SmallCluster, times: LagTimes) -> int | None:
     return group.behind_ms
 
 
-def test_the_marker_of_a_transaction_is_no_lag_but_the_next_record_is() -> None:
+def test_a_transaction_marker_does_not_count_as_lag_but_the_next_record_does() -> None:
     async def check(cluster: SmallCluster) -> None:
         settings, times = cluster.members.settings("writer"), LagTimes()
         async with Producer(transactional_id="t", **settings) as producer, producer.transaction():
@@ -36,7 +36,7 @@ def test_the_marker_of_a_transaction_is_no_lag_but_the_next_record_is() -> None:
     in_a_cluster(check, {"transaction.state.log.num.partitions": "1"})
 
 
-def test_the_records_of_a_transaction_are_lag_until_it_is_aborted() -> None:
+def test_transactional_records_count_as_lag_until_they_are_aborted() -> None:
     async def check(cluster: SmallCluster) -> None:
         times = LagTimes()
         await alter_offsets(cluster.client, "ward", {ORDERS: 0})
@@ -52,7 +52,9 @@ def test_the_records_of_a_transaction_are_lag_until_it_is_aborted() -> None:
     in_a_cluster(check, {"transaction.state.log.num.partitions": "1"})
 
 
-def test_without_reading_a_record_its_age_follows_from_earlier_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_record_age_is_estimated_from_earlier_end_offsets_if_the_record_is_not_read(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     async def check(cluster: SmallCluster) -> None:
         times = LagTimes()
         await cluster.produce(10)
@@ -67,7 +69,7 @@ def test_without_reading_a_record_its_age_follows_from_earlier_ends(monkeypatch:
     in_a_cluster(check)
 
 
-def test_records_behind_a_marker_at_the_end_of_a_segment_wait() -> None:
+def test_records_after_a_marker_at_the_end_of_a_segment_count_as_lag() -> None:
     async def check(cluster: SmallCluster) -> None:
         await alter_configs(cluster.client, ORDERS.topic, {"segment.ms": "500"}, [])
         settings = cluster.members.settings("writer")
@@ -82,7 +84,7 @@ def test_records_behind_a_marker_at_the_end_of_a_segment_wait() -> None:
     in_a_cluster(check, {"transaction.state.log.num.partitions": "1"})
 
 
-def test_a_group_that_retention_has_overtaken_is_behind_by_the_oldest_record() -> None:
+def test_lag_is_measured_from_the_oldest_record_when_retention_overtakes_a_group() -> None:
     async def check(cluster: SmallCluster) -> None:
         await alter_offsets(cluster.client, "ward", {ORDERS: 1})
         await cluster.produce(5)

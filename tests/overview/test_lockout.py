@@ -1,4 +1,4 @@
-"""Which ACL changes could lock out the administrator or the brokers."""
+"""Tests for detecting ACL changes that could lock out the administrator or the brokers."""
 
 import pytest
 
@@ -39,10 +39,10 @@ def test_denying_a_vital_permission_is_a_lockout(name: str, operation: str, vict
         ("*", AclRule(allow="all", topic="orders")),
     ],
 )
-def test_other_permissions_can_be_taken_away(name: str, rule: AclRule) -> None:
+def test_other_permissions_can_be_revoked(name: str, rule: AclRule) -> None:
     acls = acls_of(f"User:{name}", rule)
     assert acl_lockout(acls, EXISTING, ANA) is None
 
 
-def test_every_administrator_is_protected_if_your_name_is_unknown() -> None:
+def test_every_administrator_is_protected_if_the_current_principal_is_unknown() -> None:
     assert "lock you out" in str(acl_lockout(EXISTING[:1], EXISTING, ClientSettings()))

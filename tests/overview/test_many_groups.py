@@ -1,4 +1,5 @@
-"""The state of all groups is cheap to get, and a failed broker hides only its own groups."""
+"""Tests that fetching the state of all groups is cheap, and that a failed broker hides only its own
+groups."""
 
 import asyncio
 

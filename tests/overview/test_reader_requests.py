@@ -1,4 +1,4 @@
-"""An operator skips the record that a reader waits at, and sends records again. The time is simulated."""
+"""Tests for operator requests to skip a blocking record or to resend records, in simulated time."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -106,7 +106,7 @@ def play(script: Callable[[Scene], Awaitable[None]], kind: str = "group", count:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_skipped_record_is_a_dead_letter_and_the_reader_goes_on(kind: str) -> None:
+def test_a_skipped_record_becomes_a_dead_letter_and_the_reader_continues(kind: str) -> None:
     async def script(scene: Scene) -> None:
         scene.errors[1] = ConnectionError
         await scene.start()
@@ -132,7 +132,7 @@ def test_a_report_lasts_while_its_reader_runs_and_then_expires() -> None:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_skip_outlasts_a_restart_and_ends_with_the_commit_of_its_record(kind: str) -> None:
+def test_a_skip_request_survives_a_restart_and_ends_when_its_record_is_committed(kind: str) -> None:
     async def script(scene: Scene) -> None:
         scene.errors[0] = ConnectionError
         await scene.start()
@@ -150,7 +150,7 @@ def test_a_skip_outlasts_a_restart_and_ends_with_the_commit_of_its_record(kind: 
     play(script, kind)
 
 
-def test_a_skip_of_a_record_that_is_handled_already_says_so() -> None:
+def test_skipping_an_already_processed_record_says_so() -> None:
     async def script(scene: Scene) -> None:
         scene.errors[0] = ConnectionError
         await scene.start()
@@ -165,7 +165,7 @@ def test_a_skip_of_a_record_that_is_handled_already_says_so() -> None:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_records_that_are_sent_again_reach_the_reader_and_are_no_dead_letters(kind: str) -> None:
+def test_resent_records_reach_the_reader_and_do_not_become_dead_letters(kind: str) -> None:
     async def script(scene: Scene) -> None:
         await scene.start()
         assert (await scene.send(1, 2)).state == "done"
@@ -174,7 +174,7 @@ def test_records_that_are_sent_again_reach_the_reader_and_are_no_dead_letters(ki
     play(script, kind, count=4)
 
 
-def test_a_large_range_continues_after_a_restart_and_needs_few_entries() -> None:
+def test_a_large_range_resumes_after_a_restart_and_needs_few_entries() -> None:
     async def script(scene: Scene) -> None:
         await scene.start()
         scene.handled.clear()
@@ -191,7 +191,7 @@ def test_a_large_range_continues_after_a_restart_and_needs_few_entries() -> None
     play(script, count=260)
 
 
-def test_a_record_that_fails_when_it_is_sent_again_is_a_dead_letter() -> None:
+def test_a_resent_record_that_fails_becomes_a_dead_letter() -> None:
     async def script(scene: Scene) -> None:
         await scene.start()
         scene.errors[1] = LookupError
@@ -200,7 +200,7 @@ def test_a_record_that_fails_when_it_is_sent_again_is_a_dead_letter() -> None:
     play(script)
 
 
-def test_a_range_by_time_includes_its_start_and_not_its_end() -> None:
+def test_a_time_range_includes_its_start_and_excludes_its_end() -> None:
     async def script(scene: Scene) -> None:
         await scene.start()
         plan = await plan_resend(scene.readers, scene.name, "t", TimeSelection(1_000, 3_000))
@@ -209,7 +209,7 @@ def test_a_range_by_time_includes_its_start_and_not_its_end() -> None:
     play(script, count=5)
 
 
-def test_a_reader_does_not_get_a_cancelled_range() -> None:
+def test_a_cancelled_range_is_not_delivered() -> None:
     async def script(scene: Scene) -> None:
         await scene.start()
         await scene.stop()
@@ -221,7 +221,7 @@ def test_a_reader_does_not_get_a_cancelled_range() -> None:
     play(script)
 
 
-def test_a_reader_refuses_a_range_that_was_deleted_after_the_request() -> None:
+def test_a_reader_rejects_a_range_that_was_deleted_after_the_request() -> None:
     async def script(scene: Scene) -> None:
         await scene.start()
         await scene.stop()
@@ -237,7 +237,7 @@ def test_a_reader_refuses_a_range_that_was_deleted_after_the_request() -> None:
     play(script)
 
 
-def test_an_impossible_request_is_refused_before_it_is_written() -> None:
+def test_an_impossible_request_is_rejected_before_it_is_written() -> None:
     async def script(scene: Scene) -> None:
         await scene.start()
         await scene.admin.create_topic("other")
@@ -259,7 +259,7 @@ def test_an_impossible_request_is_refused_before_it_is_written() -> None:
 
 
 @pytest.mark.parametrize("class_", [Consumer, ShareConsumer])
-def test_a_record_that_crashes_a_new_reader_at_once_can_be_skipped(class_: Any) -> None:
+def test_a_record_that_immediately_crashes_a_new_reader_can_be_skipped(class_: Any) -> None:
     async def script(scene: Scene) -> None:
         has_crashed = asyncio.Event()
 

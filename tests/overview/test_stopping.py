@@ -1,4 +1,4 @@
-"""Whether a node may stop."""
+"""Tests for deciding whether a node can be stopped safely."""
 
 from dataclasses import replace
 
@@ -42,7 +42,7 @@ def test_a_broker_may_stop_if_enough_other_replicas_are_in_sync(
     assert causes(state) == expected
 
 
-def test_a_controller_that_is_still_copying_does_not_count_for_the_majority() -> None:
+def test_a_controller_that_is_catching_up_does_not_count_towards_the_majority() -> None:
     nodes = [*NODES[:2], NODES[2]._replace(metadata_lag=5_000)]
     assert causes(replace(cluster(), nodes=nodes)) == [("quorum", False)]
 
@@ -57,7 +57,7 @@ def test_no_running_node_may_stop_without_an_active_controller() -> None:
 
 
 @pytest.mark.parametrize(("silent", "expected"), [((), [("quorum", False)]), ((2,), [])])
-def test_a_broker_that_responds_with_tls_runs_although_it_fails_the_plaintext_probe(
+def test_a_tls_broker_counts_as_running_even_if_it_fails_the_plaintext_probe(
     silent: tuple[int, ...], expected: list[tuple[str, bool]]
 ) -> None:
     nodes = [node._replace(has_failed_probe=True) for node in NODES[1:]]
@@ -77,7 +77,7 @@ def low_on_space(*brokers: int) -> ClusterState:
 
 
 @pytest.mark.parametrize("brokers", [(2,), (2, 2)], ids=["one directory", "two directories"])
-def test_a_broker_must_not_stop_while_one_other_is_low_on_space(brokers: tuple[int, ...]) -> None:
+def test_a_broker_must_not_stop_while_another_is_low_on_space(brokers: tuple[int, ...]) -> None:
     assert causes(low_on_space(*brokers)) == [("space", True)]
 
 
@@ -92,5 +92,5 @@ def test_a_broker_must_not_stop_while_one_other_is_low_on_space(brokers: tuple[i
         ),
     ],
 )
-def test_a_full_disk_is_no_blocker_if_the_stop_refuses_no_further_producer(state: ClusterState) -> None:
+def test_a_full_disk_does_not_block_a_shutdown_that_affects_no_more_producers(state: ClusterState) -> None:
     assert not causes(state)

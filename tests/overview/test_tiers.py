@@ -1,4 +1,5 @@
-"""Uploads are behind if they fail or fall short, but not if the topic delays them."""
+"""Tests that uploads count as behind if they fail or can't keep up, but not if the topic is configured to
+delay them."""
 
 import pytest
 

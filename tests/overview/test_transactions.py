@@ -1,4 +1,4 @@
-"""Findings about open transactions."""
+"""Tests for findings about open transactions."""
 
 from ottla.overview.transactions import HeldPartition, OpenTransaction, TransactionsState, findings
 from tests.overview.states import ORDERS
@@ -12,11 +12,11 @@ def state(transactional_id: str | None) -> TransactionsState:
     return TransactionsState([transaction], "a:9092")
 
 
-def test_a_transaction_with_a_coordinator_is_no_finding() -> None:
+def test_a_transaction_with_a_coordinator_is_not_reported() -> None:
     assert findings(state("payments")) == []
 
 
-def test_a_hanging_transaction_has_the_command_that_aborts_it() -> None:
+def test_a_hanging_transaction_is_reported_with_the_command_to_abort_it() -> None:
     [finding] = findings(state(None))
     assert finding.suggestion is not None
     assert " ".join(finding.suggestion.command) == (

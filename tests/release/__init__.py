@@ -1,1 +1,1 @@
-"""Tests of the files that a release publishes."""
+"""Tests for the files that a release publishes."""

@@ -1,4 +1,4 @@
-"""The files in dist/ work without a checkout. Only `.ci/release` runs these tests."""
+"""Tests that the files in dist/ work without a checkout. Only `.ci/release` runs these tests."""
 
 import re
 import sys
@@ -33,7 +33,7 @@ def for_each(name: str, pattern: str) -> pytest.MarkDecorator:
 
 
 @for_each("package", "python/*")
-def test_a_package_starts_a_node_and_runs_the_examples_of_the_readme(package: Path, tmp_path: Path) -> None:
+def test_a_package_starts_a_node_and_runs_the_readme_examples(package: Path, tmp_path: Path) -> None:
     tag = re.search(r"-cp3(\d+)-", package.name)
     install(tmp_path, package, "all", f"python3.{tag[1]}" if tag else sys.executable)
     module = run(".venv/bin/python -c 'import ottla.protocol.murmur2 as m; print(m.__file__)'", tmp_path)
@@ -43,14 +43,14 @@ def test_a_package_starts_a_node_and_runs_the_examples_of_the_readme(package: Pa
 
 
 @for_each("archive", "image/*.tar")
-def test_the_image_runs_the_walk_through(archive: Path, composed: Path) -> None:
+def test_the_image_runs_the_walkthrough(archive: Path, composed: Path) -> None:
     image = shell(f"docker load --quiet --input '{archive}'", composed).split()[-1]
     compose = composed / "compose.yaml"
     compose.write_text(re.sub(r"build: .*", f"image: {image}", compose.read_text()))
     test_docker.run_docker_blocks(test_docker.README, PageRunner(composed, timeout_s=600))
 
 
-def test_the_chart_names_the_image_of_its_version(tmp_path: Path) -> None:
+def test_the_chart_uses_the_image_with_the_same_version(tmp_path: Path) -> None:
     shell(f"helm lint '{_CHART}'", tmp_path)
     rendered = shell(f"helm template '{_CHART}' --set secrets.create=false", tmp_path)
     [image] = set(map(yaml.safe_load, re.findall(r" image: (.*)", rendered)))
@@ -63,7 +63,7 @@ def test_the_chart_installs_a_cluster_that_passes_its_own_test(release: Release)
     release.run(f"helm install kafka '{_CHART}' --set {values} --wait --timeout 15m; helm test kafka")
 
 
-def test_the_site_has_each_file_that_its_pages_name() -> None:
+def test_the_site_includes_every_file_that_its_pages_link_to() -> None:
     pages = list(_DIST.glob("site/**/index.html"))
     assert {_DIST / "site/index.html", _DIST / "site/es/index.html"} <= set(pages)
     for page in pages:
@@ -74,6 +74,6 @@ def test_the_site_has_each_file_that_its_pages_name() -> None:
 
 
 @pytest.mark.parametrize("page", ["", "quickstart", "es", "es/quickstart"])
-def test_the_site_starts_with_pip(page: str) -> None:
+def test_the_site_shows_how_to_install_with_pip(page: str) -> None:
     text = unescape(re.sub("<[^>]*>", "", (_DIST / "site" / page / "index.html").read_text()))
     assert 'pip install "ottla[server]"' in text

@@ -1,4 +1,4 @@
-"""Compares schemas that tests write as Python values."""
+"""Compare schemas that tests write as Python values."""
 
 import json
 

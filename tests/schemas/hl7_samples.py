@@ -1,4 +1,4 @@
-"""HL7 messages of invented patients."""
+"""Sample HL7 messages about fictitious patients."""
 
 from hypothesis import strategies as st
 

@@ -1,4 +1,4 @@
-"""Avro schemas are checked, written in one form, and compared by Avro's rules."""
+"""Tests for validating and canonicalizing Avro schemas, and for comparing them by Avro's rules."""
 
 import json
 from typing import Any
@@ -51,7 +51,7 @@ def decimal(precision: int, scale: int) -> dict[str, Any]:
         (record(next=["null", "R"], a="int"), record(next=["null", "R"], a="long"), "R.a TYPE_MISMATCH"),
     ],
 )
-def test_a_conflict_names_its_field_and_its_rule(reader: Any, writer: Any, expected: str) -> None:
+def test_a_conflict_reports_the_field_and_the_rule(reader: Any, writer: Any, expected: str) -> None:
     assert broken("AVRO", reader, writer) == expected
 
 
@@ -70,12 +70,12 @@ def test_a_conflict_names_its_field_and_its_rule(reader: Any, writer: Any, expec
         (5, "is not a type"),
     ],
 )
-def test_an_invalid_schema_is_refused_with_the_reason(schema: Any, reason: str) -> None:
+def test_an_invalid_schema_is_rejected_with_a_reason(schema: Any, reason: str) -> None:
     with pytest.raises(InvalidSchema, match=reason):
         parse("AVRO", json.dumps(schema))
 
 
-def test_a_schema_is_stored_in_the_form_of_javas_library() -> None:
+def test_a_schema_is_stored_as_the_java_library_formats_it() -> None:
     given = {
         "fields": [{"default": 1, "type": {"type": "int"}, "name": "a"}],
         "name": "x.R",
@@ -102,7 +102,7 @@ def test_a_schema_is_stored_in_the_form_of_javas_library() -> None:
         ),
     ],
 )
-def test_a_schema_is_found_as_javas_library_writes_it(given: object, written: object) -> None:
+def test_a_schema_is_found_when_formatted_by_the_java_library(given: object, written: object) -> None:
     """`written` is what Avro 1.12 for Java makes of `given`."""
     assert parse("AVRO", json.dumps(given)).identity == parse("AVRO", json.dumps(written)).identity
 
@@ -112,7 +112,7 @@ def test_a_referenced_type_stays_a_name() -> None:
     assert json.loads(parsed.text) == record(bed="w.Bed")
 
 
-def test_only_the_normalized_form_ignores_the_order_of_properties() -> None:
+def test_only_the_normalized_form_ignores_property_order() -> None:
     first, second = (
         parse("AVRO", json.dumps(record() | each)) for each in ({"x": 1, "y": 2}, {"y": 2, "x": 1})
     )
@@ -127,6 +127,6 @@ def test_types_that_are_shared_exponentially_often_are_compared_once() -> None:
     assert broken("AVRO", schema, schema) == ""
 
 
-def test_a_deeply_nested_schema_is_refused() -> None:
+def test_a_deeply_nested_schema_is_rejected() -> None:
     with pytest.raises(InvalidSchema, match="levels"):
         parse("AVRO", '{"type":"array","items":' * 50_000 + '"int"' + "}" * 50_000)

@@ -1,4 +1,4 @@
-"""All work that grows with the product of two sizes counts, so that no schema keeps a registry busy."""
+"""Tests that all quadratic work counts against the budget, so that no schema can tie up a registry."""
 
 import json
 from typing import Any
@@ -36,6 +36,6 @@ def test_work_within_one_step_is_counted(name: str) -> None:
         compare(parse(kind, json.dumps(reader)), parse(kind, json.dumps(writer)), Budget(1_500))
 
 
-def test_a_namespace_is_short_because_each_of_its_types_has_a_copy() -> None:
+def test_namespace_length_is_limited_because_each_type_copies_it() -> None:
     with pytest.raises(InvalidSchema, match="more than 1000 characters"):
         parse("AVRO", json.dumps(record() | {"namespace": "n" * 1_000}))

@@ -1,4 +1,4 @@
-"""The parser and the JSON of messages."""
+"""Tests for the HL7 parser and the JSON representation of messages."""
 
 import json
 from typing import Any
@@ -22,7 +22,7 @@ def test_a_message_is_written_back_byte_for_byte(data: bytes) -> None:
     assert Message.parse(data).to_bytes() == through_json(data) == data
 
 
-def test_the_json_has_names_and_a_list_for_each_field_that_may_repeat() -> None:
+def test_json_uses_field_names_and_lists_for_repeatable_fields() -> None:
     pid = to_json(Message.parse(admission()))["segments"][2]
     assert pid["names"] == [{"family": "Doe", "given": "Jane"}]
     assert pid["ids"][0] == {"id": "77", "authority": "STATE", "type": "SS"}
@@ -42,7 +42,7 @@ def test_escapes_are_resolved(written: str, meant: str) -> None:
     assert Message.parse(admission(name=written)).get("PID-5") == meant
 
 
-def test_a_changed_value_replaces_its_old_spelling_and_can_not_add_a_segment() -> None:
+def test_a_changed_value_replaces_the_old_spelling_and_cannot_inject_a_segment() -> None:
     value = to_json(Message.parse(admission(name=r"\X41\nn")))
     value["segments"][2]["names"][0]["family"] = "a|b\rZZZ|c"
     message = Message.parse(from_json(value).to_bytes())
@@ -50,7 +50,7 @@ def test_a_changed_value_replaces_its_old_spelling_and_can_not_add_a_segment() -
 
 
 @pytest.mark.parametrize(("charset", "encoding"), [("", "utf-8"), ("", "latin-1"), ("8859/2", "iso8859-2")])
-def test_the_character_set_is_that_of_msh_18_or_is_recognized(charset: str, encoding: str) -> None:
+def test_the_character_set_is_read_from_msh_18_or_detected(charset: str, encoding: str) -> None:
     data = admission(name="Müller", charset=charset).decode().encode(encoding)
     assert Message.parse(data).get("PID-5") == "Müller"
 
@@ -83,7 +83,7 @@ def test_the_error_for_an_invalid_message_does_not_quote_it(data: bytes) -> None
         {"segment": "PID", "9" * 12: ""},
     ],
 )
-def test_wrong_json_is_refused(segment: Any) -> None:
+def test_invalid_json_is_rejected(segment: Any) -> None:
     with pytest.raises(Hl7Error):
         from_json({"segments": [{"segment": "MSH"}, segment]})
 
@@ -91,14 +91,14 @@ def test_wrong_json_is_refused(segment: Any) -> None:
 @pytest.mark.parametrize(
     ("end", "text"), [("\r", "Result:\nNEG"), ("\r\n", "a\nMRI\nb"), ("\n", "a\nMRI\nb")]
 )
-def test_a_line_of_a_text_that_looks_like_a_name_begins_no_segment(end: str, text: str) -> None:
+def test_a_text_line_that_looks_like_a_segment_name_does_not_start_a_segment(end: str, text: str) -> None:
     message = Message.from_text(f"MSH|^~\\&{end}OBX|1|TX|||{text}|mg{end}ROL|1{end}")
     assert [message.get(each) for each in ("OBX-5", "OBX-6", "ROL-1")] == [text, "mg", "1"]
 
 
 @given(ANY_BYTES)
 @settings(max_examples=100)
-def test_any_bytes_are_refused_or_written_back(data: bytes) -> None:
+def test_arbitrary_bytes_are_either_rejected_or_round_trip_unchanged(data: bytes) -> None:
     try:
         message = Message.parse(data)
     except Hl7Error:
@@ -106,25 +106,25 @@ def test_any_bytes_are_refused_or_written_back(data: bytes) -> None:
     assert message.to_bytes() == through_json(data) == data
 
 
-def test_a_name_has_one_shape_whatever_the_sender_puts_into_it() -> None:
+def test_a_name_has_the_same_shape_whatever_the_sender_puts_in_it() -> None:
     data = admission(name="de Mar&de&Mar").replace(b"|F|", b"|F^female~U|")
     pid = to_json(Message.parse(data))["segments"][2]
     assert (pid["names"][0]["family"], pid["sex"], through_json(data)) == ("de Mar", "F", data)
 
 
-def test_formatting_stays_in_an_edited_text() -> None:
+def test_formatting_is_preserved_in_edited_text() -> None:
     value = to_json(Message.parse(admission(name="\\H\\high\\N\\")))
     value["segments"][2]["names"][0]["family"] += " a\\b"
     assert from_json(value).to_bytes() == admission(name=r"\H\high\N\ a\E\b")
 
 
-def test_an_edited_character_set_decides_the_bytes() -> None:
+def test_editing_the_character_set_changes_the_encoding() -> None:
     value = to_json(Message.parse(admission(name="Zoë").decode().encode("latin-1")))
     value["segments"][0]["character_set"] = "UNICODE UTF-8"
     assert from_json(value).to_bytes() == admission(name="Zoë", charset="UNICODE UTF-8")
 
 
-def test_a_message_stops_naming_ascii_when_an_edit_adds_another_character() -> None:
+def test_a_message_stops_declaring_ascii_when_an_edit_adds_a_non_ascii_character() -> None:
     value = to_json(Message.parse(admission(name="Zoe", charset="ASCII")))
     value["segments"][2]["names"][0]["family"] = "Zoë"
     assert from_json(value).to_bytes() == admission(name="Zoë", charset="UNICODE UTF-8")
@@ -132,7 +132,7 @@ def test_a_message_stops_naming_ascii_when_an_edit_adds_another_character() -> N
 
 @given(st.text("a^&~", max_size=8))
 @example("&a^a&a~a^a~a")
-def test_a_field_without_a_known_type_has_one_shape(field: str) -> None:
+def test_a_field_of_unknown_type_has_a_consistent_shape(field: str) -> None:
     data = f"MSH|^~\\&\rOBX|||||{field}\rZPI|{field}\rPID|||||{field}\rNTE|||{field}\r".encode()
     _, result, custom, *_ = to_json(Message.parse(data))["segments"]
     texts = [Message.parse(data).value(repetition) for repetition in field.split("~")]

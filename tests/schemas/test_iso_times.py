@@ -1,4 +1,5 @@
-"""Known instants, written in real-world styles, go through every caller of the ISO 8601 parser."""
+"""Tests that pass known instants, written in real-world styles, through every caller of the ISO 8601
+parser."""
 
 import io
 from collections.abc import Callable
@@ -159,7 +160,7 @@ SEEDS = pytest.mark.parametrize("seed", blocks(5, quick=1))
 
 @SEEDS
 @pytest.mark.parametrize("name", TIMESTAMP_CALLERS)
-def test_each_supported_style_of_timestamp_gives_the_same_instant(name: str, seed: int) -> None:
+def test_all_supported_timestamp_styles_parse_to_the_same_instant(name: str, seed: int) -> None:
     caller = TIMESTAMP_CALLERS[name]
     random = Random(seed)
     for clock, precision_ms in list(CLOCKS.items()) * 20:
@@ -173,7 +174,7 @@ def test_each_supported_style_of_timestamp_gives_the_same_instant(name: str, see
 
 @SEEDS
 @pytest.mark.parametrize("name", TIMESTAMP_CALLERS)
-def test_each_other_style_of_timestamp_is_an_error(name: str, seed: int) -> None:
+def test_unsupported_timestamp_styles_are_rejected(name: str, seed: int) -> None:
     styles = [
         *WRONG_DAYS,
         *(f"{day}T{{t:%H:%M:%S}}" for day in WRONG_DAYS),
@@ -190,7 +191,7 @@ def test_each_other_style_of_timestamp_is_an_error(name: str, seed: int) -> None
 
 @SEEDS
 @pytest.mark.parametrize("name", DATE_CALLERS)
-def test_a_date_is_the_same_day_or_an_error(name: str, seed: int) -> None:
+def test_a_date_is_either_parsed_correctly_or_rejected(name: str, seed: int) -> None:
     random = Random(seed)
     for style in [*DAYS, *WRONG_DAYS] * 20:
         moment = instant(random)
@@ -200,7 +201,7 @@ def test_a_date_is_the_same_day_or_an_error(name: str, seed: int) -> None:
 
 @SEEDS
 @pytest.mark.parametrize("name", TIME_CALLERS)
-def test_a_time_of_day_is_the_same_time_or_an_error(name: str, seed: int) -> None:
+def test_a_time_of_day_is_either_parsed_correctly_or_rejected(name: str, seed: int) -> None:
     random = Random(seed)
     for style in [*CLOCKS, *WRONG_CLOCKS] * 20:
         moment = instant(random)
@@ -214,13 +215,13 @@ def test_a_timestamp_can_end_with_the_hour(text: str) -> None:
     assert parse_instant(text) == datetime(2026, 2, 11, 21, tzinfo=UTC)
 
 
-def test_a_range_of_times_is_not_read_as_a_time_with_an_offset() -> None:
+def test_a_time_range_is_not_parsed_as_a_time_with_an_offset() -> None:
     with pytest.raises(ValueError, match="ISO 8601"):
         parse_iso_timestamp("2026-02-11 09:00-17:00")
 
 
 @pytest.mark.parametrize("clock", ["00:00", "00:00:00", "00:00:00.000", "00:00:00Z"])
-def test_a_date_column_accepts_a_date_that_was_exported_with_midnight(clock: str) -> None:
+def test_a_date_column_accepts_a_date_exported_with_a_midnight_time(clock: str) -> None:
     assert sql_sink(sa.Date(), f"1980-05-17 {clock}") == "1980-05-17"
 
 
@@ -230,7 +231,7 @@ def test_a_date_column_rejects_any_other_time_of_day(clock: str) -> None:
         sql_sink(sa.Date(), f"1980-05-17 {clock}")
 
 
-def test_milliseconds_since_1970_need_13_digits_in_a_command() -> None:
+def test_epoch_milliseconds_on_the_command_line_need_13_digits() -> None:
     assert parse_time("1770845415000", 0, UTC) == 1_770_845_415_000
     for text in ("202602112130", "20260211213015", "177084541500000"):
         with pytest.raises(ReadRefused):

@@ -1,4 +1,4 @@
-"""JSON Schemas are checked without any download, and compared by the values that they allow."""
+"""Tests for validating JSON Schemas without downloads, and for comparing them by the values they allow."""
 
 import json
 from enum import StrEnum
@@ -65,7 +65,7 @@ def tagged(tag: str, **properties: Any) -> dict[str, Any]:
         ),
     ],
 )
-def test_a_conflict_names_its_property_and_its_rule(reader: Any, writer: Any, expected: str) -> None:
+def test_a_conflict_reports_the_property_and_the_rule(reader: Any, writer: Any, expected: str) -> None:
     assert broken("JSON", reader, writer) == expected
 
 
@@ -102,23 +102,23 @@ def test_the_lenient_policy_lets_an_open_schema_gain_and_lose_an_optional_proper
         ([], "is not a schema"),
     ],
 )
-def test_an_invalid_schema_is_refused_with_the_reason(schema: Any, reason: str) -> None:
+def test_an_invalid_schema_is_rejected_with_a_reason(schema: Any, reason: str) -> None:
     with pytest.raises(InvalidSchema, match=reason):
         parse("JSON", json.dumps(schema))
 
 
 @pytest.mark.parametrize("ref", ["bed.json", "bed.json#/properties/a", "https://ward.example/bed"])
-def test_a_ref_finds_a_reference_by_its_name_or_its_id(ref: str) -> None:
+def test_a_ref_resolves_a_reference_by_name_or_id(ref: str) -> None:
     bed = json.dumps(open_(a=INT) | {"$id": "https://ward.example/bed"})
     assert parse("JSON", json.dumps({"$id": "https://lab.example/x", "$ref": ref}), [("bed.json", bed)])
 
 
-def test_a_pattern_that_backtracks_costs_linear_time() -> None:
+def test_a_backtracking_pattern_is_matched_in_linear_time() -> None:
     assert broken("JSON", {"pattern": "^(a+)+$"}, {"const": "a" * 100 + "b"}) == "$ LIMIT_NARROWED"
 
 
 @pytest.mark.integration
-def test_exponentially_many_alternatives_are_refused() -> None:
+def test_exponentially_many_alternatives_are_rejected() -> None:
     writer = {"allOf": [{"anyOf": [{"minLength": each}, {"maxLength": each}]} for each in range(60)]}
     with pytest.raises(InvalidSchema, match="too complex"):
         broken("JSON", {"minLength": 0}, writer)
@@ -137,5 +137,5 @@ def test_a_branch_of_a_pydantic_union_can_gain_an_optional_field() -> None:
     assert not broken("JSON", model_schema("a b", note=(str, "")), model_schema("a b"))
 
 
-def test_the_enum_of_a_dictionary_can_gain_a_value() -> None:
+def test_an_enum_in_a_dictionary_can_gain_a_value() -> None:
     assert not broken("JSON", model_schema("a b c"), model_schema("a b"))

@@ -1,4 +1,5 @@
-"""If we call two generated schemas compatible, then other libraries read the data of one with the other."""
+"""Tests that when we report two generated schemas as compatible, other libraries can read one's data with the
+other."""
 
 import json
 from collections.abc import Callable, Iterator
@@ -96,7 +97,7 @@ def json_value(random: Random, depth: int = 2) -> Any:
 
 @pytest.mark.integration
 @sizes(250, 5_000 * EFFORT)
-def test_a_compatible_json_schema_allows_all_values_of_the_other(count: int) -> None:
+def test_a_compatible_json_schema_accepts_all_writer_values(count: int) -> None:
     compatible = 0
     for reader, writer, random in similar_pairs(count, json_schema):
         if not conflicts("JSON", reader, writer):
@@ -166,7 +167,7 @@ def assert_same_values(read: Any, written: Any) -> None:
 
 
 @sizes(200, 5_000 * EFFORT)
-def test_a_compatible_avro_schema_reads_all_values_of_the_other(count: int) -> None:
+def test_a_compatible_avro_schema_reads_all_writer_values(count: int) -> None:
     compatible = 0
     for reader, writer, random in similar_pairs(count, avro_schema):
         try:
@@ -207,7 +208,7 @@ PROTOBUF_VALUES: dict[str, Any] = {
 
 
 @pytest.mark.slow
-def test_a_compatible_protobuf_field_reads_the_extremes_of_the_other() -> None:
+def test_a_compatible_protobuf_field_reads_extreme_writer_values() -> None:
     fields = [(label, type_) for label in ("", "optional", "repeated") for type_ in PROTOBUF_VALUES]
     files = {
         (label, type_): parse("PROTOBUF", f'syntax = "proto3"; message V {{ {label} {type_} a = 1; }}')

@@ -1,4 +1,4 @@
-"""Files of Protocol Buffers are compiled, printed and compared. Each compilation starts a process."""
+"""Tests for compiling, printing and comparing Protobuf files. Each compilation starts a process."""
 
 import pytest
 
@@ -27,7 +27,7 @@ EDITION = 'edition = "2023"; message V { int32 a = 1 [features.field_presence = 
 
 
 @pytest.mark.parametrize("text", [PROTO3, PROTO2, EDITION])
-def test_a_descriptor_is_stored_as_a_text_with_the_same_meaning(text: str) -> None:
+def test_a_descriptor_is_stored_as_equivalent_text(text: str) -> None:
     imported = [("x/u.proto", 'syntax = "proto3"; package a.b; message U {}')]
     original = parse("PROTOBUF", text, imported)
     again = parse("PROTOBUF", original.model.serialized, imported)
@@ -52,7 +52,7 @@ def test_a_descriptor_is_stored_as_a_text_with_the_same_meaning(text: str) -> No
         ),
     ],
 )
-def test_a_conflict_names_its_field_and_its_rule(reader: str, writer: str, expected: str) -> None:
+def test_a_conflict_reports_the_field_and_the_rule(reader: str, writer: str, expected: str) -> None:
     ours, theirs = (f'syntax = "proto3"; message V {{ {each} }}' for each in (reader, writer))
     assert broken("PROTOBUF", ours, theirs) == expected
 
@@ -67,12 +67,12 @@ def test_a_conflict_names_its_field_and_its_rule(reader: str, writer: str, expec
     ],
     ids=["undefined", "import", "reference", "nested"],
 )
-def test_an_invalid_file_is_refused_with_the_reason(text: str, name: str, reason: str) -> None:
+def test_an_invalid_file_is_rejected_with_a_reason(text: str, name: str, reason: str) -> None:
     with pytest.raises(InvalidSchema, match=reason):
         parse("PROTOBUF", text, [(name, "")])
 
 
-def test_a_value_of_an_enum_keeps_its_number() -> None:
+def test_an_enum_value_must_keep_its_number() -> None:
     ours, theirs = (
         f'syntax = "proto3"; enum E {{ U = 0; {each} }} message V {{ E e = 1; }}'
         for each in ("B = 1; A = 2; D = 3;", "A = 1; B = 2; C = 3;")
@@ -92,11 +92,11 @@ AS_JAVA_WRITES_IT = """syntax = "proto3"; package p; message V {
 }"""
 
 
-def test_a_schema_is_the_same_in_the_spelling_of_java() -> None:
+def test_a_schema_formatted_by_java_has_the_same_identity() -> None:
     assert parse("PROTOBUF", AS_JAVA_WRITES_IT).identity == parse("PROTOBUF", WITH_MAP).identity
 
 
-def test_a_nested_message_with_the_option_map_entry_is_a_map() -> None:
+def test_a_nested_message_with_the_map_entry_option_is_a_map() -> None:
     schema = ResolvedSchema("PROTOBUF", AS_JAVA_WRITES_IT)
     assert to_json(schema, b"\0\n\5\n\1a\x10\7") == '{"beds":{"a":7}}'
 
@@ -111,6 +111,6 @@ def test_a_nested_message_is_found_whether_or_not_its_writer_counts_maps(
     assert message.DESCRIPTOR.name == name
 
 
-def test_a_record_that_fits_two_nested_messages_is_refused() -> None:
+def test_a_record_that_fits_two_nested_messages_is_rejected() -> None:
     with pytest.raises(ValueError, match=r"p\.V\.A or p\.V\.B"):
         read_message(ResolvedSchema("PROTOBUF", WITH_MAP), bytes([4, 0, 2]))

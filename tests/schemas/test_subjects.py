@@ -1,4 +1,4 @@
-"""The commands of a registry, and the state that its records lead to."""
+"""Tests for schema registry commands and the state that their records produce."""
 
 import json
 from collections.abc import Callable
@@ -62,7 +62,7 @@ def registry() -> Registry:
     return Registry()
 
 
-def test_a_schema_has_one_id_in_all_subjects_and_one_version_in_each(registry: Registry) -> None:
+def test_a_schema_has_one_global_id_and_one_version_per_subject(registry: Registry) -> None:
     found = [
         registry.register(*each)
         for each in (("a", "int"), ("a", "long"), ("b", "long"), ("a", {"type": "int"}))
@@ -82,7 +82,7 @@ def test_a_schema_has_one_id_in_all_subjects_and_one_version_in_each(registry: R
         ("FULL_TRANSITIVE", ""),
     ],
 )
-def test_each_level_accepts_its_changes(level: str, accepted: str) -> None:
+def test_each_compatibility_level_accepts_the_expected_changes(level: str, accepted: str) -> None:
     default = ("int", {"default": 0})
     changes = {
         "required": record(a=default, b="int"),
@@ -100,7 +100,7 @@ def test_each_level_accepts_its_changes(level: str, accepted: str) -> None:
     assert [name for name, schema in changes.items() if is_accepted(schema)] == accepted.split()
 
 
-def test_a_refusal_names_the_field_the_rule_and_a_safe_change(registry: Registry) -> None:
+def test_a_rejection_reports_the_field_the_rule_and_a_safe_change(registry: Registry) -> None:
     registry.register("s", record(a="int"))
     with pytest.raises(
         Refusal, match=r"`R.b` breaks READER_FIELD_MISSING_DEFAULT_VALUE: version 1 .* a default"
@@ -108,20 +108,20 @@ def test_a_refusal_names_the_field_the_rule_and_a_safe_change(registry: Registry
         registry.register("s", record(a="int", b="int"))
 
 
-def test_the_id_of_a_deleted_schema_is_never_given_again(registry: Registry) -> None:
+def test_the_id_of_a_deleted_schema_is_never_reused(registry: Registry) -> None:
     registry.register("s", "int")
     registry.delete("s")
     assert registry.after_compaction().register("s", "string").id == 2
 
 
-def test_a_soft_deleted_schema_returns_with_its_id_as_a_new_version(registry: Registry) -> None:
+def test_reregistering_a_soft_deleted_schema_keeps_its_id_and_adds_a_version(registry: Registry) -> None:
     registry.register("s", "int")
     registry.commit(delete_version(registry.state, "s", LATEST, is_permanent=False))
     again = registry.after_compaction().register("s", "int")
     assert (again.id, again.version) == (1, 2)
 
 
-def test_a_schema_stays_while_even_a_soft_deleted_one_refers_to_it(registry: Registry) -> None:
+def test_a_schema_is_kept_while_even_a_soft_deleted_schema_references_it(registry: Registry) -> None:
     registry.register("bed", record("Bed"))
     registry.register("s", record(bed="Bed"), references=(Reference("Bed", "bed", LATEST),))
     assert code_of(lambda: registry.delete("bed")) is Code.REFERENCE_EXISTS
@@ -148,20 +148,20 @@ def test_an_import_keeps_ids_and_overwrites_nothing(registry: Registry) -> None:
     assert registry.register("other", "string").id == 71
 
 
-def test_a_read_only_subject_still_returns_the_ids_of_its_schemas(registry: Registry) -> None:
+def test_a_read_only_subject_still_returns_existing_schema_ids(registry: Registry) -> None:
     registry.register("s", "int")
     registry.commit(set_mode(registry.state, None, "readonly", is_forced=False))
     assert registry.register("s", "int").id == 1
     assert code_of(lambda: registry.register("s", "long")) is Code.NOT_PERMITTED
 
 
-def test_a_new_version_keeps_the_metadata_of_the_last(registry: Registry) -> None:
+def test_a_new_version_inherits_the_previous_metadata(registry: Registry) -> None:
     registry.register("s", "int", metadata={"properties": {"owner": "lab"}})
     assert registry.register("s", "long").property_of("owner") == "lab"
     assert registry.register("s", "long").version == 2
 
 
-def test_the_records_of_other_registries_are_understood(registry: Registry) -> None:
+def test_records_written_by_other_registries_are_understood(registry: Registry) -> None:
     key = b'{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}'
     value = {"subject": "s", "version": 1, "id": 5, "schema": '{ "type": "int" }', "deleted": False, "ts": 1}
     registry.state.apply(Record(key, json.dumps(value).encode()))
@@ -172,7 +172,7 @@ def test_the_records_of_other_registries_are_understood(registry: Registry) -> N
 
 
 @pytest.mark.parametrize("value", [b"", b"{}", b"[", b'{"subject":"t","version":1,"id":1,"schema":""}'])
-def test_a_damaged_record_changes_nothing(registry: Registry, value: bytes) -> None:
+def test_a_corrupt_record_changes_nothing(registry: Registry, value: bytes) -> None:
     version = registry.register("s", "int")
     with pytest.raises(UnknownRecord):
         registry.state.apply(Record(registry.log[0].key, value))
@@ -186,14 +186,14 @@ def foreign(subject: str, id_: int, text: str, *, magic: int = 1, **more: Any) -
     return Record(json.dumps(key).encode(), json.dumps(value).encode())
 
 
-def test_an_id_that_another_registry_gave_to_two_schemas_is_not_given_again(registry: Registry) -> None:
+def test_an_id_that_another_registry_assigned_twice_is_not_reused(registry: Registry) -> None:
     registry.commit(SubjectChange(None, [foreign("a", 7, "long"), foreign("b", 7, "string")]))
     found = [registry.register(*each) for each in (("c", "string"), ("d", "long"), ("e", "string"))]
     assert [(each.id, each.text) for each in found] == [(8, '"string"'), (9, '"long"'), (8, '"string"')]
     assert registry.state.ambiguous_ids() == [7]
 
 
-def test_the_id_of_a_skipped_record_is_not_given_again(registry: Registry) -> None:
+def test_the_id_of_a_skipped_record_is_not_reused(registry: Registry) -> None:
     with pytest.raises(UnknownRecord):
         registry.state.apply(foreign("a", 7, "<a/>", schemaType="XML"))
     assert registry.register("b", "int").id == 8
@@ -211,7 +211,7 @@ def test_a_deletion_survives_compaction_if_another_registry_spelled_the_keys_dif
     assert (state.subjects(), state.configs, state.modes) == ([], {}, {})
 
 
-def test_a_subject_keeps_its_configuration_until_it_is_deleted_for_good(registry: Registry) -> None:
+def test_a_subject_keeps_its_configuration_until_it_is_permanently_deleted(registry: Registry) -> None:
     registry.register("a", "int")
     registry.commit(set_config(registry.state, "a", {"compatibility": "FULL"}))
     registry.commit(delete_subject(registry.state, "a", is_permanent=False))

@@ -1,1 +1,1 @@
-"""Helpers that tests of several folders use."""
+"""Helpers shared by tests in several directories."""

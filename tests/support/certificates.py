@@ -1,4 +1,4 @@
-"""Certificates for tests: an authority, a server, and a client."""
+"""Test certificates for a CA, a server and a client."""
 
 import subprocess
 from collections.abc import Iterable

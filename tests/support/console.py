@@ -1,4 +1,4 @@
-"""A console in the process of the test, and a client for its pages that needs no browser."""
+"""An in-process console, and a client that reads its pages without a browser."""
 
 import asyncio
 import html

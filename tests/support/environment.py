@@ -1,6 +1,7 @@
 """The environment variables that tests inherit.
 
-Ottla, its libraries and the other systems read hundreds of variables. So tests keep only the listed ones.
+Ottla, its libraries and the other systems read hundreds of variables, so tests keep only the ones listed
+here.
 """
 
 import re

@@ -1,4 +1,5 @@
-"""A broker that requires a login and checks permissions. `root` may do everything, and `ana` nothing yet."""
+"""A broker that requires authentication and checks ACLs. `root` may do anything, and `ana` starts with no
+permissions."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

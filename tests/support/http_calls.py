@@ -1,4 +1,4 @@
-"""Sends one HTTP request with the standard library."""
+"""Send a single HTTP request with the standard library."""
 
 import json
 import ssl

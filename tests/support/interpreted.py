@@ -1,4 +1,4 @@
-"""The interpreted form of the modules that are also compiled."""
+"""Interpreted versions of the compiled modules."""
 
 import os
 import sys

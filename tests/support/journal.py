@@ -1,7 +1,7 @@
-"""A plugin of pytest that records each result in a file, so that a long run continues after an interruption.
+"""A pytest plugin that records each result in a file, so that a long run can resume after an interruption.
 
-With `--journal FILE`, tests that have already passed are not run again, except those below a path of
-`--again` that passed on another commit. `tools/docs/results.py` generates the page of results from the file.
+With `--journal FILE`, tests that have already passed are not run again, except for those under an `--again`
+path that passed on another commit. `tools/docs/results.py` generates the results page from the file.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""A broker with logins and permissions, for the tests of HTTP services."""
+"""A broker with authentication and ACLs, for testing HTTP services."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

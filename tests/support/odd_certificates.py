@@ -1,4 +1,4 @@
-"""Certificates that Java and OpenSSL accept, although `cryptography` refuses many of them."""
+"""Certificates that Java and OpenSSL accept, although `cryptography` rejects many of them."""
 
 import ssl
 from collections.abc import Sequence

@@ -1,6 +1,6 @@
-"""Run a test in a process of its own, because it changes or counts something of the whole process.
+"""Run a test in a separate process, because it changes or measures process-wide state.
 
-Brokers of fixtures run in threads beside each test. A limit for the size of files would end them.
+Fixture brokers run in threads alongside each test, so a file size limit, for example, would crash them.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""The error of an extension in Rust, such as Polars or pydantic-core."""
+"""The error raised when a Rust extension, such as Polars or pydantic-core, panics."""
 
 
 class PanicException(BaseException):

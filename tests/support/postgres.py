@@ -1,4 +1,4 @@
-"""A PostgreSQL server for tests. They need the mark `needs("postgres")`."""
+"""A PostgreSQL server for tests. Tests that use it need the mark `needs("postgres")`."""
 
 import os
 import shutil

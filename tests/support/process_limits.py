@@ -1,4 +1,4 @@
-"""Resource limits of other processes. Only Linux can read or change them."""
+"""Read and change another process's resource limits. This works only on Linux."""
 
 import resource
 import sys

@@ -1,4 +1,4 @@
-"""Reads `/metrics` with the parser of Prometheus' own Python client."""
+"""Read `/metrics` with the parser from the official Prometheus Python client."""
 
 from collections.abc import Mapping
 from contextlib import closing

@@ -1,4 +1,4 @@
-"""One configuration with encryption and logins, which Ottla and Apache Kafka both run."""
+"""A configuration with encryption and authentication that works for both Ottla and Apache Kafka."""
 
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""Shared by all tests with random histories: invariants, planted bugs that violate them, and virtual time."""
+"""Helpers for randomized tests: invariants, planted bugs that violate them, and virtual time."""
 
 import os
 from collections.abc import Callable

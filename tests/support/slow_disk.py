@@ -1,7 +1,7 @@
-"""Gives a real process a slow disk, with a preloaded library. Needs Linux and a C compiler.
+"""Slow down a real process's disk with a preloaded library. Requires Linux and a C compiler.
 
-A sync only waits, in a thread or in the kernel. Permission bits mark the files that count as not cached, and
-those whose reads or syncs fail.
+An fsync only waits, either in a thread or in the kernel. Permission bits mark the files that count as
+uncached, and the files whose reads or fsyncs fail.
 """
 
 import os

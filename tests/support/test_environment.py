@@ -1,4 +1,4 @@
-"""Tests inherit no variable that changes their result."""
+"""Check that tests don't inherit environment variables that could change their results."""
 
 import pytest
 
@@ -9,9 +9,9 @@ from tests.support.environment import isolated
     "name",
     ["SCHEMA_REGISTRY_URL", "KAFKA_OPTS", "OTTLA_PASSWORD", "http_proxy", "COLUMNS", "LC_ALL", "PGHOST"],
 )
-def test_a_setting_of_the_user_is_removed(name: str) -> None:
+def test_a_user_setting_is_removed(name: str) -> None:
     assert isolated({name: "value"}) == isolated({})
 
 
-def test_only_the_installation_of_packages_keeps_the_proxy() -> None:
+def test_the_proxy_is_kept_only_for_package_installation() -> None:
     assert isolated({"https_proxy": "http://proxy"}) == isolated({}) | {"PIP_PROXY": "http://proxy"}

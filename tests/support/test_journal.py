@@ -1,4 +1,5 @@
-"""A run with a journal continues with the tests that have not passed, and its page names all others."""
+"""Tests that a journalled run resumes with the tests that haven't passed, and that the results page lists all
+the others."""
 
 import os
 import subprocess
@@ -67,9 +68,7 @@ def changes(directory: Path, attempts: list[Result]) -> list[Change]:
 
 
 @pytest.mark.parametrize(("name", "runs"), [("test_passes", 1), ("test_is_affected", 2)])
-def test_a_test_that_has_passed_is_repeated_only_on_request(
-    attempts: list[Result], name: str, runs: int
-) -> None:
+def test_a_passed_test_is_rerun_only_on_request(attempts: list[Result], name: str, runs: int) -> None:
     assert sum(attempt.test.endswith(name) for attempt in attempts) == runs
 
 
@@ -82,25 +81,25 @@ def test_a_test_that_has_passed_is_repeated_only_on_request(
         "Failed tests\n\n- `tests/test_it.py::test_crashes`\n- `tests/test_it.py::test_fails_by_chance`",
     ],
 )
-def test_the_page_has_the_result_of_each_test(
+def test_the_page_shows_each_test_result(
     attempts: list[Result], changes: list[Change], expected: str
 ) -> None:
     assert expected in page(attempts, changes)
 
 
-def test_the_page_names_the_range_of_commits(attempts: list[Result], changes: list[Change]) -> None:
+def test_the_page_shows_the_commit_range(attempts: list[Result], changes: list[Change]) -> None:
     assert f"**Commits:** `{attempts[0].commit}` to `{changes[-1].commit}`\n" in page(attempts, changes)
 
 
-def test_the_page_of_a_run_on_one_commit_names_no_range(attempts: list[Result]) -> None:
+def test_the_page_shows_a_single_commit_without_a_range(attempts: list[Result]) -> None:
     assert f"**Commit:** `{attempts[0].commit}`\n" in page(attempts[:1], [])
 
 
-def test_the_page_names_the_kind_of_images(attempts: list[Result]) -> None:
+def test_the_page_shows_which_kind_of_images_were_used(attempts: list[Result]) -> None:
     assert "**Container images:** substitutes\n" in page(attempts, [])
 
 
-def test_the_page_of_a_run_without_containers_says_so(attempts: list[Result]) -> None:
+def test_the_page_says_when_a_run_used_no_containers(attempts: list[Result]) -> None:
     assert "**Container images:** none\n" in page([attempts[0]._replace(images="")], [])
 
 
@@ -117,12 +116,12 @@ def test_the_failure_of_a_removed_test_counts_until_a_change_fixes_it(
     assert len(without_removed([failure], [change], start_s=failure.ended_s + 1)) == count
 
 
-def test_the_page_names_no_subject_whose_tests_were_all_skipped(attempts: list[Result]) -> None:
+def test_the_page_omits_a_subject_whose_tests_were_all_skipped(attempts: list[Result]) -> None:
     skipped = attempts[0]._replace(test="tests/docs/test_kubernetes.py::test_it", outcome="skipped")
     assert "Helm chart" not in page([*attempts, skipped], [])
 
 
-def test_tests_that_ran_at_the_same_time_share_their_minutes(attempts: list[Result]) -> None:
+def test_concurrent_tests_split_the_elapsed_time(attempts: list[Result]) -> None:
     passed = attempts[0]._replace(outcome="passed", ended_s=600)
     long = passed._replace(test="tests/sim/test_it.py::test_it", duration_s=600)
     short = passed._replace(test="tests/cli/test_it.py::test_it", duration_s=240)

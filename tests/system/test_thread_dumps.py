@@ -1,4 +1,5 @@
-"""`kill -3` prints a thread dump. `tests/cli/every_command` also sends it to each service that it starts."""
+"""Tests that `kill -3` prints a thread dump. `tests/cli/every_command` also sends this signal to each service
+that it starts."""
 
 import os
 import signal

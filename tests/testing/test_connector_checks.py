@@ -1,4 +1,4 @@
-"""The checks of connectors find planted bugs."""
+"""Tests that the connector checks detect planted bugs."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -73,17 +73,17 @@ def test_a_correct_source_passes(source: type[Source]) -> None:
 @pytest.mark.parametrize(
     ("error", "text"), [(1, "so it loses 2"), (-1, "although it has can_resume_exactly")]
 )
-def test_an_offset_that_is_wrong_by_one_is_found(error: int, text: str) -> None:
+def test_an_off_by_one_offset_is_detected(error: int, text: str) -> None:
     with pytest.raises(AssertionError, match=text):
         check_source(Counter, lambda: filled(error=error), [1, 2, 3])
 
 
-def test_an_acknowledgement_before_the_record_is_durable_is_found() -> None:
+def test_acknowledging_before_the_record_is_durable_is_detected() -> None:
     with pytest.raises(AssertionError, match="so it loses 1"):
         check_source(Subscriber, lambda: filled(acknowledges_early=True), [1, 2, 3])
 
 
-def test_a_source_that_does_not_stop_is_found() -> None:
+def test_a_source_that_does_not_stop_is_detected() -> None:
     released = asyncio.Event()
 
     class Stubborn(Subscriber):
@@ -101,13 +101,13 @@ class Positioned(Source):
         return [SourceRecord(topic="t", value=1, source_partition={}, source_offset={"at": QUEUE[0]})]
 
 
-def test_a_driver_refuses_an_offset_that_a_worker_refuses() -> None:
+def test_a_driver_rejects_the_same_offsets_as_a_worker() -> None:
     QUEUE[:] = [[1]]
     with SourceDriver(Positioned, {}) as source, pytest.raises(ConnectError, match="field at has type list"):
         source.read(1)
 
 
-def test_an_offset_can_have_a_file_name_that_is_not_utf_8() -> None:
+def test_an_offset_can_contain_a_non_utf_8_file_name() -> None:
     QUEUE[:] = ["\udcff.csv"]
     with SourceDriver(Positioned, {}) as source:
         source.read(1)
@@ -119,12 +119,12 @@ def test_a_correct_sink_passes() -> None:
     check_sink(Buffering, filled, ["a", "b"], lambda: TARGET)
 
 
-def test_a_sink_that_does_not_flush_is_found() -> None:
+def test_a_sink_that_does_not_flush_is_detected() -> None:
     with pytest.raises(AssertionError, match="'a' is not in the target after `flush`"):
         check_sink(Buffering, lambda: filled(flushes=False), ["a", "b"], lambda: TARGET)
 
 
-def test_wrong_stored_offsets_are_found() -> None:
+def test_incorrect_stored_offsets_are_detected() -> None:
     with pytest.raises(AssertionError, match="although the sink has `stored_offsets`"):
         check_sink(Forgetful, filled, ["a", "b"], lambda: TARGET)
 
@@ -150,7 +150,7 @@ class SavingAtClose(Buffering):
         return dict.fromkeys(partitions, max(offsets, default=0))
 
 
-def test_a_sink_that_is_only_right_after_its_close_is_found() -> None:
+def test_a_sink_that_saves_only_on_close_is_detected() -> None:
     def target() -> list[str]:
         return [each for each in TARGET if " " not in each]
 
@@ -160,7 +160,7 @@ def test_a_sink_that_is_only_right_after_its_close_is_found() -> None:
 
 
 @pytest.mark.parametrize("field", [float("nan"), "x" * 2**20], ids=["nan", "long"])
-def test_an_offset_that_could_not_be_stored_is_refused_with_its_record(field: Any) -> None:
+def test_an_unstorable_offset_is_rejected_along_with_its_record(field: Any) -> None:
     class Odd(Source):
         def poll(self) -> list[SourceRecord]:
             return [SourceRecord(topic="t", value=1, source_partition={}, source_offset={"at": field})]

@@ -1,4 +1,4 @@
-"""A broker that fails does not hang the tests that use it."""
+"""Tests that a failing broker doesn't hang the tests that use it."""
 
 import asyncio
 import socket
@@ -41,18 +41,18 @@ def test_a_halted_broker_closes_its_port_and_raises_the_reason() -> None:
         use_broker()
 
 
-def test_a_halt_during_the_stop_raises_the_reason() -> None:
+def test_a_halt_during_shutdown_raises_the_reason() -> None:
     with pytest.raises(RuntimeError, match=r"The broker has ended: .*a bug"), running_node() as (node, _, _):
         break_core(node)
 
 
-def test_a_halt_during_the_start_raises_the_reason(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_halt_during_startup_raises_the_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ottla.server.node.roles.quorum_replica.RaftCore", FailingCore)
     with pytest.raises(RuntimeError, match=r"The broker has ended: .*a bug"), broker():
         pass
 
 
-def test_a_stop_that_does_not_end_names_what_is_pending(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hung_shutdown_reports_what_is_pending(monkeypatch: pytest.MonkeyPatch) -> None:
     async def wait_forever(_: BrokerServer) -> None:
         await asyncio.Event().wait()
 

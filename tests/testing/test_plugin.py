@@ -1,4 +1,5 @@
-"""Installing Ottla loads its pytest plug-in everywhere, so it must not affect tests that don't use it."""
+"""Tests that Ottla's pytest plug-in, which loads wherever Ottla is installed, doesn't affect tests that don't
+use it."""
 
 import subprocess
 import sys

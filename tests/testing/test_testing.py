@@ -1,4 +1,4 @@
-"""`ottla.testing` provides brokers for the tests of applications."""
+"""Tests for the brokers that `ottla.testing` provides for application tests."""
 
 import asyncio
 import socket
@@ -52,13 +52,13 @@ def test_clients_can_connect(kafka: Kafka, kafka_topic: str) -> None:
     assert message.value() == b"hello"
 
 
-def test_the_error_of_a_read_that_times_out_has_the_number_of_records(kafka: Kafka, kafka_topic: str) -> None:
+def test_a_read_timeout_error_reports_the_record_count(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, b"1")
     with pytest.raises(TimeoutError, match=rf"Topic {kafka_topic} has 1 of 2 records after 0\.2 s"):
         kafka.read(kafka_topic, 2, timeout_ms=200)
 
 
-def test_the_error_of_a_read_names_a_missing_topic(kafka: Kafka) -> None:
+def test_a_read_error_names_the_missing_topic(kafka: Kafka) -> None:
     with pytest.raises(TimeoutError, match="Topic absent does not exist"):
         kafka.read("absent", 1, timeout_ms=200)
 
@@ -71,7 +71,7 @@ def test_only_bytes_can_be_produced(kafka: Kafka, kafka_topic: str, value: Any, 
         kafka.produce(kafka_topic, value, key=key)
 
 
-def test_records_of_a_typed_topic_have_its_types(kafka: Kafka) -> None:
+def test_records_from_a_typed_topic_are_deserialized_to_its_types(kafka: Kafka) -> None:
     topic = kafka.topic(like=orders)
     kafka.produce(topic, Order("ana"), Order("luis"), key="doctor")
     records = kafka.read(topic, 2)
@@ -89,7 +89,7 @@ def test_records_can_have_registered_schemas(kafka: Kafka) -> None:
 
 
 @pytest.mark.parametrize("value", [Order(patient=7), {"patient": "ana"}, None])  # type: ignore[arg-type]
-def test_records_of_other_types_are_refused_at_once(kafka: Kafka, value: Any) -> None:
+def test_records_of_the_wrong_type_are_rejected_immediately(kafka: Kafka, value: Any) -> None:
     with pytest.raises(TypeError, match="orders"):
         kafka.produce(orders, value, key="doctor")
 
@@ -126,7 +126,7 @@ def test_a_service_runs_until_the_end_of_the_block(kafka: Kafka) -> None:
     assert events == ["started", "tested", "stopped"]
 
 
-def test_the_error_of_a_service_is_raised_at_the_end_of_the_block(kafka: Kafka) -> None:
+def test_a_service_error_is_raised_at_the_end_of_the_block(kafka: Kafka) -> None:
     async def serve() -> None:
         raise ZeroDivisionError
 
@@ -135,7 +135,7 @@ def test_the_error_of_a_service_is_raised_at_the_end_of_the_block(kafka: Kafka) 
 
 
 @pytest.mark.parametrize("error", [NameError("typo"), SystemExit(2)], ids=repr)
-def test_a_waiting_read_raises_the_error_of_a_service(kafka: Kafka, error: BaseException) -> None:
+def test_a_waiting_read_raises_the_service_error(kafka: Kafka, error: BaseException) -> None:
     async def serve() -> None:
         await asyncio.to_thread(kafka.produce, "results", b"first")
         raise error
@@ -154,12 +154,12 @@ def test_a_service_that_returns_does_not_fail_a_read(kafka: Kafka) -> None:
 
 
 @pytest.mark.parametrize("value", [b"first", b"second"])
-def test_a_test_does_not_see_the_records_of_another_test(kafka: Kafka, value: bytes) -> None:
+def test_a_test_does_not_see_records_from_another_test(kafka: Kafka, value: bytes) -> None:
     kafka.produce("fixed-name", value)
     assert [record.value for record in kafka.read("fixed-name")] == [value]
 
 
-def test_a_record_for_a_missing_partition_is_refused(kafka: Kafka, kafka_topic: str) -> None:
+def test_a_record_for_a_missing_partition_is_rejected(kafka: Kafka, kafka_topic: str) -> None:
     with pytest.raises(ApiError, match=r"Partition 5 of topic .* with partition count 1 is not present"):
         kafka.produce(kafka_topic, b"a", partition=5)
 
@@ -193,7 +193,7 @@ def test_several_brokers_can_run_with_different_configurations() -> None:
         wait_until(lambda: len(producer.list_topics("new", timeout=60).topics["new"].partitions), equals=3)
 
 
-def test_a_broker_stops_listening_also_after_an_exception() -> None:
+def test_a_broker_stops_listening_even_after_an_exception() -> None:
     with suppress(LookupError), broker() as running:
         port = int(running.bootstrap.rpartition(":")[2])
         raise LookupError

@@ -1,4 +1,4 @@
-"""A checkout has the same bytes on each system."""
+"""Tests that a checkout is byte-for-byte identical on every system."""
 
 import shutil
 import subprocess

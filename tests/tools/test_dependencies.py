@@ -1,4 +1,4 @@
-"""pyproject.toml lists each package once, and the pinned files agree with it."""
+"""Tests that pyproject.toml lists each package once, and that the pinned files agree with it."""
 
 import tomllib
 from collections import Counter
@@ -84,13 +84,13 @@ def test_the_frameworks_have_their_own_pins() -> None:
     assert unpinned(packages(_BASE, _GROUPS["frameworks"]), "requirements/frameworks.txt") == [], _ADVICE
 
 
-def test_the_image_has_the_packages_of_all_extras() -> None:
+def test_the_image_includes_the_packages_for_all_extras() -> None:
     assert unpinned([*packages(_BASE), *packages_of_extra("all")], "requirements/image.txt") == [], _ADVICE
 
 
 @pytest.mark.skipif(pins("constraints.txt") == pins(_LOWEST), reason="this run has the lowest versions")
 @pytest.mark.parametrize("path", ["requirements/image.txt", "requirements/image-build.txt"])
-def test_the_image_has_the_versions_that_the_tests_run(path: str) -> None:
+def test_the_image_uses_the_tested_versions(path: str) -> None:
     assert pins(path) <= pins("constraints.txt"), _ADVICE
 
 

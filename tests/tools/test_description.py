@@ -1,4 +1,4 @@
-"""The package's description and the release notes have no broken links."""
+"""Tests that the package description and the release notes have no broken links."""
 
 import re
 
@@ -18,7 +18,7 @@ def links(repository: str) -> list[str]:
     return re.findall(r"\]\((.*?)\)", description + release_notes(_CHANGELOG, __version__, repository))
 
 
-def test_each_link_names_a_file_of_the_tag() -> None:
+def test_each_link_points_to_a_file_in_the_tag() -> None:
     assert links(_REPOSITORY)
     for link in links(_REPOSITORY):
         kind = "raw" if link.endswith(".png") else "blob"
@@ -27,7 +27,7 @@ def test_each_link_names_a_file_of_the_tag() -> None:
         assert (ROOT / path.partition("#")[0]).exists()
 
 
-def test_without_a_repository_no_address_is_invented() -> None:
+def test_no_urls_are_generated_without_a_repository() -> None:
     assert not links("")
     assert not package_metadata(_README, "")["urls"]
 
@@ -38,7 +38,7 @@ def test_a_package_says_how_to_install_it_by_name() -> None:
     assert "published" not in description
 
 
-def test_the_notes_have_one_version_with_one_line_for_each_item() -> None:
+def test_release_notes_cover_one_version_with_one_line_per_item() -> None:
     assert release_notes("# Changes\n\n## 2\n\n- a\n  b\n- c\n\n## 1\n\n- d\n", "2", "") == "- a b\n- c"
 
 

@@ -1,4 +1,4 @@
-"""The generated pages of the docs agree with the code."""
+"""Tests that the generated documentation pages agree with the code."""
 
 import tomllib
 
@@ -17,7 +17,7 @@ def test_all_generated_pages_are_up_to_date() -> None:
     assert not stale, "run `make docs`"
 
 
-def test_exactly_the_supported_keys_have_a_description() -> None:
+def test_descriptions_cover_exactly_the_supported_settings() -> None:
     described = tomllib.loads(
         (ROOT / "src/ottla/server/config/descriptions.toml").read_text(encoding="utf-8")
     )

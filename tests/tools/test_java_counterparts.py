@@ -1,4 +1,5 @@
-"""The API references name the Java counterpart of each class and operator, as "Java: `KStream.map`"."""
+"""Tests that the API references name the Java counterpart of each class and operator, as in "Java:
+`KStream.map`"."""
 
 import re
 from collections import defaultdict
@@ -57,13 +58,13 @@ def test_each_class_and_operator_names_its_counterpart_or_has_none(part: str) ->
 
 
 @pytest.mark.parametrize("part", _WITHOUT_COUNTERPART)
-def test_a_reference_has_no_internal_method(part: str) -> None:
+def test_the_reference_omits_internal_methods(part: str) -> None:
     assert ":meta private:" not in reference(part)
 
 
 @pytest.mark.integration
 @pytest.mark.needs("kafka", "kafka-streams-test-utils")
-def test_each_counterpart_is_in_the_jars_of_kafka() -> None:
+def test_each_counterpart_exists_in_the_kafka_jars() -> None:
     files = class_files({name.partition(".")[0] for name in java_names()})
 
     def exists(name: str) -> bool:

@@ -1,4 +1,4 @@
-"""The published site installs Ottla by name, while the checkout says that nothing is published."""
+"""Tests that the published site installs Ottla by name, while the checkout says that nothing is published."""
 
 import re
 
@@ -23,7 +23,7 @@ def test_only_the_checkout_says_that_nothing_is_published(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", FIRST_PAGES)
-def test_a_published_first_page_starts_with_pip_and_needs_no_checkout(name: str) -> None:
+def test_a_published_introductory_page_starts_with_pip_and_needs_no_checkout(name: str) -> None:
     first, *others = re.findall(r"```sh\n(.*?)```", published(name, page(name)), re.DOTALL)
     assert first == 'pip install "ottla[server]"\n'
     assert not re.search("make |bin/", "".join(others))

@@ -1,4 +1,4 @@
-"""Splitting CI into shards never drops a test."""
+"""Check that splitting CI into shards never drops a test."""
 
 import json
 import re

@@ -1,4 +1,5 @@
-"""The pages list all names that scripts use. test_generated_pages.py fails if a listed name changes."""
+"""Tests that the pages list every name that scripts rely on. test_generated_pages.py fails if a listed name
+changes."""
 
 import re
 
@@ -24,7 +25,7 @@ def test_each_command_that_prints_json_has_its_fields_listed() -> None:
 
 
 @pytest.mark.parametrize("page", ["operations/status.md", "es/operations/status.md"])
-def test_the_page_of_status_describes_each_of_its_fields(page: str) -> None:
+def test_the_status_page_describes_every_json_field(page: str) -> None:
     fields = names_in(text_after("stable-names.md", "| `status` |").splitlines()[0])
     assert fields <= names_in(text_after(page, "## JSON"))
 

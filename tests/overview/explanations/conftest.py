@@ -1,4 +1,4 @@
-"""Runs the commands that explanations suggest."""
+"""Fixtures that run the commands suggested by explanations."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""Causes a situation in a simulated cluster, and returns its explanation."""
+"""Set up a situation in a simulated cluster and return its explanation."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -1,4 +1,4 @@
-"""Explanations need nothing that only Ottla's nodes have."""
+"""Tests that explanations don't depend on Ottla-specific features."""
 
 import json
 from pathlib import Path
@@ -15,7 +15,7 @@ from tests.support.waiting import wait_until
 pytestmark = [pytest.mark.slow, pytest.mark.needs("kafka")]
 
 
-def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(
+def test_groups_transactions_and_replicas_are_explained_on_apache_kafka(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with apache_cluster(tmp_path, brokers=2) as nodes:

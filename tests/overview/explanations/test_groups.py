@@ -1,4 +1,4 @@
-"""Why a group does not advance, and why it rebalanced."""
+"""Tests for explaining why a group isn't making progress and why it rebalanced."""
 
 import asyncio
 from contextlib import AsyncExitStack
@@ -36,7 +36,7 @@ async def write_old(cluster: SmallCluster, count: int, partition: int = 0) -> No
     ("offset", "deleted", "cause"),
     [(5, 0, "caught-up"), (2, 0, "no-members"), (2, 4, "records-deleted"), (9, 0, "offset-beyond-end")],
 )
-def test_the_offset_of_a_group_without_members_decides(
+def test_the_explanation_for_an_empty_group_depends_on_its_offset(
     commands_work: Verify, offset: int, deleted: int, cause: str
 ) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
@@ -65,7 +65,7 @@ def test_a_member_that_commits_nothing_is_named_with_its_next_record(
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 @pytest.mark.parametrize("leaves", [True, False])
-def test_a_service_that_crashes_and_rejoins_is_stalled_at_every_moment(protocol: str, leaves: bool) -> None:
+def test_a_service_in_a_crash_loop_is_consistently_reported_as_stalled(protocol: str, leaves: bool) -> None:
     async def crash_loop(cluster: SmallCluster, stop: asyncio.Event) -> None:
         while not stop.is_set():
             async with member(cluster, group_protocol=protocol) as consumer:
@@ -91,7 +91,7 @@ def test_a_service_that_crashes_and_rejoins_is_stalled_at_every_moment(protocol:
     in_a_cluster(check)
 
 
-def test_a_static_member_that_has_shut_down_is_not_taken_for_a_rebalance(commands_work: Verify) -> None:
+def test_a_stopped_static_member_is_not_mistaken_for_a_rebalance(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=5, offset=2)
         async with member(cluster, group_instance_id="ward-1"):
@@ -103,7 +103,7 @@ def test_a_static_member_that_has_shut_down_is_not_taken_for_a_rebalance(command
     commands_work(found)
 
 
-def test_groups_without_members_share_one_answer(commands_work: Verify) -> None:
+def test_empty_groups_share_one_answer(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=5, offset=2)
         await alter_offsets(cluster.client, "x-ray", {ORDERS: 4})
@@ -115,7 +115,7 @@ def test_groups_without_members_share_one_answer(commands_work: Verify) -> None:
     commands_work(found)
 
 
-def test_young_records_that_wait_for_a_commit_are_no_problem() -> None:
+def test_recent_uncommitted_records_are_not_a_problem() -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=5, offset=2)
         await stack.enter_async_context(member(cluster))
@@ -134,7 +134,9 @@ def test_a_group_that_never_commits_has_an_unknown_lag() -> None:
 
 
 @pytest.mark.parametrize(("has_offset", "severity"), [(False, Severity.UNKNOWN), (True, Severity.INFO)])
-def test_only_an_offset_tells_restarts_from_a_crash_loop(*, has_offset: bool, severity: Severity) -> None:
+def test_only_a_committed_offset_distinguishes_restarts_from_a_crash_loop(
+    *, has_offset: bool, severity: Severity
+) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await (committed(cluster, records=1, offset=1) if has_offset else cluster.produce(1))
         for _restart in range(3):
@@ -146,7 +148,7 @@ def test_only_an_offset_tells_restarts_from_a_crash_loop(*, has_offset: bool, se
 
 
 @pytest.mark.parametrize(("written", "cause"), [(0, "advancing"), (5, "too-slow")])
-def test_the_rates_of_reading_and_writing_are_compared(written: int, cause: str) -> None:
+def test_read_and_write_rates_are_compared(written: int, cause: str) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await write_old(cluster, 5)
         await alter_offsets(cluster.client, "ward", {ORDERS: 1})
@@ -160,7 +162,7 @@ def test_the_rates_of_reading_and_writing_are_compared(written: int, cause: str)
     assert f"processed 2 records, and {written} were written" in explained(situation, cause).evidence[0]
 
 
-def test_a_new_partition_has_no_owner_at_first(commands_work: Verify) -> None:
+def test_a_new_partition_is_initially_unassigned(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await stack.enter_async_context(member(cluster, group_protocol="classic"))
         await cluster.client.call(create_partitions({ORDERS.topic: 2}))
@@ -173,7 +175,9 @@ def test_a_new_partition_has_no_owner_at_first(commands_work: Verify) -> None:
 
 
 @pytest.mark.parametrize(("exists", "cause"), [(False, "topic-missing"), (True, "topic-abandoned")])
-def test_a_member_reads_another_topic(commands_work: Verify, exists: bool, cause: str) -> None:
+def test_a_member_subscribed_to_another_topic_is_explained(
+    commands_work: Verify, exists: bool, cause: str
+) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=5, offset=2)
         if exists:
@@ -213,7 +217,7 @@ def test_a_group_cannot_read_an_offline_partition(commands_work: Verify) -> None
     )
 
 
-def test_a_group_whose_partition_of_the_offsets_topic_is_offline_has_no_coordinator(
+def test_a_group_has_no_coordinator_while_its_offsets_partition_is_offline(
     commands_work: Verify,
 ) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
@@ -249,7 +253,7 @@ def test_a_rebalance_waits_for_a_member_that_keeps_its_partitions() -> None:
 
 
 @pytest.mark.parametrize(("times", "severity"), [(1, None), (3, Severity.WARNING)])
-def test_slow_processing_is_the_cause_although_the_member_has_joined_again(
+def test_slow_processing_is_still_the_cause_after_the_member_rejoins(
     commands_work: Verify, times: int, severity: Severity | None
 ) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
@@ -272,7 +276,9 @@ def test_slow_processing_is_the_cause_although_the_member_has_joined_again(
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 @pytest.mark.slow
 @pytest.mark.parametrize(("leaves", "cause"), [(True, "member-left"), (False, "session-expired")])
-def test_a_member_that_left_is_told_from_one_that_vanished(protocol: str, leaves: bool, cause: str) -> None:
+def test_a_member_that_left_is_distinguished_from_one_that_vanished(
+    protocol: str, leaves: bool, cause: str
+) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         timeout = {"session_timeout_ms": 6_000} if protocol == "classic" else {}
         consumer = await stack.enter_async_context(member(cluster, group_protocol=protocol, **timeout))
@@ -289,7 +295,7 @@ def test_a_member_that_left_is_told_from_one_that_vanished(protocol: str, leaves
 
 
 @pytest.mark.parametrize(("grows", "cause"), [(False, "member-joined"), (True, "topics-changed")])
-def test_a_rebalance_without_a_failure_is_no_problem(grows: bool, cause: str) -> None:
+def test_a_rebalance_without_a_failure_is_not_a_problem(grows: bool, cause: str) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await stack.enter_async_context(member(cluster, group_protocol="consumer"))
         if grows:
@@ -300,7 +306,7 @@ def test_a_rebalance_without_a_failure_is_no_problem(grows: bool, cause: str) ->
     assert explained(situation, cause).severity is None
 
 
-def test_a_new_subscription_is_the_cause_of_a_rebalance() -> None:
+def test_a_subscription_change_is_reported_as_the_rebalance_cause() -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_topic("bills", 1, 3))
         coordinator = await cluster.coordinator("ward")
@@ -319,7 +325,7 @@ def test_a_new_subscription_is_the_cause_of_a_rebalance() -> None:
     explained(situation, "subscription-changed")
 
 
-def test_a_member_that_keeps_a_partition_for_too_long_is_the_cause_of_a_rebalance() -> None:
+def test_holding_a_partition_too_long_is_reported_as_the_rebalance_cause() -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_partitions({ORDERS.topic: 2}))
         coordinator, epochs = await cluster.coordinator("ward"), []
@@ -341,7 +347,9 @@ def test_a_member_that_keeps_a_partition_for_too_long_is_the_cause_of_a_rebalanc
     explained(situation, "rebalance-timeout")
 
 
-def test_an_application_that_joins_topics_of_different_sizes_is_not_ready(commands_work: Verify) -> None:
+def test_an_application_joining_topics_with_different_partition_counts_is_not_ready(
+    commands_work: Verify,
+) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_topic("bills", 2, 3))
         joined = streams.Subtopology(

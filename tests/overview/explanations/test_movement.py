@@ -1,4 +1,4 @@
-"""When a group counts as standing still."""
+"""Tests for deciding when a group counts as stalled."""
 
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.overview.explanations.movement import Movements, moved
@@ -19,7 +19,7 @@ def standstill_s(*looks: PartitionProgress) -> int:
     return movements["ward"].standstill_ms(ORDERS, looks[-1], (len(looks) - 1) * 1000) // 1000
 
 
-def test_new_records_do_not_end_a_standstill_but_a_commit_does() -> None:
+def test_a_commit_ends_a_stall_but_new_records_do_not() -> None:
     assert (
         standstill_s(
             PartitionProgress(2, 5, 3, READER),
@@ -38,7 +38,7 @@ def test_new_records_do_not_end_a_standstill_but_a_commit_does() -> None:
     )
 
 
-def test_the_time_without_records_does_not_count() -> None:
+def test_time_without_pending_records_does_not_count_as_a_stall() -> None:
     assert (
         standstill_s(
             PartitionProgress(2, 2, 0, READER),
@@ -49,5 +49,5 @@ def test_the_time_without_records_does_not_count() -> None:
     )
 
 
-def test_a_member_that_joins_does_not_end_a_standstill() -> None:
+def test_a_joining_member_does_not_end_a_stall() -> None:
     assert standstill_s(*(PartitionProgress(2, 5, 3, readers) for readers in (READER, (), READER))) == 2

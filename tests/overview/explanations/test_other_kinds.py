@@ -1,4 +1,4 @@
-"""Share and streams groups get the commands of their own tools."""
+"""Tests that explanations for share groups and streams groups suggest the matching tools."""
 
 import asyncio
 import json
@@ -30,7 +30,7 @@ def run_suggested(answer: Any, tool: str, capsys: pytest.CaptureFixture[str]) ->
     return capsys.readouterr().out
 
 
-def test_a_share_group_beyond_the_end_can_be_reset(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_share_group_beyond_the_log_end_can_be_reset(capsys: pytest.CaptureFixture[str]) -> None:
     with broker() as kafka:
         topic = kafka.topic()
         with Admin(bootstrap_servers=kafka.bootstrap) as admin:

@@ -1,4 +1,4 @@
-"""Whether a group advances, after the console has looked at it for some time."""
+"""Tests for judging a group's progress after the console has observed it for a while."""
 
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.overview.explanations.explanation import Explanation
@@ -28,7 +28,7 @@ def answer(looks: dict[int, PartitionProgress], protocol: str = "consumer") -> E
     return found
 
 
-def test_an_earlier_commit_does_not_show_that_a_group_still_advances() -> None:
+def test_an_earlier_commit_does_not_prove_that_a_group_is_still_advancing() -> None:
     looks = {0: PartitionProgress(1, 5, 4, READER, 0), 5: PartitionProgress(5, 6, 1, READER, 100)}
     assert answer(looks).cause == "advancing"
     assert answer(looks | {38: PartitionProgress(5, 40, 35, READER, 33_000)}).answer == (
@@ -37,28 +37,28 @@ def test_an_earlier_commit_does_not_show_that_a_group_still_advances() -> None:
     )
 
 
-def test_records_with_a_timestamp_in_the_future_wait_like_others() -> None:
+def test_records_with_future_timestamps_still_count_as_waiting() -> None:
     assert answer({0: PartitionProgress(1, 5, 4, (), 0)}).cause == "no-members"
     assert answer(dict.fromkeys((0, 60), PartitionProgress(1, 5, 4, READER, 0))).cause == "member-stuck"
 
 
-def test_a_member_is_not_called_stuck_at_an_offset_that_may_be_a_marker() -> None:
+def test_a_member_is_not_reported_as_stuck_at_an_offset_that_may_be_a_marker() -> None:
     found = answer(dict.fromkeys((0, 600), PartitionProgress(1, 2, 1, READER).unreadable()))
     assert (found.severity, "just be a transaction marker" in found.evidence[0]) == (None, True)
 
 
-def test_consumers_that_assign_partitions_themselves_advance_while_they_commit() -> None:
+def test_manually_assigned_consumers_count_as_advancing_while_they_commit() -> None:
     looks = {0: PartitionProgress(1, 5, 4, (), 100), 5: PartitionProgress(5, 6, 1, (), 100)}
     assert answer(looks, protocol="").cause == "advancing"
     assert answer(looks | {50: looks[5]}, protocol="").cause == "no-members"
 
 
-def test_one_deleted_offset_may_be_a_marker_and_is_no_risk() -> None:
+def test_one_deleted_offset_is_not_a_risk_because_it_may_be_a_marker() -> None:
     assert answer({0: PartitionProgress(1, 2, 0, READER, 0, start=2)}).severity is Severity.INFO
     assert answer({0: PartitionProgress(1, 3, 0, READER, 0, start=3)}).severity is Severity.WARNING
 
 
-def test_a_share_group_needs_no_reset_after_records_were_deleted() -> None:
+def test_a_share_group_does_not_need_a_reset_after_records_are_deleted() -> None:
     listing = GroupListing("x-ray", "share", GroupType.SHARE, GroupState.EMPTY)
     group = GroupProgress(listing, (), {ORDERS: PartitionProgress(1, 6, 1, (), start=5)})
     (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
@@ -66,7 +66,7 @@ def test_a_share_group_needs_no_reset_after_records_were_deleted() -> None:
     assert all("--reset-offsets" not in each.command for each in found.suggestions)
 
 
-def test_the_empty_group_of_a_sink_needs_its_connector_and_no_consumers() -> None:
+def test_the_advice_for_an_empty_sink_group_points_to_its_connector() -> None:
     listing = GroupListing("connect-lab", "consumer", GroupType.CLASSIC, GroupState.EMPTY)
     group = GroupProgress(listing, (), {ORDERS: PartitionProgress(1, 5, 4, (), 0)})
     (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
@@ -86,12 +86,12 @@ def stuck_application(*inputs: TopicPartition) -> GroupFacts:
     return GroupFacts(group, 60_000, "a:9092", movements["ward"], frozenset(), (), {}, None)
 
 
-def test_a_repartition_topic_that_stands_still_alone_may_wait_for_idle() -> None:
+def test_a_lone_stalled_repartition_topic_may_be_waiting_for_the_idle_timeout() -> None:
     (found,) = explain_progress(stuck_application())
     assert "idle timeout" in " ".join(found.evidence)
 
 
-def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds_it() -> None:
+def test_a_stalled_repartition_topic_is_traced_to_the_blocking_input_record() -> None:
     held, cause = explain_progress(stuck_application(ORDERS))
     assert held.answer.startswith(
         "The steps that read ward-counts-repartition-2 wait for offset 1 of orders-0."

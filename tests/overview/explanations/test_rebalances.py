@@ -1,4 +1,4 @@
-"""Reasons that a coordinator gives only after a long history."""
+"""Tests for rebalance reasons that a coordinator reports only after a long history."""
 
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType, LastRebalance
 from ottla.overview.explanations.rebalances import explain_rebalances
@@ -8,7 +8,7 @@ from tests.server.core.groups.test_last_rebalance import reason
 from tests.server.core.groups.test_warmup import report
 
 
-def test_the_end_of_a_warmup_is_the_cause_of_a_rebalance() -> None:
+def test_a_completed_warmup_is_reported_as_the_rebalance_cause() -> None:
     application = Application(with_changelog())
     application.join("a")
     application.settle()
@@ -21,7 +21,7 @@ def test_the_end_of_a_warmup_is_the_cause_of_a_rebalance() -> None:
     assert explain_rebalances(group, history, 0, "a:9092").cause == "warmed-up"
 
 
-def test_a_share_group_gets_no_advice_about_static_members() -> None:
+def test_static_membership_is_not_suggested_for_a_share_group() -> None:
     group = GroupProgress(GroupListing("g", "share", GroupType.SHARE, GroupState.EMPTY), (), {})
     found = explain_rebalances(group, [LastRebalance(0, "Member a left the share group.")], 0, "a:9092")
     assert (found.cause, [each.text for each in found.suggestions]) == (

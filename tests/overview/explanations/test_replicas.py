@@ -1,4 +1,4 @@
-"""Why a partition is offline or under-replicated."""
+"""Tests for explaining why a partition is offline or under-replicated."""
 
 import asyncio
 import errno
@@ -33,7 +33,7 @@ def test_a_healthy_cluster_has_nothing_to_explain() -> None:
     in_a_cluster(check)
 
 
-def test_partitions_that_miss_the_same_broker_share_an_answer(commands_work: Verify) -> None:
+def test_partitions_missing_the_same_broker_share_an_answer(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_topic("more", 4, 3, configs={"min.insync.replicas": "2"}))
         await cluster.members.brokers[2].stop()
@@ -47,7 +47,7 @@ def test_partitions_that_miss_the_same_broker_share_an_answer(commands_work: Ver
     commands_work(found)
 
 
-def test_two_stopped_brokers_stop_writes() -> None:
+def test_stopping_two_brokers_blocks_writes() -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         for machine in cluster.members.brokers[1:]:
             await machine.stop()
@@ -56,7 +56,9 @@ def test_two_stopped_brokers_stop_writes() -> None:
     assert explained(situation, "below-min-isr+broker-fenced").severity is Severity.CRITICAL
 
 
-def test_an_offline_partition_names_the_brokers_that_have_all_records(commands_work: Verify) -> None:
+def test_an_offline_partition_is_shown_with_the_brokers_that_have_all_its_records(
+    commands_work: Verify,
+) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         first, *others = cluster.members.brokers
         await first.stop()
@@ -100,7 +102,7 @@ def test_a_follower_that_cannot_reach_its_leader_is_shown_with_its_offset(comman
     commands_work(found)
 
 
-def test_a_failed_disk_is_named(commands_work: Verify) -> None:
+def test_a_failed_disk_is_reported(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         follower = cluster.members.brokers[0]
         follower.disk.failing_below = "/b"
@@ -133,7 +135,7 @@ async def write_batches(cluster: SmallCluster, topic: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_replica_that_a_reassignment_adds_is_no_failure(commands_work: Verify) -> None:
+def test_a_replica_added_by_a_reassignment_is_not_a_failure(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_topic("moved", assignment={0: [2]}))
         await write_batches(cluster, "moved")
@@ -148,7 +150,7 @@ def test_a_replica_that_a_reassignment_adds_is_no_failure(commands_work: Verify)
 
 
 @pytest.mark.slow
-def test_a_forgotten_throttle_is_named(commands_work: Verify) -> None:
+def test_a_forgotten_throttle_is_reported(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await throttle(cluster, ORDERS.topic)
         await cluster.members.brokers[2].stop()

@@ -1,4 +1,4 @@
-"""Why `read_committed` consumers are stuck."""
+"""Tests for explaining why `read_committed` consumers are stuck."""
 
 import asyncio
 from contextlib import AsyncExitStack
@@ -16,7 +16,7 @@ from tests.sim.small_cluster import ORDERS, SmallCluster
 pytestmark = pytest.mark.integration
 
 
-def test_a_long_transaction_is_named_with_its_producer(commands_work: Verify) -> None:
+def test_a_long_running_transaction_is_reported_with_its_producer(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await cluster.produce(3)
         await stack.enter_async_context(open_transaction(cluster))
@@ -32,7 +32,7 @@ def test_a_long_transaction_is_named_with_its_producer(commands_work: Verify) ->
     commands_work(found)
 
 
-def test_a_transaction_cannot_end_while_a_partition_refuses_its_marker() -> None:
+def test_a_transaction_cannot_complete_while_a_partition_rejects_its_marker() -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         producer = await stack.enter_async_context(open_transaction(cluster))
         orders = ConfigResource(ConfigResourceType.TOPIC, ORDERS.topic)
@@ -44,7 +44,7 @@ def test_a_transaction_cannot_end_while_a_partition_refuses_its_marker() -> None
     assert "PrepareCommit" in explained(situation, "transaction-ending").evidence[-1]
 
 
-def test_a_transaction_without_a_running_coordinator_is_not_called_hanging() -> None:
+def test_a_transaction_is_not_reported_as_hanging_while_its_coordinator_is_down() -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await stack.enter_async_context(open_transaction(cluster))
         view = await cluster.client.refresh(["__transaction_state"])

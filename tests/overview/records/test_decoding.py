@@ -1,4 +1,4 @@
-"""Formats, search and masking."""
+"""Tests for decoding, searching and masking records."""
 
 import json
 import socket
@@ -74,13 +74,13 @@ def test_data_with_a_schema_is_shown_and_searched_as_json(schema: ResolvedSchema
             assert finds(decoder, record, value=text)
 
 
-def test_indentation_does_not_multiply_the_size_of_deep_json() -> None:
+def test_indentation_does_not_inflate_deeply_nested_json() -> None:
     value = PLAIN.value(stored(data := b'{"a":[' * 100 + b"1," * 1000 + b"1" + b"]}" * 100))
     assert value is not None
     assert in_full(value, 2**30) == (data.decode(), False)
 
 
-def test_a_registry_that_is_away_is_named_as_the_reason() -> None:
+def test_an_unavailable_registry_is_reported_as_the_reason() -> None:
     with socket.socket() as unused:
         unused.bind(("127.0.0.1", 0))
         decoder = Decoder(Schemas(SchemaRegistry(f"http://127.0.0.1:{unused.getsockname()[1]}")))
@@ -106,7 +106,9 @@ def test_a_registry_that_is_away_is_named_as_the_reason() -> None:
         (stored(b"a", key=b"b"), {"key": "b", "value": "c"}, False),
     ],
 )
-def test_a_search_finds_what_people_see(record: RawRecord, search: dict[str, str], is_found: bool) -> None:
+def test_a_search_matches_the_displayed_text(
+    record: RawRecord, search: dict[str, str], is_found: bool
+) -> None:
     assert finds(PLAIN, record, **search) == is_found
 
 
@@ -114,13 +116,13 @@ def test_a_search_finds_what_people_see(record: RawRecord, search: dict[str, str
     ("rules", "data"),
     [("name", admission()), ("name", b"Doe")],
 )
-def test_a_value_in_a_format_that_has_no_rule_is_hidden(rules: str, data: bytes) -> None:
+def test_a_value_is_hidden_if_no_rule_covers_its_format(rules: str, data: bytes) -> None:
     value = masking(rules).value(stored(data))
     assert value is not None
     assert (value.text, value.data) == (MASK, None)
 
 
-def test_a_masked_key_is_not_found_and_has_no_size() -> None:
+def test_a_masked_key_is_not_searchable_and_its_size_is_hidden() -> None:
     record, decoder = stored(b"text", key=b"4711"), masking("*")
     assert decoder.show(record) == decoder.show(record._replace(key=b"1"))
     assert not finds(decoder, record, text="4711")
@@ -137,7 +139,7 @@ def test_any_bytes_are_shown_without_control_characters(data: bytes, prefix: byt
         finds(decoder, record, text="a")
 
 
-def test_the_last_header_with_a_schema_id_counts() -> None:
+def test_the_last_schema_id_header_wins() -> None:
     old, new = registered(PROTOBUF, "May"), registered(AVRO, "May")
     record = stored(new[5:])._replace(headers=((VALUE_HEADER, old[:5]), (VALUE_HEADER, new[:5])))
     assert finds(Decoder(Schemas(REGISTRY)), record, value='"birth_date": "may"')
@@ -160,7 +162,7 @@ def nested_record(fields: str) -> RawRecord:
 @pytest.mark.parametrize(
     "place", ["%s", '"one": {%s}', '"many": [{%s}]', '"named": {"a": {%s}}', '"packed": {"@type": "x/V", %s}']
 )
-def test_a_masked_protobuf_field_does_not_reveal_that_it_has_its_default_value(place: str) -> None:
+def test_a_masked_protobuf_field_does_not_reveal_whether_it_is_set_to_the_default(place: str) -> None:
     default = masking("bed, one.bed, many.bed, named.a.bed, packed.bed").show(
         nested_record(place % '"secret": 0, "bed": 7')
     )
@@ -171,19 +173,19 @@ def test_a_masked_protobuf_field_does_not_reveal_that_it_has_its_default_value(p
     assert default == other
 
 
-def test_protobuf_fields_have_the_order_of_their_schema() -> None:
+def test_protobuf_fields_are_shown_in_schema_order() -> None:
     line = json_line("t", Decoder(Schemas(REGISTRY)).show(nested_record('"bed": 7')))
     assert list(json.loads(line)["value"]) == ["secret", "bed", "many", "named"]
 
 
-def test_a_damaged_message_in_a_protobuf_any_is_named_as_the_problem() -> None:
+def test_a_corrupt_message_in_a_protobuf_any_is_reported() -> None:
     value = Decoder(Schemas(REGISTRY)).value(stored(value_of(NESTED, b"\0\x32\x08\x0a\3x/V\x12\1\xff")))
     assert value is not None
     assert value.problem == "It does not match its schema."
 
 
 @pytest.mark.parametrize("part", [b"\n", b"\n ", b" ", b"{", b"{ ", b'"', b"\\", b"</", b"PID", b"MSH"])
-def test_no_repeated_character_makes_masking_slow(part: bytes) -> None:
+def test_repeated_characters_do_not_slow_down_masking(part: bytes) -> None:
     text, began_s = "x" + (part * 20_000).decode() + "y<", time.process_time()
     for value in (admission().rstrip() + f"\rNTE|1||{text}\r".encode(), json.dumps({"a": text}).encode()):
         masking().show(stored(value))
@@ -201,7 +203,7 @@ def test_no_repeated_character_makes_masking_slow(part: bytes) -> None:
         (ResolvedSchema("JSON", '{"$ref": "#/$defs/Admitted", "$defs": {"Admitted": {}}}'), "Admitted"),
     ],
 )
-def test_data_with_a_schema_has_the_name_of_its_type(schema: ResolvedSchema, name: str) -> None:
+def test_data_with_a_schema_is_shown_with_its_type_name(schema: ResolvedSchema, name: str) -> None:
     value = masking().value(stored(registered(schema, "May 1980")))
     assert value is not None
     assert value.type_name == name
@@ -236,7 +238,7 @@ TWO_MESSAGES = ResolvedSchema(
         (TWO_MESSAGES, b"\0\x08\1\x10\1", "base64"),
     ],
 )
-def test_a_draft_that_is_not_edited_gives_the_same_value(
+def test_an_unedited_draft_encodes_to_the_original_value(
     schema: ResolvedSchema, content: bytes, format_: str
 ) -> None:
     value, schemas = value_of(schema, content), Schemas(REGISTRY)
@@ -256,14 +258,14 @@ def test_a_decimal_is_written_shown_and_found_as_a_number(number: str) -> None:
 
 
 @pytest.mark.parametrize("number", ["1.005", "1e18", "1e999999999", '"NaN"', "true"])
-def test_a_number_that_a_decimal_can_not_hold_is_refused(number: str) -> None:
+def test_a_number_that_does_not_fit_a_decimal_is_rejected(number: str) -> None:
     name = int.from_bytes(value_of(with_field(DECIMAL), b""))
     with pytest.raises(ReadRefused, match="2 decimal places"):
         encode(Draft("schema", f'{{"a": {number}}}', str(name)), Schemas(REGISTRY))
 
 
 @pytest.mark.parametrize(("type_", "datum", "object_", "text"), LOGICAL_TYPES)
-def test_a_logical_type_is_shown_as_such_and_stays_the_same_in_a_draft(
+def test_a_logical_type_is_displayed_as_such_and_round_trips_through_a_draft(
     type_: object, datum: object, object_: object, text: object
 ) -> None:
     schema, schemas = with_field(["null", type_]), Schemas(REGISTRY)
@@ -277,13 +279,13 @@ def test_a_logical_type_is_shown_as_such_and_stays_the_same_in_a_draft(
 
 
 @pytest.mark.parametrize("text", ["2026-03-01T14:30:00", "2026-03-01T14:30:00.0001Z", "soon"])
-def test_a_timestamp_without_a_zone_or_with_too_many_digits_is_refused(text: str) -> None:
+def test_a_timestamp_without_a_zone_or_with_too_many_digits_is_rejected(text: str) -> None:
     name = int.from_bytes(value_of(with_field({"type": "long", "logicalType": "timestamp-millis"}), b""))
     with pytest.raises(ReadRefused, match=r"such as 1970-01-01T00:00:00\.000Z"):
         encode(Draft("schema", json.dumps({"a": text}), str(name)), Schemas(REGISTRY))
 
 
-def test_a_line_of_json_has_no_control_characters() -> None:
+def test_a_json_line_contains_no_control_characters() -> None:
     line = json_line("t", PLAIN.show(stored('{"a": "\x9b2J"}'.encode())))
     assert (line.isascii(), json.loads(line)["value"]) == (True, {"a": "\x9b2J"})
 
@@ -293,7 +295,7 @@ def test_infinity_stays_a_number_in_a_masked_topic() -> None:
     assert draft_of(shown).text == '{"a":Infinity}'
 
 
-def test_a_pattern_that_python_lacks_is_explained() -> None:
+def test_a_pattern_that_python_does_not_support_is_explained() -> None:
     name = int.from_bytes(value_of(ResolvedSchema("JSON", json.dumps({"pattern": r"\p{L}"})), b""))
     with pytest.raises(ReadRefused, match="pattern"):
         encode(Draft("schema", '"a"', str(name)), Schemas(REGISTRY))

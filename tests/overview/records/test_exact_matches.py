@@ -1,4 +1,4 @@
-"""Keys and fields match exactly, however they were serialized."""
+"""Tests that keys and fields match exactly, however they were serialized."""
 
 import json
 
@@ -95,7 +95,9 @@ def test_a_condition_matches_only_the_exact_value_at_its_path(right: str, wrong:
         ("PID-30", []),
     ],
 )
-def test_both_forms_of_hl7_have_the_same_fields(value: bytes, path: str, expected: list[str]) -> None:
+def test_both_hl7_representations_expose_the_same_fields(
+    value: bytes, path: str, expected: list[str]
+) -> None:
     assert Fields(PLAIN.show(stored(value))).at(path) == expected
 
 

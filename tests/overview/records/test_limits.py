@@ -1,4 +1,4 @@
-"""The speed of a search, and the memory for large records. `-rP` prints the figures."""
+"""Tests for search speed and for memory use with large records. Pass `-rP` to print the measurements."""
 
 import json
 import time

@@ -1,4 +1,4 @@
-"""Reading a topic in steps."""
+"""Tests for reading a topic incrementally."""
 
 import asyncio
 from collections import deque
@@ -76,13 +76,13 @@ def test_a_search_finds_each_match_once_and_in_order(kafka: Kafka, numbers: str,
     assert texts(found.records) == NUMBERS[7::10][::step]
 
 
-def test_a_period_includes_its_start_and_not_its_end(kafka: Kafka, numbers: str) -> None:
+def test_a_time_range_includes_its_start_and_excludes_its_end(kafka: Kafka, numbers: str) -> None:
     search = Search(since_ms=T0 + 100, until_ms=T0 + 110)
     found = read_all(kafka.bootstrap, numbers, search, is_backwards=False, since_ms=T0 + 100)
     assert texts(found.records) == NUMBERS[100:110]
 
 
-def test_reading_starts_at_an_offset_of_one_partition(kafka: Kafka, numbers: str) -> None:
+def test_reading_can_start_at_an_offset_in_one_partition(kafka: Kafka, numbers: str) -> None:
     first = read_all(kafka.bootstrap, numbers, is_backwards=False, partition=1, offset=20).records[0]
     assert (first.partition, first.offset) == (1, 20)
 
@@ -94,7 +94,7 @@ def test_records_that_are_larger_than_a_fetch_are_read_backwards(kafka: Kafka) -
     assert [each[0] for each in texts(read_all(kafka.bootstrap, topic).records)] == list("543210")
 
 
-def test_the_cursor_of_a_masked_topic_does_not_depend_on_the_sizes_of_records(kafka: Kafka) -> None:
+def test_the_cursor_for_a_masked_topic_does_not_depend_on_record_sizes(kafka: Kafka) -> None:
     async def span_after_step(topic: str, cluster: Cluster) -> int:
         leaders = await Leaders.of(cluster, topic)
         cursor, _ = await open_cursor(leaders, Selection())
@@ -109,7 +109,7 @@ def test_the_cursor_of_a_masked_topic_does_not_depend_on_the_sizes_of_records(ka
     )
 
 
-def test_reading_backwards_crosses_the_gaps_of_compaction_in_few_fetches() -> None:
+def test_reading_backwards_crosses_compaction_gaps_in_few_fetches() -> None:
     offsets = [*range(300), 10**6, *range(10**9, 10**9 + 5)]
     log = [(each, build_batch([Record(each, T0, None, bytes(50))], base_offset=each)) for each in offsets]
     unread, found, fetches = Range(0, offsets[-1] + 1), deque[int](), 0
@@ -127,7 +127,7 @@ def test_reading_backwards_crosses_the_gaps_of_compaction_in_few_fetches() -> No
 
 
 @pytest.mark.parametrize("is_backwards", [True, False])
-def test_records_that_are_deleted_meanwhile_are_skipped(kafka: Kafka, is_backwards: bool) -> None:
+def test_records_deleted_during_a_read_are_skipped(kafka: Kafka, is_backwards: bool) -> None:
     kafka.produce(topic := kafka.topic(), b"a", b"b", b"c")
 
     async def read(cluster: Cluster) -> list[str]:
@@ -139,7 +139,7 @@ def test_records_that_are_deleted_meanwhile_are_skipped(kafka: Kafka, is_backwar
     assert with_cluster(kafka.bootstrap, read) == ["c"]
 
 
-def test_a_live_reader_gets_only_what_arrives(kafka: Kafka) -> None:
+def test_a_live_reader_receives_only_new_records(kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(2), b"old")
 
     async def read(cluster: Cluster) -> list[str]:
@@ -152,7 +152,7 @@ def test_a_live_reader_gets_only_what_arrives(kafka: Kafka) -> None:
     assert with_cluster(kafka.bootstrap, read) == ["new"]
 
 
-def test_a_live_reader_gets_old_timestamps_in_an_added_partition(kafka: Kafka) -> None:
+def test_a_live_reader_receives_records_with_old_timestamps_from_a_new_partition(kafka: Kafka) -> None:
     topic = kafka.topic()
 
     async def read(cluster: Cluster) -> list[str]:
@@ -195,7 +195,7 @@ def test_aborted_and_open_transactions_are_shown_only_on_request(kafka: Kafka) -
 
 
 @pytest.mark.parametrize(("offset", "reason"), [(0, "deleted"), (2, "yet"), (99, "yet")])
-def test_a_missing_record_has_a_reason(kafka: Kafka, offset: int, reason: str) -> None:
+def test_a_missing_record_is_explained(kafka: Kafka, offset: int, reason: str) -> None:
     kafka.produce(topic := kafka.topic(), b"a", b"b")
 
     async def read(cluster: Cluster) -> None:
@@ -206,7 +206,7 @@ def test_a_missing_record_has_a_reason(kafka: Kafka, offset: int, reason: str) -
         with_cluster(kafka.bootstrap, read)
 
 
-def test_a_written_key_gets_the_partition_that_producers_choose(kafka: Kafka) -> None:
+def test_a_keyed_record_goes_to_the_partition_that_a_producer_would_choose(kafka: Kafka) -> None:
     topic = kafka.topic(7)
 
     async def send(cluster: Cluster) -> tuple[int, int]:
@@ -215,19 +215,19 @@ def test_a_written_key_gets_the_partition_that_producers_choose(kafka: Kafka) ->
     assert with_cluster(kafka.bootstrap, send) == (partition_for_key(b"ana", 7), 0)
 
 
-def test_reading_creates_no_topic(kafka: Kafka) -> None:
+def test_reading_does_not_create_a_topic(kafka: Kafka) -> None:
     with pytest.raises(NotFound):
         read_all(kafka.bootstrap, "never-created")
     assert "never-created" not in with_cluster(kafka.bootstrap, lambda cluster: cluster.refresh(None)).topics
 
 
 @pytest.mark.parametrize("text", ["", "ü", "AAAA", Cursor(b"", True, True, {0: Range(-1, 5)}, 0).to_text()])
-def test_a_forged_cursor_is_refused(text: str) -> None:
+def test_a_forged_cursor_is_rejected(text: str) -> None:
     with pytest.raises(ReadRefused):
         Cursor.from_text(text)
 
 
-def test_too_many_headers_are_not_decoded(kafka: Kafka, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_record_with_too_many_headers_is_not_decoded(kafka: Kafka, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ottla.overview.records.chunks.HEADERS_MAX", 2)
     monkeypatch.setattr("ottla.client.core.admin.single_record._HEADERS_MAX", 2)
     topic = kafka.topic()

@@ -1,4 +1,4 @@
-"""Lists of the only fields to show."""
+"""Tests for allowlists of fields to show."""
 
 import json
 from collections.abc import Callable
@@ -112,7 +112,7 @@ _SECRETS = st.text("xyzñ5", min_size=4, max_size=9).map(lambda each: f"x{each}"
 
 @given(_VALUES, _SECRETS, _SECRETS)
 @settings(max_examples=60, deadline=None)
-def test_a_secret_outside_the_listed_paths_is_never_shown_and_changes_no_search(
+def test_a_secret_outside_the_listed_paths_is_never_shown_and_does_not_affect_searches(
     value: Filled, secret: str, other: str
 ) -> None:
     def observed(text: str) -> list[object]:
@@ -156,7 +156,7 @@ def test_the_key_headers_and_a_whole_value_can_be_listed_and_found() -> None:
     assert Matcher(Search("text", key="bed-7", header="x-a=1"), decoder).matching([record])
 
 
-def test_hl7_has_the_listed_fields_at_their_places_also_in_its_json() -> None:
+def test_listed_hl7_fields_keep_their_positions_in_both_text_and_json() -> None:
     expected = "MSH|^~\\&|||||||ADT^A01^ADT_A01\rPID|||77~p1|||||F\rPV1|1|I|ICU^2^7||||4^House^Greg\r"
     assert exported(showing(RULES), stored(admission()))["value"] == expected
     as_json = stored(json.dumps(to_json(Message.parse(admission()))).encode())
@@ -164,7 +164,7 @@ def test_hl7_has_the_listed_fields_at_their_places_also_in_its_json() -> None:
 
 
 @pytest.mark.parametrize("data", ODD)
-def test_the_fields_of_hl7_are_those_that_the_parser_finds(data: bytes) -> None:
+def test_shown_hl7_fields_match_the_parser(data: bytes) -> None:
     shown = Message.from_text(exported(showing("MSH-18, PID-5.2, PID-7"), stored(data))["value"])
     expected = [Message.parse(data).get("PID-5.2"), "19800203", ""]
     assert [shown.get(each) for each in ("PID-5.2", "PID-7", "PID-5.1")] == expected
@@ -186,20 +186,20 @@ def test_a_message_that_swallowed_another_is_hidden(between: bytes) -> None:
         ("header:x-*", "header:x-a, header:y, x-a", "header:x-a"),
     ],
 )
-def test_several_lists_show_what_all_of_them_allow(one: str, other: str, both: str) -> None:
+def test_multiple_allowlists_are_intersected(one: str, other: str, both: str) -> None:
     for mask in (showing(one, other).mask, showing(other, one).mask):
         assert mask is not None
         assert ", ".join(mask.rules) == both
 
 
-def test_a_dead_letter_shows_what_its_own_list_and_that_of_its_origin_allow() -> None:
+def test_a_dead_letter_shows_only_fields_allowed_by_both_its_topic_and_its_origin() -> None:
     masks = DisplayMasks({"t": "a, b", "origin": "b, c"})
     record = stored(b'{"a": 1, "b": 2, "c": 3}', **{"__streams.errors.topic": b"origin"})
     assert exported(Decoder(Schemas(None), masks.of("t"), masks), record)["value"] == {"b": 2}
 
 
 @pytest.mark.parametrize("rules", ["", "pid-5", "a.*.b", "a*", "header:", "header:*a", "PID-5.*"])
-def test_a_wrong_rule_is_refused(rules: str) -> None:
+def test_an_invalid_rule_is_rejected(rules: str) -> None:
     with pytest.raises(ValueError, match="is not a valid rule"):
         DisplayMasks({"a": "x", "b": "y", "c": rules})
 
@@ -222,7 +222,7 @@ def test_the_most_specific_list_applies_and_a_topic_without_one_is_hidden(topic:
     assert ", ".join(mask.rules) == expected
 
 
-def test_a_receivers_response_is_hidden_although_it_is_listed() -> None:
+def test_a_receiver_response_is_hidden_even_if_it_is_listed() -> None:
     headers = {"__ottla.errors.response": b"Doe", "__ottla.errors.response.code": b"AE"}
     shown = exported(showing("header:*"), stored(None, **headers))["headers"]
     assert [header["value"] for header in shown] == [MASK, "AE"]

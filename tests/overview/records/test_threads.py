@@ -1,4 +1,4 @@
-"""The threads that decode records."""
+"""Tests for the threads that decode records."""
 
 import asyncio
 import threading
@@ -6,7 +6,7 @@ import threading
 from ottla.overview.records.threads import in_thread
 
 
-def test_decoding_that_waits_for_a_registry_leaves_threads_for_logins() -> None:
+def test_decoding_blocked_on_a_registry_does_not_starve_logins_of_threads() -> None:
     async def run() -> None:
         answered = threading.Event()
         waiting = asyncio.gather(*(in_thread(lambda: answered.wait(60)) for _ in range(40)))

@@ -1,4 +1,4 @@
-"""Searches across topics agree with a brute-force scan, for all formats, transactions and masks."""
+"""Tests that cross-topic searches agree with a brute-force scan for all formats, transactions and masks."""
 
 import json
 from collections.abc import Iterator

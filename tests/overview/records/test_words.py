@@ -1,4 +1,4 @@
-"""A word is found wherever it stands, and no search misses a record without saying so."""
+"""Tests that a word is found wherever it appears, and that a search never misses a record silently."""
 
 import json
 import time
@@ -63,7 +63,7 @@ def test_a_word_is_found_in_the_key_the_value_and_a_header(data: bytes, word: st
 
 
 @pytest.mark.parametrize("data", [b"P-44", b"XP-4", b"p-4", b"P-4a", rb'{"a": "\nP-41"}', b"P_4"])
-def test_a_word_does_not_match_a_longer_id_or_another_case(data: bytes) -> None:
+def test_word_matching_is_exact_and_case_sensitive(data: bytes) -> None:
     assert not finds(PLAIN, stored(data, data, **{"P-4": data}), word="P-4")
 
 
@@ -110,9 +110,7 @@ def test_a_condition_matches_as_typed_and_trimmed(condition: str) -> None:
     ],
     ids=lambda each: each if isinstance(each, str) else "",
 )
-def test_a_value_that_a_mask_hides_entirely_is_reported(
-    search: Search, rules: str, value: bytes, is_hidden: bool
-) -> None:
+def test_a_fully_masked_value_is_reported(search: Search, rules: str, value: bytes, is_hidden: bool) -> None:
     matcher = Matcher(search, showing(rules))
     assert not matcher.matching([stored(value)])
     assert bool(matcher.notices) == is_hidden
@@ -136,7 +134,7 @@ def test_a_hidden_key_is_reported_even_if_it_was_visible_in_another_record() -> 
 @pytest.mark.parametrize(
     "search", [Search(key="123456"), Search(word="123456"), Search(where=(Condition("key", "123456"),))]
 )
-def test_an_undecoded_avro_key_is_reported_although_it_has_the_size_of_a_long(search: Search) -> None:
+def test_an_undecoded_avro_key_is_reported_even_if_it_is_the_size_of_a_long(search: Search) -> None:
     def is_reported(decoder: Decoder, key: bytes, value: bytes) -> bool:
         matcher = Matcher(search, decoder)
         assert not matcher.matching([stored(value, key)])
@@ -158,7 +156,7 @@ def test_a_name_is_found_in_hl7_with_a_seven_bit_japanese_character_set() -> Non
     assert finds(PLAIN, record, where=(Condition("PID-5", "山田"),))
 
 
-def test_a_long_word_does_not_make_the_search_of_a_repetitive_value_slow() -> None:
+def test_searching_a_repetitive_value_for_a_long_word_is_fast() -> None:
     started_s = time.thread_time()
     assert not finds(PLAIN, stored(b"A" * 200_000), word="A" * 3_000)  # Base64 of zeros
     assert time.thread_time() - started_s < 1

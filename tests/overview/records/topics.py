@@ -1,4 +1,4 @@
-"""Writes topics with chosen times, and reads them in steps as a page does."""
+"""Write topics with chosen timestamps, and read them incrementally as a console page does."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""Generates the logs that a production cluster has after days of traffic, in seconds.
+"""Generate, in seconds, the logs that a production cluster accumulates over days of traffic.
 
 Create the topics, stop the nodes cleanly, replace their logs, and start them again:
 

@@ -1,4 +1,4 @@
-"""Replaces the logs of cleanly stopped nodes with aged ones. Works for Ottla and Apache Kafka."""
+"""Replace the logs of cleanly stopped nodes with aged ones. Works for Ottla and Apache Kafka."""
 
 import shutil
 import time

@@ -1,4 +1,4 @@
-"""Writes a segment and its indexes directly, which is many times faster than appending through a log."""
+"""Write a segment and its indexes directly, which is many times faster than appending through a log."""
 
 from collections.abc import Callable, Iterable
 from functools import cache

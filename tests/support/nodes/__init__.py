@@ -1,1 +1,1 @@
-"""Runs nodes and clusters as processes, for the tests of many folders."""
+"""Shared helpers that run nodes and clusters as processes."""

@@ -1,4 +1,4 @@
-"""Disables features of a running node."""
+"""Disable features on a running node."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest

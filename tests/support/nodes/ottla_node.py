@@ -1,4 +1,4 @@
-"""Run a node of Ottla as a separate process, with a server.properties file or only a directory."""
+"""Run an Ottla node as a separate process, from a server.properties file or just a directory."""
 
 import os
 import signal

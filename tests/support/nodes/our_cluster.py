@@ -1,4 +1,5 @@
-"""Run a cluster of Ottla, optionally with nodes of Apache Kafka. Each node is a process with free ports.
+"""Run an Ottla cluster, optionally with Apache Kafka nodes. Each node is a process that listens on free
+ports.
 
 with our_cluster(tmp_path, controllers=3, brokers=3) as cluster: ...
 with our_cluster(tmp_path, combined=3) as cluster: ...

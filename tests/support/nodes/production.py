@@ -1,4 +1,4 @@
-"""The settings that we advise for production (`deploy/docker/production/`), for Ottla and Apache Kafka."""
+"""Our recommended production settings (`deploy/docker/production/`), for Ottla and Apache Kafka."""
 
 from collections.abc import Mapping
 from typing import Any, Final

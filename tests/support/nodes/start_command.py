@@ -1,4 +1,4 @@
-"""Run `ottla start` in a process of its own."""
+"""Run `ottla start` in a separate process."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""A cluster of Apache Kafka with one controller, node 101, and brokers from node 1."""
+"""An Apache Kafka cluster with one controller (node 101) and brokers numbered from 1."""
 
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -1,4 +1,4 @@
-"""Run nodes and tools of Apache Kafka from the jars in build/kafka."""
+"""Run Apache Kafka nodes and tools from the jars in build/kafka."""
 
 import hashlib
 import signal

@@ -1,4 +1,5 @@
-"""Generates records and configurations for Connect's converters and transformations, as Java reads them."""
+"""Generate records and configurations for Connect's converters and transformations, in the form that Java
+reads."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""Run nodes of Apache Kafka in one JVM (`KafkaNodes.java`), which makes each start faster."""
+"""Run Apache Kafka nodes in a single JVM (`KafkaNodes.java`) so that they start faster."""
 
 import subprocess
 from collections.abc import Iterator

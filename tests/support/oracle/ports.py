@@ -1,7 +1,7 @@
 """Reserve free ports on this machine.
 
-A server may need seconds to bind its port. So that no other test takes the port meanwhile, a process locks
-one byte of a shared file for each port that it has chosen lately.
+A server may take seconds to bind its port. To keep other tests from taking the port in the meantime, a
+process locks one byte of a shared file for each port that it has recently chosen.
 """
 
 import fcntl

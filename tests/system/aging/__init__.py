@@ -1,1 +1,1 @@
-"""Clusters whose logs have the size and shape that they reach in production."""
+"""Tests for clusters whose logs have a production size and shape."""

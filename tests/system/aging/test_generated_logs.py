@@ -1,4 +1,4 @@
-"""Generated logs match the ones that a broker writes."""
+"""Tests that generated logs match the ones that a broker writes."""
 
 from pathlib import Path
 

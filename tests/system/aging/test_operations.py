@@ -1,4 +1,4 @@
-"""Routine operations don't pause a node for longer, or need more memory, when its logs are larger."""
+"""Tests that routine operations don't pause a node for longer or use more memory as its logs grow."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -65,5 +65,5 @@ def test_memory_does_not_grow_with_the_logs(measured: Measured, title: str) -> N
     assert large_mb - small_mb < _MEMORY_GROWTH_MB_MAX
 
 
-def test_an_election_s_truncation_delays_writes_by_less_than_a_second(measured: Measured) -> None:
+def test_truncation_after_an_election_delays_writes_by_less_than_a_second(measured: Measured) -> None:
     assert max(figures[WRITE_WAIT] for figures in measured("preferred election")) < 1000

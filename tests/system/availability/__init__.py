@@ -1,1 +1,1 @@
-"""Real nodes with the settings for production lose their process, power, network or disk."""
+"""Tests in which real nodes with production settings lose their process, power, network or disk."""

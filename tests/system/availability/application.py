@@ -1,4 +1,4 @@
-"""An idempotent producer and a consumer in a group, with default timeouts, as a program.
+"""A program that runs an idempotent producer and a group consumer with default timeouts.
 
 Its arguments are the library, the topic, and the settings of Ottla's client as JSON. It writes numbers to the
 partitions in turn. For each record it prints `acknowledged NUMBER TIME` and `received NUMBER TIME`.

@@ -1,4 +1,4 @@
-"""Three controllers and three brokers with the settings for production: fsync, TLS, logins and ACLs."""
+"""Three controllers and three brokers with production settings: fsync, TLS, authentication and ACLs."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Iterator

@@ -1,8 +1,8 @@
-"""A FUSE server whose root is one file, the image of a disk: `python disk_server.py FUSE_FD IMAGE_FD`.
+"""A FUSE server whose root is a single disk image file: `python disk_server.py FUSE_FD IMAGE_FD`.
 
-The line `hang` on standard input holds all writes and fsyncs. Any other line releases them, as does the end
-of the input: a process that waits for this disk could not even be killed. The server exits when the file is
-unmounted. The messages are those of `linux/fuse.h`, version 7.28.
+The line `hang` on standard input blocks all writes and fsyncs. Any other line releases them. So does the end
+of the input, because a process that is waiting for this disk can't even be killed. The server exits when the
+file is unmounted. The messages are defined in `linux/fuse.h`, version 7.28.
 """
 
 import errno

@@ -1,4 +1,4 @@
-"""Failures of a deployment. Each lasts for a `with` block, and is then repaired."""
+"""Failures to inject into a deployment. Each lasts for a `with` block and is then repaired."""
 
 import asyncio
 import signal

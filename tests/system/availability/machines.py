@@ -1,7 +1,7 @@
-"""Machines that are namespaces of Linux, with a network that can drop packets and disks that can hang.
+"""Machines built from Linux namespaces, with a network that can drop packets and disks that can hang.
 
-They need root. No namespace has a name, and all mounts are inside them. So the kernel removes the links,
-mounts and loop devices with the last process, also if the test is killed.
+They require root. The namespaces are anonymous and contain all the mounts, so the kernel removes the links,
+mounts and loop devices when the last process exits, even if the test is killed.
 """
 
 import ctypes

@@ -1,4 +1,5 @@
-"""Clients continue while one broker is dead or half dead, and full disks stop only the producers."""
+"""Tests that clients continue while one broker is down or partly failed, and that full disks stop only
+producers."""
 
 import re
 import time
@@ -58,14 +59,16 @@ def first_leader(deployment: Deployment, traffic: Traffic) -> int | None:
 
 
 @pytest.mark.usefixtures("traffic")
-def test_a_healthy_cluster_logs_no_warning_and_no_failed_login(deployment: Deployment) -> None:
+def test_a_healthy_cluster_logs_no_warnings_or_failed_logins(deployment: Deployment) -> None:
     sizes = {node.output: node.output.stat().st_size for node in deployment.cluster.nodes.values()}
     time.sleep(35)  # each controller renews its connections to the brokers
     logged = b"".join(path.read_bytes()[size:] for path, size in sizes.items()).decode()
     assert re.findall(r".*(?:WARN|ERROR|Failed authentication|Denied).*", logged) == []
 
 
-def test_a_short_freeze_causes_no_election(deployment: Deployment, traffic: dict[str, Traffic]) -> None:
+def test_a_short_freeze_does_not_trigger_an_election(
+    deployment: Deployment, traffic: dict[str, Traffic]
+) -> None:
     with failures.short_freeze(deployment):
         traffic[OTTLA].wait_until_flowing()
         assert first_leader(deployment, traffic[OTTLA]) == VICTIM
@@ -80,7 +83,7 @@ def test_clients_continue_after_a_crash(deployment: Deployment, traffic: dict[st
         assert traffic[LIBRDKAFKA].longest_pause_s(since_s, watch_s=3) < pause_max_s
 
 
-def test_ottlas_client_continues_after_a_power_loss(
+def test_the_ottla_client_continues_after_a_power_loss(
     deployment: Deployment, traffic: dict[str, Traffic]
 ) -> None:
     since_s = time.monotonic()
@@ -88,7 +91,7 @@ def test_ottlas_client_continues_after_a_power_loss(
         assert traffic[OTTLA].longest_pause_s(since_s, watch_s=3) < _PROMISED_S
 
 
-def test_clients_leave_a_broker_that_is_cut_from_the_controllers(
+def test_clients_leave_a_broker_that_is_cut_off_from_the_controllers(
     deployment: Deployment, traffic: dict[str, Traffic]
 ) -> None:
     since_s = time.monotonic()
@@ -98,7 +101,7 @@ def test_clients_leave_a_broker_that_is_cut_from_the_controllers(
         assert first_leader(deployment, traffic[OTTLA]) != VICTIM
 
 
-def test_clients_continue_while_the_disk_of_a_leader_hangs(
+def test_clients_continue_while_the_disk_hangs_on_a_leader(
     deployment: Deployment, traffic: dict[str, Traffic]
 ) -> None:
     since_s = time.monotonic()
@@ -108,7 +111,7 @@ def test_clients_continue_while_the_disk_of_a_leader_hangs(
         assert VICTIM not in deployment.partitions(traffic[OTTLA].topic)[0].isr
 
 
-def test_full_disks_stop_only_producers_until_the_retention_is_lowered(
+def test_full_disks_stop_only_producers_until_retention_is_lowered(
     deployment: Deployment, traffic: dict[str, Traffic]
 ) -> None:
     with failures.full_disks(deployment):

@@ -1,4 +1,4 @@
-"""`ottla status` with TLS, SASL and ACLs, while real processes are killed."""
+"""Tests for `ottla status` with TLS, SASL and ACLs while real processes are killed."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Runs an application of each client library, and measures its pauses."""
+"""Run an application with each client library and measure its pauses."""
 
 import json
 import math

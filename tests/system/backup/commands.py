@@ -1,4 +1,4 @@
-"""Runs Ottla's commands, and reads what they have restored with librdkafka."""
+"""Run Ottla commands, and read the restored data with librdkafka."""
 
 import os
 import pty

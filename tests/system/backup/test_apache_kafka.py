@@ -1,4 +1,4 @@
-"""Apache Kafka is backed up, and starts on the restored directories."""
+"""Tests for backing up Apache Kafka and starting it on the restored directories."""
 
 from pathlib import Path
 
@@ -37,7 +37,7 @@ def state(admin: Admin) -> list[object]:
 
 
 @pytest.mark.parametrize("is_static", [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_apache_kafka_continues_from_its_backup(is_static: bool, tmp_path: Path) -> None:
+def test_apache_kafka_resumes_from_its_backup(is_static: bool, tmp_path: Path) -> None:
     with (
         apache_kafka(tmp_path / "old", static_voter=is_static) as old,
         Admin(bootstrap_servers=old.bootstrap) as admin,

@@ -1,4 +1,5 @@
-"""Containers make a backup, and start from it. Here they are processes."""
+"""Tests for containers that create a backup and start from it. Plain processes stand in for the
+containers."""
 
 import json
 import shutil
@@ -58,7 +59,7 @@ def variables(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("quorum", ["static", pytest.param("dynamic", marks=pytest.mark.slow)])
-def test_a_node_restores_only_at_its_first_start(
+def test_a_node_restores_only_on_first_startup(
     tmp_path: Path, variables: dict[str, str], quorum: str
 ) -> None:
     with cluster(tmp_path, 3, variables | {"OTTLA_RESTORE_BROKERS": "0,1,2"}) as (nodes, bootstrap):
@@ -87,7 +88,7 @@ def test_a_node_restores_only_at_its_first_start(
         first.expect("Formatting metadata directory")
 
 
-def test_a_restore_from_a_missing_mount_names_the_remedy(tmp_path: Path, variables: dict[str, str]) -> None:
+def test_restoring_from_a_missing_mount_suggests_a_fix(tmp_path: Path, variables: dict[str, str]) -> None:
     with cluster(tmp_path, 1, variables | {"OTTLA_RESTORE_BROKERS": "0"}) as ([node], _):
         node.start(f"OTTLA_RESTORE_URL={tmp_path}/missing")
         node.expect("Check its mount, permissions and free space.")
@@ -106,7 +107,7 @@ def test_a_restore_needs_an_exact_point_and_empty_volumes(tmp_path: Path, variab
         node.expect("a restore never overwrites data")
 
 
-def test_a_container_is_a_standby_until_it_gets_a_restore_point(
+def test_a_container_remains_a_standby_until_it_is_given_a_restore_point(
     tmp_path: Path, variables: dict[str, str]
 ) -> None:
     url = shutil.copytree(variables["OTTLA_RESTORE_URL"], tmp_path / "store")

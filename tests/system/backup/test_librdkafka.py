@@ -1,4 +1,5 @@
-"""librdkafka uses one epoch for all transactions, so their markers don't show which belong together."""
+"""Tests for backing up librdkafka transactions. They all use one epoch, so their markers don't show which
+belong together."""
 
 import json
 from concurrent.futures import ThreadPoolExecutor
@@ -31,7 +32,7 @@ def commit_without_pause(bootstrap: str, name: str, acknowledged: list[bytes], s
 
 
 @pytest.mark.parametrize(("producers", "points"), [(3, 2), pytest.param(12, 8, marks=pytest.mark.slow)])
-def test_a_restore_point_has_whole_transactions_and_all_earlier_ones(
+def test_a_restore_point_contains_only_whole_transactions_with_no_gaps(
     producers: int, points: int, tmp_path: Path
 ) -> None:
     acknowledged: list[bytes] = []

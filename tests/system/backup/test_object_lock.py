@@ -1,4 +1,4 @@
-"""The advice against ransomware protects old segments of the mirror in MinIO."""
+"""Tests that the ransomware advice protects the mirror's old segments in MinIO."""
 
 import os
 import shutil

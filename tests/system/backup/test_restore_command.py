@@ -1,4 +1,4 @@
-"""The options of `ottla restore`, on a backup whose second data object is lost."""
+"""Tests for the `ottla restore` options, using a backup that has lost its second data object."""
 
 import json
 import shutil
@@ -36,7 +36,7 @@ def damaged(intact: Path, tmp_path: Path) -> Path:
     return Path(url)
 
 
-def test_the_restored_ends_are_printed_and_can_be_shown_again(intact: Path, tmp_path: Path) -> None:
+def test_restored_end_offsets_are_printed_and_can_be_shown_again(intact: Path, tmp_path: Path) -> None:
     restored = json.loads(ottla("restore", "cluster", intact, "--dir", tmp_path / "data", "--json"))
     assert restored["endOffsets"]["vitals"] == [2]
     assert "\n  vitals: 0=2\n" in ottla("backup", "ends", intact, "--at", restored["time"])
@@ -50,7 +50,9 @@ def test_several_topics_are_restored_around_damage_only_on_request(damaged: Path
         assert committed(kafka.bootstrap, "beds") == committed(kafka.bootstrap, "vitals") == [b"a"]
 
 
-def test_a_controller_needs_an_exact_point_but_no_data_object(damaged: Path, tmp_path: Path) -> None:
+def test_restoring_a_controller_needs_an_exact_point_but_no_data_objects(
+    damaged: Path, tmp_path: Path
+) -> None:
     config = tmp_path / "controller.properties"
     config.write_text(f"{CONTROLLER}log.dirs={tmp_path}/data\n")
     command = ("restore", "cluster", damaged, "--config", config)

@@ -1,4 +1,4 @@
-"""Programs that keep running while their cluster is lost and restored."""
+"""Tests for programs that keep running while their cluster is lost and restored."""
 
 import json
 import re
@@ -71,7 +71,7 @@ def test_streams_exits_with_a_message_and_no_traceback(node: OttlaNode, tmp_path
     assert "was restored from a backup" in errors.splitlines()[-1]
 
 
-def test_librdkafka_skips_no_new_record(node: OttlaNode) -> None:
+def test_librdkafka_does_not_skip_new_records(node: OttlaNode) -> None:
     consumer = Consumer(
         {"bootstrap.servers": node.bootstrap, "group.id": "g", "auto.offset.reset": "earliest"}
     )
@@ -121,7 +121,7 @@ def test_the_registry_exits_with_a_message_and_no_traceback(node: OttlaNode) -> 
     assert "was restored from a backup" in output.splitlines()[-1]
 
 
-def test_one_command_lets_sinks_continue_without_skipping_or_replacing(tmp_path: Path) -> None:
+def test_one_command_resumes_sinks_without_skipping_or_overwriting_records(tmp_path: Path) -> None:
     common = {
         "topics": "vitals",
         "key.converter": "StringConverter",
@@ -170,7 +170,7 @@ def test_one_command_lets_sinks_continue_without_skipping_or_replacing(tmp_path:
             assert json.loads(ottla(*confirm, "--json"))["confirmed"] == {name: [] for name in sinks}
 
 
-def test_an_idempotent_producer_of_librdkafka_delivers_its_queue_to_the_new_site(node: OttlaNode) -> None:
+def test_an_idempotent_librdkafka_producer_delivers_its_queue_to_the_new_site(node: OttlaNode) -> None:
     producer = confluent_kafka.Producer(
         {"bootstrap.servers": node.bootstrap, "enable.idempotence": True, "reconnect.backoff.max.ms": 200}
     )

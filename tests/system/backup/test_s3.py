@@ -1,4 +1,4 @@
-"""A backup in object storage."""
+"""Tests for backups in object storage."""
 
 import shutil
 from collections.abc import Iterator
@@ -43,7 +43,7 @@ def test_a_topic_is_restored_from_a_bucket_whose_first_series_has_expired(server
         assert [record.value for record in kafka.read("copy")] == [b"a", b"b"]
 
 
-def test_a_missing_bucket_is_named(server: S3Server) -> None:
+def test_a_missing_bucket_is_reported(server: S3Server) -> None:
     with broker() as kafka:
         error = ottla(
             "backup", "run", "s3://missing", kafka.bootstrap, code=1, variables=variables_of(server)
@@ -53,7 +53,7 @@ def test_a_missing_bucket_is_named(server: S3Server) -> None:
 
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("minio"), reason="minio is not installed")
-def test_the_error_about_a_private_ca_names_the_variable_that_helps(tmp_path: Path) -> None:
+def test_a_private_ca_error_names_the_variable_to_set(tmp_path: Path) -> None:
     certificates = create_certificates(tmp_path)
     with S3Server(tmp_path, certificates) as server:
         variables = variables_of(server)

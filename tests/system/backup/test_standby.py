@@ -1,4 +1,4 @@
-"""A standby process follows a backup, and one command promotes it."""
+"""Tests for a standby process that follows a backup, and for the command that promotes it."""
 
 import json
 import shutil
@@ -13,7 +13,7 @@ from tests.system.backup.commands import committed, is_ready, ottla, standby
 from tests.system.monitoring.prometheus import watching
 
 
-def test_a_promotion_stops_a_standby_that_was_killed_before_and_needs_no_store(tmp_path: Path) -> None:
+def test_a_standby_survives_a_kill_and_is_promoted_without_the_store(tmp_path: Path) -> None:
     url = tmp_path / "backup"
     node = OttlaNode(tmp_path / "second")
     target = ("--dir", node.directory / "data")
@@ -36,7 +36,7 @@ def test_a_promotion_stops_a_standby_that_was_killed_before_and_needs_no_store(t
         node.kill()
 
 
-def test_a_promotion_takes_the_newer_point_of_the_standby_and_the_store(tmp_path: Path) -> None:
+def test_promotion_uses_the_newer_of_the_standby_and_store_restore_points(tmp_path: Path) -> None:
     url = tmp_path / "backup"
     target = ("--dir", tmp_path / "second")
 
@@ -59,7 +59,7 @@ def test_a_promotion_takes_the_newer_point_of_the_standby_and_the_store(tmp_path
     assert ends_with(url) == [3]
 
 
-def test_a_standby_of_three_nodes_does_not_start_before_its_promotion(tmp_path: Path) -> None:
+def test_a_three_node_standby_does_not_start_until_it_is_promoted(tmp_path: Path) -> None:
     with broker() as kafka:
         ottla("backup", "run", tmp_path / "backup", kafka.bootstrap)
     target = ("--dir", tmp_path / "second", "--nodes", 3)
@@ -68,7 +68,7 @@ def test_a_standby_of_three_nodes_does_not_start_before_its_promotion(tmp_path: 
     assert "or promote the standby" in ottla("start", *target, "--port", 0, code=1)
 
 
-def test_a_drill_promotes_a_copy_and_the_standby_follows_on(tmp_path: Path) -> None:
+def test_a_drill_promotes_a_copy_while_the_standby_keeps_following(tmp_path: Path) -> None:
     url = tmp_path / "backup"
     second = tmp_path / "second"
     node = OttlaNode(tmp_path / "drill")

@@ -1,4 +1,4 @@
-"""One cluster over three rooms needs no operator when a room is lost."""
+"""Tests that a cluster spanning three server rooms survives the loss of one without operator action."""
 
 import shutil
 from contextlib import ExitStack
@@ -15,7 +15,7 @@ _SETTINGS = {"default.replication.factor": "3", "min.insync.replicas": "2", "num
 
 
 @pytest.mark.slow
-def test_the_loss_of_the_room_with_the_active_controller_loses_no_record(tmp_path: Path) -> None:
+def test_no_records_are_lost_when_the_room_with_the_active_controller_fails(tmp_path: Path) -> None:
     cluster = OurCluster(tmp_path, controllers=3, brokers=6, properties=_SETTINGS)
     for node_id in range(1, 7):
         cluster.nodes[node_id].overrides = [f"broker.rack=room-{node_id % 3}"]

@@ -1,4 +1,5 @@
-"""Faults for a running cluster. When a fault returns, it has ended and all nodes are running."""
+"""Faults to inject into a running cluster. Each function returns once the fault is over and all nodes are
+running."""
 
 import os
 import resource

@@ -1,4 +1,4 @@
-"""20 seconds of each kind of fault. Continuous integration runs one kind, a different one every day."""
+"""Tests that inject each kind of fault for 20 seconds. CI runs a different kind each day."""
 
 import datetime
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Checks that a committed transaction survives a fault, with its record and its offset."""
+"""Check that a committed transaction survives a fault, including its record and its offset."""
 
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

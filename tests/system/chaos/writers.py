@@ -1,4 +1,4 @@
-"""Producers of numbered records, which they distribute over all partitions."""
+"""Producers that spread numbered records over all partitions."""
 
 import subprocess
 import threading

@@ -1,4 +1,5 @@
-"""Client libraries work with Ottla: topics, codecs, null and large records, seeking, timestamps and groups.
+"""Tests that client libraries work with Ottla: topics, codecs, null and large records, seeking, timestamps
+and groups.
 
 Each client has its own program. `make test ARGS='tests/system/clients -k franz'` tests one client. The
 programs also work with other brokers, such as Apache Kafka: `go run ./franz localhost:9092`.

@@ -1,4 +1,4 @@
-"""Flink and Spark copy each committed record exactly once, although a broker and the job fail."""
+"""Tests that Flink and Spark copy each committed record exactly once, even when a broker and the job fail."""
 
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""The client and Streams beside real Django, gevent and fhir.resources."""
+"""Tests for using the client and Streams with real Django, gevent and fhir.resources."""
 
 import subprocess
 import sys
@@ -62,7 +62,7 @@ with consumer:
 """
 
 
-def test_other_greenlets_get_their_turns_while_a_backlog_is_processed() -> None:
+def test_other_greenlets_keep_running_while_a_backlog_is_processed() -> None:
     with broker() as running:
         program = _PATCH + _CLIENTS + _BACKLOG
         subprocess.run([sys.executable, "-c", program, running.bootstrap], check=True, timeout=60)
@@ -74,7 +74,7 @@ def test_django_can_use_its_database_after_a_blocking_send_under_gevent(start: s
         subprocess.run([sys.executable, "-c", start + _REQUESTS, running.bootstrap], check=True, timeout=60)
 
 
-def test_the_test_driver_refuses_the_orm_in_a_plain_step_and_names_the_remedy() -> None:
+def test_the_test_driver_rejects_orm_calls_in_a_plain_step_and_suggests_a_fix() -> None:
     names = Topic("names", key=str, value=str)
     app = App("ward", dead_letter_topic="failed", retry_delays_ms=[])
     app.stream(names).map_values(async_unsafe(lambda name: name))

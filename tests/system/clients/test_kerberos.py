@@ -1,4 +1,4 @@
-"""Nodes and clients log in with Kerberos tickets (GSSAPI)."""
+"""Tests for authenticating nodes and clients with Kerberos tickets (GSSAPI)."""
 
 import os
 import subprocess

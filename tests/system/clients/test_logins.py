@@ -1,4 +1,4 @@
-"""Each client library logs in to Ottla over TLS, with each mechanism that it supports."""
+"""Tests that each client library authenticates to Ottla over TLS with every mechanism that it supports."""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""Clients log in with delegation tokens."""
+"""Tests for authenticating clients with delegation tokens."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""A broker for the workers of these tests."""
+"""A broker for the Connect workers in these tests."""
 
 from tests.system.e2e.conftest import kafka
 

@@ -1,4 +1,4 @@
-"""The recorded responses of Apache Kafka's worker, and the intended differences from them."""
+"""Responses recorded from Apache Kafka's worker, and our intentional differences from them."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""REST calls, good and bad, that run against Apache Kafka's worker and against ours."""
+"""Valid and invalid REST calls that run against both Apache Kafka's worker and ours."""
 
 import json
 import time

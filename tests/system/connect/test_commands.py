@@ -1,4 +1,4 @@
-"""`ottla connect` with a real worker."""
+"""Tests for `ottla connect` with a real worker."""
 
 import json
 from collections.abc import Callable, Iterator
@@ -46,7 +46,7 @@ def save(folder: Path, name: str, **keys: object) -> None:
     (folder / f"{name}.json").write_text(json.dumps({"name": name, "config": config}))
 
 
-def test_apply_shows_the_difference_and_makes_the_connectors_equal_to_the_files(
+def test_apply_shows_the_diff_and_updates_connectors_to_match_the_files(
     connect: Command, worker: WorkerProcess, tmp_path: Path
 ) -> None:
     for name in ("changed", "deleted", "same"):
@@ -65,7 +65,7 @@ def test_apply_shows_the_difference_and_makes_the_connectors_equal_to_the_files(
     assert connect("apply", tmp_path) == (0, "The cluster already matches the files.\n")
 
 
-def test_apply_deletes_no_connector_without_prune(
+def test_apply_does_not_delete_connectors_without_prune(
     connect: Command, worker: WorkerProcess, tmp_path: Path
 ) -> None:
     save(tmp_path, "other")
@@ -76,7 +76,7 @@ def test_apply_deletes_no_connector_without_prune(
     assert sorted(worker.request("GET", "/connectors")[1]) == ["new", "other"]
 
 
-def test_apply_changes_nothing_if_one_file_is_wrong(
+def test_apply_changes_nothing_if_one_file_is_invalid(
     connect: Command, worker: WorkerProcess, tmp_path: Path
 ) -> None:
     save(tmp_path, "a")
@@ -86,14 +86,14 @@ def test_apply_changes_nothing_if_one_file_is_wrong(
     assert "connector b: It is invalid:\n  seed: Invalid value x" in output
 
 
-def test_apply_changes_nothing_without_a_confirmation(
+def test_apply_changes_nothing_without_confirmation(
     connect: Command, worker: WorkerProcess, tmp_path: Path
 ) -> None:
     save(tmp_path, "a")
     assert (connect("apply", tmp_path)[0], worker.request("GET", "/connectors")[1]) == (1, [])
 
 
-def test_a_connector_from_yaml_is_exported_without_its_secret_and_then_equal(
+def test_a_yaml_connector_is_exported_without_its_secret_and_still_matches(
     worker: WorkerProcess, kafka: Kafka, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "secret").write_text("swordfish\n")
@@ -105,11 +105,11 @@ def test_a_connector_from_yaml_is_exported_without_its_secret_and_then_equal(
     assert "swordfish" not in capsys.readouterr().out + exported.read_text()
 
 
-def test_apply_refuses_an_empty_folder(connect: Command, tmp_path: Path) -> None:
+def test_apply_rejects_an_empty_directory(connect: Command, tmp_path: Path) -> None:
     assert connect("apply", tmp_path, "--yes")[0] == 1
 
 
-def test_apply_prints_no_secret(connect: Command, tmp_path: Path) -> None:
+def test_apply_does_not_print_secrets(connect: Command, tmp_path: Path) -> None:
     save(tmp_path, "a", password="swordfish")
     assert "swordfish" not in connect("apply", tmp_path, "--yes")[1] + connect("apply", tmp_path, "--yes")[1]
 
@@ -133,7 +133,7 @@ def test_the_overview_shows_why_a_task_has_failed(
     assert "ill, task 0: " in str(output)
 
 
-def test_dead_letters_arrive_after_their_cause_is_corrected(
+def test_dead_letters_are_delivered_once_their_cause_is_fixed(
     connect: Command, worker: WorkerProcess, files: Path, kafka: Kafka
 ) -> None:
     topic, dead, sink = kafka.topic(), kafka.topic(), files / "replayed"
@@ -160,7 +160,7 @@ def test_without_a_worker_the_command_says_how_to_start_one(capsys: pytest.Captu
     assert "connect start" in capsys.readouterr().err
 
 
-def test_apply_compares_the_settings_of_a_connector_that_only_the_worker_has(
+def test_apply_compares_settings_for_a_plugin_installed_only_on_the_worker(
     connect: Command, files: Path, tmp_path: Path
 ) -> None:
     text = f"\ufeffname=ill\nconnector.class=ill.Ill\nillness=raises\nsymptom={files}/none\n"
@@ -169,20 +169,22 @@ def test_apply_compares_the_settings_of_a_connector_that_only_the_worker_has(
     assert connect("apply", tmp_path) == (0, "The cluster already matches the files.\n")
 
 
-def test_apply_prints_no_control_characters(connect: Command, tmp_path: Path) -> None:
+def test_apply_escapes_control_characters(connect: Command, tmp_path: Path) -> None:
     save(tmp_path, "a", topic="\x1b[2J\n- b")
     assert "+ topic=\\x1b[2J\\n- b\n" in connect("apply", tmp_path, "--dry-run")[1]
 
 
 @pytest.mark.parametrize("url", ["http://[x", "http://ana:tiger@localhost:1", "ftp://localhost"])
-def test_a_wrong_url_is_explained_and_not_repeated(url: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_invalid_url_is_explained_without_being_echoed(
+    url: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["connect", "--connect", url]) == 2
     error = capsys.readouterr().err
     assert "A URL must" in error
     assert url not in error
 
 
-def test_thousands_of_transformations_are_refused(worker: WorkerProcess) -> None:
+def test_thousands_of_transformations_are_rejected(worker: WorkerProcess) -> None:
     keys = {"connector.class": "GeneratorSource", "topic": "t"}
     for many in ({"transforms": "a," * 2_000}, {f"transforms.{at}.type": "Filter" for at in range(2_000)}):
         assert "at most 500" in worker.request("PUT", "/connectors/a/config", keys | many)[1]

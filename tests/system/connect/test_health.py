@@ -1,4 +1,4 @@
-"""The health check of the image, for a container that runs a worker."""
+"""Tests for the image's health check in a container that runs a worker."""
 
 import signal
 from pathlib import Path
@@ -18,7 +18,7 @@ def _container(kafka: Kafka, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("OTTLA_CONTAINER", uuid4().hex)
 
 
-def test_a_worker_is_healthy_while_it_has_its_topics(tmp_path: Path, kafka: Kafka) -> None:
+def test_a_worker_is_healthy_while_its_topics_exist(tmp_path: Path, kafka: Kafka) -> None:
     group = uuid4().hex
     with (
         WorkerProcess(tmp_path, kafka.bootstrap, distributed(group)).start() as worker,
@@ -32,7 +32,7 @@ def test_a_worker_is_healthy_while_it_has_its_topics(tmp_path: Path, kafka: Kafk
             admin.create_topic(topic, 2, 1, configs={"cleanup.policy": "compact"})
 
 
-def test_a_worker_that_has_ended_is_unhealthy(tmp_path: Path, kafka: Kafka) -> None:
+def test_a_worker_that_has_exited_is_unhealthy(tmp_path: Path, kafka: Kafka) -> None:
     with WorkerProcess(tmp_path, kafka.bootstrap, {"offset.storage.file.filename": "o"}).start() as worker:
         worker.stop(signal.SIGKILL)
         assert run(["health"]) == 1

@@ -1,4 +1,4 @@
-"""Our worker and that of Apache Kafka continue the connectors and offsets that the other has left."""
+"""Tests that our worker and Apache Kafka's can each take over the other's connectors and offsets."""
 
 from functools import partial
 from pathlib import Path

@@ -1,4 +1,5 @@
-"""Connectors that listen with TLS report rejected clients, and when their own certificates expire."""
+"""Tests that TLS listener connectors report rejected clients and the expiry time of their own
+certificates."""
 
 import json
 import socket

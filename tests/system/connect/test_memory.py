@@ -1,4 +1,4 @@
-"""A task releases failed records, although their exceptions form reference cycles."""
+"""Tests that a task frees failed records even though their exceptions form reference cycles."""
 
 from collections.abc import Iterator
 from pathlib import Path

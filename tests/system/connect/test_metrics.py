@@ -1,4 +1,4 @@
-"""`GET /metrics` of a worker."""
+"""Tests for a worker's `GET /metrics` endpoint."""
 
 import json
 import re
@@ -21,7 +21,7 @@ ASKED_BY_STRIMZI = [
 ]
 
 
-def test_a_worker_reports_the_state_and_the_records_of_its_tasks(tmp_path: Path, kafka: Kafka) -> None:
+def test_a_worker_reports_task_states_and_record_counts(tmp_path: Path, kafka: Kafka) -> None:
     topic = kafka.topic()
     (tmp_path / "in").write_text("a\nb\n")
     with WorkerProcess(tmp_path, kafka.bootstrap, {"offset.storage.file.filename": "o"}).start() as worker:
@@ -55,7 +55,7 @@ def test_a_task_still_counts_as_failed_after_its_automatic_restart(tmp_path: Pat
         assert Scrape(worker.url).total("kafka_connect_worker_connector_failed_task_count") == 1
 
 
-def test_a_stalled_sink_says_where_it_waits(tmp_path: Path, kafka: Kafka) -> None:
+def test_a_stalled_sink_reports_where_it_is_blocked(tmp_path: Path, kafka: Kafka) -> None:
     topic = kafka.topic()
     kafka.produce(topic, b"a")
     keys = {"offset.storage.file.filename": "o", "task.stuck.timeout.ms": "5000"}

@@ -1,4 +1,4 @@
-"""Real workers with unusual plugins, wrong settings and damaged topics."""
+"""Tests for real workers with unusual plugins, invalid settings and corrupt topics."""
 
 import signal
 from collections.abc import Callable, Iterator
@@ -58,7 +58,7 @@ def status_text(worker: WorkerProcess, name: str) -> str:
     return str(worker.request("GET", f"/connectors/{name}/status")[1])
 
 
-def test_a_function_is_a_transformation(create: Create, tmp_path: Path, kafka: Kafka) -> None:
+def test_a_function_can_be_used_as_a_transformation(create: Create, tmp_path: Path, kafka: Kafka) -> None:
     worker, topic = create().start(), kafka.topic()
     (file := tmp_path / "in").write_text("one\n")
     worker.put(
@@ -67,7 +67,7 @@ def test_a_function_is_a_transformation(create: Create, tmp_path: Path, kafka: K
     assert [record.value for record in kafka.read(topic, 1, timeout_ms=60_000)] == [b"ONE"]
 
 
-def test_a_removed_module_harms_no_other_connector(create: Create, tmp_path: Path) -> None:
+def test_a_removed_module_does_not_affect_other_connectors(create: Create, tmp_path: Path) -> None:
     (module := tmp_path / "old.py").write_text(
         "from ottla.connect import Source\nclass Old(Source):\n    def poll(self):\n        return []\n"
     )
@@ -79,7 +79,7 @@ def test_a_removed_module_harms_no_other_connector(create: Create, tmp_path: Pat
     expect_running(worker, "other")
 
 
-def test_a_client_that_can_not_fence_fails_only_its_connector(create: Create, tmp_path: Path) -> None:
+def test_a_client_that_cannot_fence_fails_only_its_connector(create: Create, tmp_path: Path) -> None:
     worker = create(exactly_once_source_support="enabled").start()
     worker.put("in", "GeneratorSource", **IDLE)
     expect_running(worker, "in")
@@ -100,7 +100,7 @@ def test_a_preparing_leader_lets_exactly_once_tasks_start(create: Create, tmp_pa
     expect_running(leader, "in", 2)
 
 
-def test_tasks_that_are_stored_in_part_are_not_committed(create: Create, kafka: Kafka, group: str) -> None:
+def test_partially_stored_task_configs_are_not_committed(create: Create, kafka: Kafka, group: str) -> None:
     worker = create().start()
     worker.put("in", "ill.Verbose", tasks_max=2)
     worker.expect(lambda: "FAILED" in status_text(worker, "in"))
@@ -108,7 +108,7 @@ def test_tasks_that_are_stored_in_part_are_not_committed(create: Create, kafka: 
     assert keys[:3] == [b"connector-in", b"task-in-0", b"task-in-0"]
 
 
-def test_compaction_keeps_the_tasks_of_a_connector_that_was_put_twice(
+def test_compaction_keeps_task_configs_when_a_connector_is_put_twice(
     create: Create, kafka: Kafka, group: str
 ) -> None:
     worker = create().start()
@@ -119,7 +119,7 @@ def test_compaction_keeps_the_tasks_of_a_connector_that_was_put_twice(
     assert keys == [b"connector-in", b"task-in-0", b"commit-in", b"restart-connector-in"]
 
 
-def test_the_tasks_of_a_frozen_worker_end(create: Create, kafka: Kafka) -> None:
+def test_tasks_exit_when_their_worker_freezes(create: Create, kafka: Kafka) -> None:
     worker = create(session_timeout_ms="6000").start()
     worker.put("in", "GeneratorSource", **IDLE)
     expect_running(worker, "in")
@@ -129,23 +129,21 @@ def test_the_tasks_of_a_frozen_worker_end(create: Create, kafka: Kafka) -> None:
     worker.expect(lambda: worker.log.count("Starting task in-0") > 1)
 
 
-def test_a_worker_with_other_topics_can_not_join(create: Create, group: str) -> None:
+def test_a_worker_with_different_topics_cannot_join(create: Create, group: str) -> None:
     create().start()
     stranger = create(config_storage_topic=f"{group}-other").launch()
     assert stranger.process.wait(60) == 1
     assert "workers with different topics" in stranger.log
 
 
-def test_a_worker_warns_of_another_group_with_its_topics(create: Create, group: str) -> None:
+def test_a_worker_warns_when_another_group_uses_its_topics(create: Create, group: str) -> None:
     worker = create().start()
     worker.put("in", "GeneratorSource", **IDLE)
     other = create(group_id=f"{group}-other").start()
     worker.expect(lambda: "another group.id" in worker.log + other.log)
 
 
-def test_no_change_is_accepted_after_the_configurations_were_deleted(
-    create: Create, kafka: Kafka, group: str
-) -> None:
+def test_changes_are_rejected_after_the_configs_are_deleted(create: Create, kafka: Kafka, group: str) -> None:
     worker, topic = create().start(), f"{group}-config"
     worker.put("in", "GeneratorSource", **IDLE)
     expect_running(worker, "in")
@@ -168,13 +166,13 @@ def test_no_change_is_accepted_after_the_configurations_were_deleted(
         ("consumer.max.poll.records", "many"),
     ],
 )
-def test_a_worker_names_the_key_with_which_it_can_not_work(create: Create, key: str, text: str) -> None:
+def test_a_worker_reports_which_setting_is_unusable(create: Create, key: str, text: str) -> None:
     worker = create(**{key: text}).launch()
     name = key.removeprefix("producer.").removeprefix("consumer.")
     assert (worker.process.wait(60), name in worker.log) == (1, True)
 
 
-def test_a_worker_can_leave_the_login_to_its_connectors(create: Create) -> None:
+def test_a_worker_can_leave_authentication_to_its_connectors(create: Create) -> None:
     create(producer_security_protocol="SASL_PLAINTEXT", producer_sasl_mechanism="PLAIN").start()
 
 
@@ -210,7 +208,7 @@ def test_the_worker_describes_a_plugin_without_importing_it(create: Create, tmp_
     assert (tmp_path / "importers").read_text().split().count(str(worker.process.pid)) == 0
 
 
-def test_a_connector_gets_its_own_offsets_topic_again_after_a_deletion(
+def test_a_connector_offsets_topic_is_recreated_after_deletion(
     create: Create, kafka: Kafka, group: str
 ) -> None:
     worker = create().start()
@@ -245,7 +243,7 @@ def test_a_worker_says_why_its_group_may_have_no_coordinator(tmp_path: Path, gro
         worker.expect(lambda: "offsets.topic.replication.factor" in worker.log)
 
 
-def test_the_offset_of_a_sink_that_never_ran_can_be_deleted_but_needs_a_topic(
+def test_an_offset_for_a_sink_that_never_ran_can_be_deleted_but_needs_a_topic(
     create: Create, kafka: Kafka, group: str
 ) -> None:
     worker = create().start()
@@ -290,7 +288,7 @@ def test_offsets_are_not_changed_if_the_source_is_resumed_during_the_request(
     assert worker.request("GET", "/connectors/a/offsets")[1] == {"offsets": []}
 
 
-def test_a_task_that_is_slow_to_open_says_so(create: Create, tmp_path: Path) -> None:
+def test_a_task_that_is_slow_to_open_is_reported(create: Create, tmp_path: Path) -> None:
     worker = create(task_stuck_timeout_ms="600000").start()
     (gate := tmp_path / "gate").touch()
     worker.put("in", "ill.Slow", gate=gate)

@@ -1,4 +1,4 @@
-"""Operators change offsets at the wrong time, or for the wrong partitions."""
+"""Tests for offset changes made at the wrong time or for the wrong partitions."""
 
 import json
 from collections.abc import Iterator
@@ -37,7 +37,7 @@ def stopped_sink(worker: WorkerProcess, files: Path, topic: str) -> str:
     return f"/connectors/{topic}/offsets"
 
 
-def test_a_creation_that_fails_leaves_no_initial_state(worker: WorkerProcess, files: Path) -> None:
+def test_a_failed_creation_leaves_no_initial_state(worker: WorkerProcess, files: Path) -> None:
     config = {"connector.class": "FileStreamSink", "topics": "t", "file": str(files / "large")}
     body: dict[str, Any] = {"name": "large", "config": config | {"x": ""}, "initial_state": "STOPPED"}
     body["config"]["x"] = "x" * (2**20 - len(json.dumps(body)))
@@ -47,7 +47,7 @@ def test_a_creation_that_fails_leaves_no_initial_state(worker: WorkerProcess, fi
     worker.request("DELETE", "/connectors/large")
 
 
-def test_a_request_with_an_unknown_partition_changes_no_offset(
+def test_a_request_with_an_unknown_partition_does_not_change_any_offsets(
     worker: WorkerProcess, files: Path, kafka: Kafka
 ) -> None:
     path = stopped_sink(worker, files, topic := kafka.topic(1))
@@ -56,7 +56,7 @@ def test_a_request_with_an_unknown_partition_changes_no_offset(
     assert worker.request("GET", path)[1] == {"offsets": []}
 
 
-def test_offsets_of_a_group_with_members_can_be_changed_later(
+def test_offsets_cannot_be_changed_while_the_group_has_members(
     worker: WorkerProcess, files: Path, kafka: Kafka
 ) -> None:
     path = stopped_sink(worker, files, topic := kafka.topic(1))

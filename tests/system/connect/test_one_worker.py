@@ -1,4 +1,4 @@
-"""One real worker moves records, and outlasts whatever its connectors do."""
+"""Tests that a single real worker moves records and survives whatever its connectors do."""
 
 import signal
 from collections.abc import Iterator
@@ -44,7 +44,7 @@ def is_alive(pid: int) -> bool:
         return False
 
 
-def test_lines_travel_from_file_to_file(worker: WorkerProcess, files: Path, kafka: Kafka) -> None:
+def test_lines_are_copied_from_file_to_file(worker: WorkerProcess, files: Path, kafka: Kafka) -> None:
     source, sink = copy(worker, files, kafka.topic())
     source.write_text("one\ntwo\n")
     worker.expect(lambda: lines_of(sink), equals=["one", "two"])
@@ -55,7 +55,7 @@ class WorkerWithFullOutput(WorkerProcess):
         return ["sh", "-c", 'exec "$@" >/dev/full', "sh", *super().command(files)]
 
 
-def test_a_worker_whose_output_is_full_starts_tasks(kafka: Kafka, tmp_path: Path) -> None:
+def test_a_worker_starts_tasks_even_when_its_output_is_full(kafka: Kafka, tmp_path: Path) -> None:
     with WorkerWithFullOutput(tmp_path, kafka.bootstrap, distributed(uuid4().hex)) as worker:
         source, sink = copy(worker.start(), tmp_path, kafka.topic())
         source.write_text("one\n")
@@ -74,7 +74,7 @@ def test_a_worker_whose_output_is_full_starts_tasks(kafka: Kafka, tmp_path: Path
         ("leaks", "more memory than task.memory.max.bytes"),
     ],
 )
-def test_a_failed_task_says_why_and_starts_again(
+def test_a_failed_task_reports_the_cause_and_restarts(
     illness: str, trace: str, worker: WorkerProcess, files: Path
 ) -> None:
     (symptom := files / illness).touch()
@@ -86,7 +86,7 @@ def test_a_failed_task_says_why_and_starts_again(
     assert "the pulse of ana" not in worker.log
 
 
-def test_a_blocked_task_shows_as_stuck_harms_no_other_and_can_be_deleted(
+def test_a_blocked_task_is_shown_as_stuck_is_isolated_and_can_be_deleted(
     worker: WorkerProcess, files: Path, kafka: Kafka
 ) -> None:
     before = set(worker.descendants())
@@ -116,7 +116,7 @@ def test_a_killed_worker_leaves_no_process_behind(tmp_path: Path, kafka: Kafka) 
     wait_until(lambda: not any(map(is_alive, processes)))
 
 
-def test_a_standalone_worker_continues_where_it_has_stopped(tmp_path: Path, kafka: Kafka) -> None:
+def test_a_standalone_worker_resumes_where_it_left_off(tmp_path: Path, kafka: Kafka) -> None:
     topic, connector = kafka.topic(), tmp_path / "source.properties"
     connector.write_text(f"name=in\nconnector.class=FileStreamSource\nfile=test.txt\ntopic={topic}\n")
     properties = {
@@ -133,7 +133,7 @@ def test_a_standalone_worker_continues_where_it_has_stopped(tmp_path: Path, kafk
     assert values == [b"one", b"two"]
 
 
-def test_a_worker_refuses_a_configuration_topic_with_several_partitions(tmp_path: Path, kafka: Kafka) -> None:
+def test_a_worker_rejects_a_config_topic_with_multiple_partitions(tmp_path: Path, kafka: Kafka) -> None:
     properties = distributed(uuid4().hex) | {"config.storage.topic": kafka.topic(3, cleanup_policy="compact")}
     with WorkerProcess(tmp_path, kafka.bootstrap, properties).launch() as own:
         assert own.process.wait(60) == 1

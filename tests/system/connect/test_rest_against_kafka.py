@@ -1,4 +1,5 @@
-"""Our worker responds like Apache Kafka's. If OTTLA_RECORD is set, the slow test updates the recording."""
+"""Tests that our worker responds like Apache Kafka's. If OTTLA_RECORD is set, the slow test updates the
+recording."""
 
 import os
 import re
@@ -9,7 +10,7 @@ import pytest
 from tests.system.connect.rest_recording import DIFFERENCES, load, record, save
 
 
-def test_our_responses_are_those_of_kafka_except_for_the_named_differences(tmp_path: Path) -> None:
+def test_our_responses_match_kafka_except_for_the_listed_differences(tmp_path: Path) -> None:
     ours, kafka = record(tmp_path, is_apache=False), load()
     for difference in DIFFERENCES:
         for name in [each for each in kafka if re.fullmatch(difference.calls, each)]:
@@ -21,7 +22,7 @@ def test_our_responses_are_those_of_kafka_except_for_the_named_differences(tmp_p
 
 @pytest.mark.slow
 @pytest.mark.needs("kafka")
-def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
+def test_the_recorded_responses_match_kafka(tmp_path: Path) -> None:
     responses = record(tmp_path, is_apache=True)
     if os.environ.get("OTTLA_RECORD"):
         save(responses)

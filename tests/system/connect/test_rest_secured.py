@@ -1,4 +1,5 @@
-"""Two workers with TLS and the logins of their cluster. `ana` may change connectors, and `ben` see them."""
+"""Tests for two workers with TLS and their cluster's users. `ana` may change connectors, and `ben` may view
+them."""
 
 import json
 from collections.abc import Iterator
@@ -64,7 +65,7 @@ def follower(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Follower]:
         yield first._replace(url=wait_until(followers)[0])
 
 
-def test_the_permissions_on_the_configuration_topic_decide(follower: Follower) -> None:
+def test_config_topic_acls_control_access(follower: Follower) -> None:
     users = ("ana", "ben", "eva", "nobody", None)
     assert [follower.call("GET", "/connectors", user=each).status for each in users] == [
         200,
@@ -87,7 +88,7 @@ def test_a_write_is_forwarded_to_the_leader_unless_it_was_forwarded_twice(follow
     assert follower.call("GET", "/connectors/forwarded").status == 200
 
 
-def test_a_secret_is_never_shown_and_stays_with_its_host(follower: Follower) -> None:
+def test_a_secret_is_never_shown_and_is_bound_to_its_host(follower: Follower) -> None:
     path = "/connectors/secret/config"
     answers = [
         follower.call("POST", "/connectors", {"name": "secret", "config": LAB, "initial_state": "STOPPED"})
@@ -103,7 +104,7 @@ def test_a_secret_is_never_shown_and_stays_with_its_host(follower: Follower) -> 
     )
 
 
-def test_the_overview_has_the_progress_of_tasks_on_all_workers(follower: Follower) -> None:
+def test_the_overview_shows_task_progress_across_all_workers(follower: Follower) -> None:
     def tasks() -> list[dict[str, Any]]:
         connectors = follower.call("GET", "/ottla/overview", user="ben").body["connectors"]
         return [task for each in connectors if each["name"] == "lab" for task in each["tasks"]]
@@ -122,7 +123,7 @@ def test_the_overview_has_the_progress_of_tasks_on_all_workers(follower: Followe
     assert follower.call("GET", "/connectors/lab/tasks").body[0]["config"]["pin"] == "[hidden]"
 
 
-def test_apply_finds_a_missing_permission_to_delete_before_its_first_change(
+def test_apply_detects_a_missing_delete_permission_before_making_changes(
     follower: Follower, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def prune(user: str) -> int:

@@ -1,4 +1,4 @@
-"""Secrets that a connector quotes reach neither the log nor a response."""
+"""Tests that secrets quoted by a connector never reach the log or a response."""
 
 from pathlib import Path
 
@@ -21,7 +21,7 @@ class Login(Source):
 """
 
 
-def test_secrets_and_the_values_of_variables_are_hidden(tmp_path: Path, kafka: Kafka) -> None:
+def test_secrets_and_variable_values_are_hidden(tmp_path: Path, kafka: Kafka) -> None:
     (tmp_path / "values").write_text("word=walrus\n")
     variable = f"${{file:{tmp_path}/values:word}}"
     keys = {
@@ -39,9 +39,7 @@ def test_secrets_and_the_values_of_variables_are_hidden(tmp_path: Path, kafka: K
         assert "tiger" not in shown
 
 
-def test_the_restart_of_a_connector_gives_its_tasks_the_new_value_of_a_variable(
-    tmp_path: Path, kafka: Kafka
-) -> None:
+def test_restarting_a_connector_passes_new_variable_values_to_its_tasks(tmp_path: Path, kafka: Kafka) -> None:
     (tmp_path / "values").write_text("pin=old")
     (tmp_path / "ward_login.py").write_text(LOGIN)
     keys = {"offset.storage.file.filename": str(tmp_path / "offsets"), "plugin.path": str(tmp_path)}
@@ -53,7 +51,7 @@ def test_the_restart_of_a_connector_gives_its_tasks_the_new_value_of_a_variable(
         worker.expect(lambda: lines_of(tmp_path / "logins"), equals=["old", "new"])
 
 
-def test_a_new_value_restarts_only_the_tasks_that_want_a_reload(tmp_path: Path, kafka: Kafka) -> None:
+def test_a_new_value_restarts_only_the_tasks_that_opt_in_to_reloading(tmp_path: Path, kafka: Kafka) -> None:
     (tmp_path / "values").write_text("none=a\nrestart=b")
     (tmp_path / "ward_login.py").write_text(LOGIN)
     keys = {

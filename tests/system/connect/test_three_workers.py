@@ -1,4 +1,4 @@
-"""Three real workers lose members, tasks and brokers under load."""
+"""Tests in which three real workers lose members, tasks and brokers under load."""
 
 import os
 import signal
@@ -110,7 +110,7 @@ class Deployment:
     ],
     ids=["exactly once, briefly", "exactly once", "at least once"],
 )
-def test_no_record_is_lost_and_exactly_once_doubles_none(
+def test_no_record_is_lost_and_exactly_once_produces_no_duplicates(
     support: str, faults: tuple[str, ...], tmp_path: Path
 ) -> None:
     properties = distributed("workers", 3) | WORKERS | {"exactly.once.source.support": support}

@@ -1,4 +1,4 @@
-"""A Connect worker in a process of its own: ours, or that of Apache Kafka."""
+"""Run a Connect worker, either ours or Apache Kafka's, in a separate process."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Tables, changes and settings for which Debezium's records and ours must be equal."""
+"""Tables, changes and settings for which our records must match Debezium's."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""A broker and a worker in processes of their own, and the outages that a connector must survive."""
+"""A broker and a worker in separate processes, and the outages that a connector must survive."""
 
 import signal
 import time

@@ -1,4 +1,4 @@
-"""HAPI, the usual Java library for HL7 v2, in a process of its own."""
+"""Run HAPI, the standard Java library for HL7 v2, in a separate process."""
 
 import subprocess
 from base64 import b64decode, b64encode

@@ -1,4 +1,4 @@
-"""HAPI's FHIR server in a process of its own."""
+"""Run HAPI's FHIR server in a separate process."""
 
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""Mosquitto in a process of its own, and a device that talks to it."""
+"""A Mosquitto server in a separate process, and a device that talks to it."""
 
 import getpass
 import queue

@@ -1,4 +1,4 @@
-"""The recipe on the files page loads a nightly CSV export into a typed table."""
+"""Tests that the recipe on the files page loads a nightly CSV export into a typed table."""
 
 from datetime import UTC, date, datetime
 from decimal import Decimal
@@ -23,7 +23,7 @@ def settings(text: str) -> dict[str, str]:
     return dict(line.split("=", 1) for line in text.split())
 
 
-def test_the_table_holds_each_patient_s_latest_row_and_invalid_rows_become_dead_letters(
+def test_the_table_holds_the_latest_row_per_patient_and_invalid_rows_become_dead_letters(
     database: Database, tmp_path: Path
 ) -> None:
     export, table, source, sink = (block.text for block in blocks(ROOT / "docs/connectors/files.md"))

@@ -1,4 +1,5 @@
-"""The FHIR sources and the recipe that forwards their records. The judges are HAPI's server and client."""
+"""Tests for the FHIR sources and the recipe that forwards their records, checked against HAPI's server and
+client."""
 
 import subprocess
 from collections.abc import Iterator
@@ -106,7 +107,7 @@ def test_the_source_reads_changes_and_deletions(deployment: Deployment, server: 
     deployment.worker.request("DELETE", "/connectors/read")
 
 
-def test_the_client_of_hapi_writes_to_the_webhook() -> None:
+def test_the_hapi_client_writes_to_the_webhook() -> None:
     (port,) = free_ports(1)
     with (
         SourceDriver(FhirWebhookSource, keys(topic="t", port=port), timeout_ms=300_000) as source,

@@ -1,4 +1,4 @@
-"""The recipe that forwards FHIR requests, in a worker. `test_fhir.py` runs it with HAPI's server."""
+"""Tests for the FHIR forwarding recipe in a worker. `test_fhir.py` runs the recipe against HAPI's server."""
 
 import json
 from collections.abc import Iterator
@@ -101,7 +101,9 @@ def test_requests_arrive_unchanged_and_in_order_despite_an_outage(deployment: De
     ] == requests
 
 
-def test_a_result_waits_for_its_patient_and_an_invalid_one_is_a_dead_letter(deployment: Deployment) -> None:
+def test_a_result_waits_for_its_patient_and_an_invalid_result_becomes_a_dead_letter(
+    deployment: Deployment,
+) -> None:
     stored: list[str] = []
 
     def respond(call: Call) -> Reply:
@@ -154,14 +156,14 @@ def test_a_result_that_precedes_its_patient_does_not_overwrite_its_correction(
 
 
 @pytest.mark.parametrize("size", [1_200_000, 9_000_000])
-def test_a_bundle_that_is_too_large_gets_413_with_each_limit(deployment: Deployment, size: int) -> None:
+def test_an_oversized_bundle_returns_413_and_lists_each_limit(deployment: Deployment, size: int) -> None:
     with WebServer() as server, forwarding(deployment, server.url) as (port, _):
         status, text = send(port, "POST", "/Bundle", transaction(1, "x" * size) | {"type": "document"})
     assert status == 413
     assert all(limit in text for limit in ("body.max.bytes", "max.request.size", "max.message.bytes"))
 
 
-def test_a_bundle_that_is_too_large_is_an_invalid_record_of_the_source(deployment: Deployment) -> None:
+def test_the_source_treats_an_oversized_bundle_as_an_invalid_record(deployment: Deployment) -> None:
     topic = deployment.kafka.topic(1)
     with SmallServer() as server:
         server.put(1, 1, text="x" * 1_200_000)
@@ -177,7 +179,7 @@ def test_a_bundle_that_is_too_large_is_an_invalid_record_of_the_source(deploymen
         deployment.worker.request("DELETE", "/connectors/large")
 
 
-def test_the_class_name_of_a_fhir_sink_leads_to_the_recipe(deployment: Deployment) -> None:
+def test_a_fhir_sink_class_name_points_the_user_to_the_recipe(deployment: Deployment) -> None:
     config = {"connector.class": "FhirSink", "topics": "fhir"}
     assert "Forward requests to a server" in str(
         deployment.worker.request("PUT", "/connectors/s/config", config)

@@ -1,4 +1,4 @@
-"""The connectors for HL7 v2 with TLS, with HAPI, and through outages."""
+"""Tests for the HL7 v2 connectors with TLS, with HAPI, and during outages."""
 
 import json
 import socket
@@ -37,7 +37,7 @@ def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]
         yield running
 
 
-def test_the_example_of_the_page_gives_its_json_and_its_row() -> None:
+def test_the_documented_example_produces_the_documented_json_and_row() -> None:
     source, message, shown, transforms, row = [each.text for each in blocks(ROOT / "docs/connectors/hl7.md")][
         :5
     ]
@@ -53,7 +53,7 @@ def test_the_example_of_the_page_gives_its_json_and_its_row() -> None:
             assert (record.key, record.value) == ("4711", json.loads(expected))
 
 
-def test_with_tls_only_a_sender_with_a_certificate_is_heard(tmp_path: Path) -> None:
+def test_tls_accepts_only_senders_with_a_certificate(tmp_path: Path) -> None:
     files, (port,) = create_certificates(tmp_path), free_ports(1)
     both = {"port": port, "ssl.truststore.location": files.authority}
     server = {**both, "topic": "adt", "ssl.keystore.location": files.server, "ssl.client.auth": "required"}
@@ -72,7 +72,7 @@ def test_with_tls_only_a_sender_with_a_certificate_is_heard(tmp_path: Path) -> N
 
 @pytest.mark.slow
 @pytest.mark.needs("peer-hapi")
-def test_the_parser_finds_the_values_that_hapi_finds() -> None:
+def test_parsed_values_match_hapi() -> None:
     with hapi("parser") as parser:
         for message in map(Message.parse, ODD):
             assert own_values(message) == parser.values(message)
@@ -98,7 +98,7 @@ def test_hapi_understands_the_acknowledgements(deployment: Deployment) -> None:
 
 @pytest.mark.slow
 @pytest.mark.needs("peer-hapi")
-def test_hapi_receives_messages_and_refuses_one() -> None:
+def test_hapi_receives_messages_and_rejects_one() -> None:
     (port,), messages = free_ports(1), [ODD[6], admission(2, name="Wrong"), admission(3)]
     with hapi("server", port) as server:
         assert server.read() == "ready"
@@ -109,7 +109,7 @@ def test_hapi_receives_messages_and_refuses_one() -> None:
 
 
 @pytest.mark.slow
-def test_a_slow_channel_is_not_stuck_repeats_nothing_at_a_restart_and_shows_no_name(tmp_path: Path) -> None:
+def test_a_slow_channel_is_not_stuck_and_neither_duplicates_messages_nor_leaks_names(tmp_path: Path) -> None:
     received: list[int] = []
 
     def answer(message: bytes) -> bytes:
@@ -139,7 +139,7 @@ def test_a_slow_channel_is_not_stuck_repeats_nothing_at_a_restart_and_shows_no_n
 
 
 @pytest.mark.parametrize("exactly_once", ["disabled", pytest.param("enabled", marks=pytest.mark.slow)])
-def test_unacknowledged_messages_outlast_the_session_and_the_timeouts_of_the_producer(
+def test_unacknowledged_messages_survive_session_and_producer_timeouts(
     tmp_path: Path, exactly_once: str
 ) -> None:
     (port,) = free_ports(1)
@@ -171,7 +171,7 @@ def test_unacknowledged_messages_outlast_the_session_and_the_timeouts_of_the_pro
 
 
 @pytest.mark.slow
-def test_a_source_with_a_backlog_moves_to_a_new_worker_only_when_kafka_has_the_backlog(
+def test_a_source_moves_to_a_new_worker_only_after_its_backlog_reaches_kafka(
     tmp_path: Path,
 ) -> None:
     ports = free_ports(2)

@@ -1,4 +1,4 @@
-"""The HL7 page's bed census recipe works, and its examples and warnings about times are true."""
+"""Tests for the bed census recipe on the HL7 page, and for the page's examples and warnings about times."""
 
 import re
 import socket
@@ -47,7 +47,7 @@ def sink(database: Database) -> Iterator[SinkDriver]:
 
 
 @pytest.mark.needs("postgres")
-def test_the_messages_on_the_page_give_the_row_on_the_page(database: Database, sink: SinkDriver) -> None:
+def test_the_documented_messages_produce_the_documented_row(database: Database, sink: SinkDriver) -> None:
     messages = [text.strip().replace("\n", "\r").encode() for text in MESSAGES.split("\n\n")]
     (port,) = free_ports(1)
     with (
@@ -86,13 +86,15 @@ def test_the_census_follows_a_patient_through_several_stays(database: Database, 
 
 
 @pytest.mark.needs("postgres")
-def test_an_invalid_movement_is_rejected_and_leaves_the_bed(database: Database, sink: SinkDriver) -> None:
+def test_an_invalid_movement_is_rejected_and_leaves_the_bed_unchanged(
+    database: Database, sink: SinkDriver
+) -> None:
     sink.write(adt("A01", "ICU^2^7", "20260211213015"), adt("A02"), adt("A01", "CARD^12^1", "2026"))
     assert sink.failed_offsets == [1, 2]
     assert database.execute("SELECT ward, bed, admitted FROM bed_census") == [("ICU", "7", ADMITTED)]
 
 
-def test_the_table_of_times_is_true() -> None:
+def test_the_documented_table_of_times_is_accurate() -> None:
     config = {key.removeprefix("transforms.row."): value for key, value in settings(TIME_SETTINGS).items()}
     transform = ExtractHl7Fields.from_properties(config)
     rows = re.findall(r"^\| `(2026.*)` \| (.*) \| (.*) \|$", PAGE.read_text(encoding="utf-8"), re.MULTILINE)

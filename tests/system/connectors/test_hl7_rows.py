@@ -1,4 +1,4 @@
-"""The recipe of the HL7 page turns each OBX segment into a row."""
+"""Tests that the recipe on the HL7 page turns each OBX segment into a row."""
 
 import runpy
 import socket

@@ -1,4 +1,4 @@
-"""The connectors for HTTP and FHIR with TLS and through outages."""
+"""Tests for the HTTP and FHIR connectors with TLS and during outages."""
 
 import json
 import threading
@@ -31,7 +31,7 @@ def examples(page: str) -> list[dict[str, str]]:
     return [dict(line.split("=", 1) for line in text.splitlines()) for text in texts]
 
 
-def test_the_examples_of_the_page_about_http_work() -> None:
+def test_the_documented_http_examples_work() -> None:
     (source_keys, sink_keys, _), (port,) = examples("connectors/http.md"), free_ports(1)
     with (
         WebServer() as server,
@@ -50,7 +50,7 @@ def test_the_examples_of_the_page_about_http_work() -> None:
     assert [(each.path, json.loads(each.body)) for each in server.calls] == [("/beds/7", record.value)]
 
 
-def test_the_example_of_the_fhir_source_works() -> None:
+def test_the_fhir_source_example_works() -> None:
     source_keys, *_ = examples("connectors/fhir.md")
     with SmallServer() as server:
         server.put(7, 1, identifier=[{"system": "urn:north:mrn", "value": "4711"}])

@@ -1,4 +1,4 @@
-"""Each logical type keeps its meaning in each sink, whichever converter has carried it."""
+"""Tests that each logical type keeps its meaning in every sink, whichever converter carried it."""
 
 import json
 from base64 import b64encode
@@ -90,7 +90,7 @@ def without_utc(value: Any) -> Any:
 
 
 @pytest.mark.needs("postgres")
-def test_new_columns_of_postgresql_have_the_meaning(row: Row, database: Database) -> None:
+def test_new_postgresql_columns_preserve_logical_types(row: Row, database: Database) -> None:
     row.write(SqlSink, {**database.jdbc_keys(), "auto.create": True})
     columns = (f'"{name}"' for name in row.entries)
     [stored] = database.execute(f"select {', '.join(columns)} from test")
@@ -109,7 +109,7 @@ OF_TEXT: dict[type, Callable[[Any], Any]] = {
 }
 
 
-def test_new_columns_of_sqlite_have_the_meaning(row: Row, tmp_path: Path) -> None:
+def test_new_sqlite_columns_preserve_logical_types(row: Row, tmp_path: Path) -> None:
     database = Sqlite(tmp_path / "lab.db")
     row.write(SqlSink, database.config(auto_create=True))
     for name, meaning in row.meanings.items():
@@ -117,7 +117,7 @@ def test_new_columns_of_sqlite_have_the_meaning(row: Row, tmp_path: Path) -> Non
         assert OF_TEXT.get(type(meaning), lambda plain: plain)(stored) == without_utc(meaning), name
 
 
-def test_parquet_has_a_type_for_each_counted_time_and_keeps_all_other_values(
+def test_parquet_uses_native_types_for_numeric_times_and_keeps_all_other_values(
     row: Row, tmp_path: Path
 ) -> None:
     drop = {"transforms": "t", "transforms.t.type": "ReplaceField$Value", "transforms.t.exclude": "empty"}
@@ -136,18 +136,18 @@ def test_parquet_has_a_type_for_each_counted_time_and_keeps_all_other_values(
             assert table[name].to_pylist() == [row.value[name]], name
 
 
-def test_a_field_for_which_parquet_has_no_type_is_named_with_the_remedy(tmp_path: Path) -> None:
+def test_a_field_with_no_parquet_type_is_reported_with_a_suggested_fix(tmp_path: Path) -> None:
     with pytest.raises(DataError, match=r"field empty\. Drop it with ReplaceField"):
         new_row("protobuf", lists.PROTOBUF).write(S3SinkConnector, {"store.folder": tmp_path, **PARQUET})
 
 
-def test_a_file_of_avro_and_json_lines_take_each_type(row: Row, tmp_path: Path) -> None:
+def test_avro_and_json_lines_files_accept_every_type(row: Row, tmp_path: Path) -> None:
     for name in ("avro.AvroFormat", "json.JsonFormat"):
         row.write(S3SinkConnector, {"store.folder": tmp_path / name, "format.class": f"{FORMATS}.{name}"})
         assert list(tmp_path.glob(f"{name}/topics/test/*/*"))
 
 
-def test_a_record_is_filed_under_its_day_and_a_time_without_a_day_is_invalid(
+def test_records_are_partitioned_by_day_and_a_time_without_a_date_is_invalid(
     row: Row, tmp_path: Path
 ) -> None:
     daily = {
@@ -172,7 +172,7 @@ def as_json(value: Any) -> Any:
     return b64encode(value).decode() if isinstance(value, bytes) else value
 
 
-def test_a_receiver_of_http_gets_each_value_unchanged(row: Row) -> None:
+def test_an_http_receiver_gets_each_value_unchanged(row: Row) -> None:
     with WebServer() as server:
         row.write(HttpSink, {"http.api.url": server.url, "request.body.format": "json"})
     assert json.loads(server.calls[0].body, parse_float=Decimal) == [as_json(row.value)]
@@ -185,7 +185,7 @@ def test_a_receiver_of_http_gets_each_value_unchanged(row: Row) -> None:
         ("protobuf", Entry("google.protobuf.Duration", "0.000000001s", None)),
     ],
 )
-def test_a_database_refuses_nanoseconds_with_the_remedy(name: str, entry: Entry, tmp_path: Path) -> None:
+def test_a_database_rejects_nanoseconds_with_a_suggested_fix(name: str, entry: Entry, tmp_path: Path) -> None:
     with pytest.raises(DataError, match=r"nanoseconds\. Use an integer column"):
         new_row(name, {"t": entry}).write(SqlSink, Sqlite(tmp_path / "lab.db").config(auto_create=True))
 
@@ -203,7 +203,7 @@ def test_a_converter_can_write_with_the_schema_that_it_has_read(name: str) -> No
     assert configured.deserialize("test", configured.serialize("test", schema, value)) == (schema, value)
 
 
-def test_avro_keeps_its_logical_types_on_the_way_through_connect() -> None:
+def test_avro_logical_types_survive_a_round_trip_through_connect() -> None:
     entries = {name: entry for name, entry in lists.AVRO.items() if entry.type["type"] != "fixed"}
     url = new_row("avro", entries, AvroConverter).converter["value.converter.schema.registry.url"]
     _, written = SchemaRegistry(url).latest_blocking("test-value")

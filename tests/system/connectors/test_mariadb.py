@@ -1,4 +1,4 @@
-"""The SQL connectors with MariaDB, whose server is five hours behind UTC."""
+"""Tests for the SQL connectors with a MariaDB server that is five hours behind UTC."""
 
 from datetime import UTC, datetime
 from decimal import Decimal
@@ -52,7 +52,7 @@ def test_the_source_reads_the_value_with_a_schema(
 
 
 @pytest.mark.parametrize("mode", ["incrementing", "timestamp", "timestamp+incrementing"])
-def test_the_source_continues_at_its_offset(mariadb: MariaDb, mode: str) -> None:
+def test_the_source_resumes_from_its_offset(mariadb: MariaDb, mode: str) -> None:
     mariadb.execute(
         "create table t (id serial primary key, changed timestamp not null)",
         f"insert into t values ({2**63}, now() - interval 9 second), (null, now() - interval 5 second)",
@@ -63,14 +63,14 @@ def test_the_source_continues_at_its_offset(mariadb: MariaDb, mode: str) -> None
         assert ids(source) == [2**63 + 1]
 
 
-def test_a_time_beyond_a_day_is_refused_with_its_column_and_a_remedy(mariadb: MariaDb) -> None:
+def test_a_time_over_24_hours_is_rejected_with_the_column_name_and_a_fix(mariadb: MariaDb) -> None:
     mariadb.execute("create table t (stay time)", "insert into t values ('100:00')")
     with source_of(mariadb, "bulk") as source, pytest.raises(ConnectError, match=r"column stay .* cast"):
         source.read(1)
 
 
 @pytest.mark.parametrize("column", ["char(2)", "enum('a')", "uuid"])
-def test_a_refusal_names_the_column_but_not_the_value(mariadb: MariaDb, column: str) -> None:
+def test_a_rejection_names_the_column_but_not_the_value(mariadb: MariaDb, column: str) -> None:
     mariadb.execute(f"create table test (name {column})")
     with sink_of(mariadb) as sink, pytest.raises(DataError, match=r"^(?!.*hush).*column name"):
         sink.write({"name": "hush"})

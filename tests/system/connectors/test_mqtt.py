@@ -1,4 +1,4 @@
-"""The source and the sink with Mosquitto, but without Kafka."""
+"""Tests for the MQTT source and sink with Mosquitto, but without Kafka."""
 
 import asyncio
 import subprocess
@@ -98,7 +98,7 @@ def values(source: SourceDriver, count: int) -> list[Any]:
 
 
 @VERSIONS
-def test_only_messages_that_kafka_has_are_acknowledged(
+def test_messages_are_acknowledged_only_after_they_reach_kafka(
     server: Mosquitto, device: Device, name: str, version: str
 ) -> None:
     with subscribed(server, name, {"mqtt.version": version}) as source:
@@ -109,7 +109,7 @@ def test_only_messages_that_kafka_has_are_acknowledged(
         assert values(source, 3) == [b"2", b"3", b"4"]
 
 
-def test_a_route_gives_topic_and_key_and_properties_become_headers(
+def test_a_route_sets_the_topic_and_key_and_properties_become_headers(
     server: Mosquitto, device: Device, name: str
 ) -> None:
     keys = {"mqtt.version": "5", "mqtt.routes": f"{name}/{{bed}}/{{sign}} -> vitals.{{sign}}:{{bed}}"}
@@ -135,7 +135,7 @@ def test_a_route_gives_topic_and_key_and_properties_become_headers(
     }
 
 
-def test_a_payload_of_another_format_affects_only_itself(
+def test_a_payload_in_the_wrong_format_does_not_affect_other_messages(
     server: Mosquitto, device: Device, name: str
 ) -> None:
     keys = {"mqtt.payload.format": "json", "value.converter": JSON, "errors.tolerance": "all"}
@@ -146,7 +146,7 @@ def test_a_payload_of_another_format_affects_only_itself(
         assert [each.value for each in source.failed_records] == wrong
 
 
-def test_version_5_gets_a_retained_message_once(server: Mosquitto, device: Device, name: str) -> None:
+def test_mqtt_5_delivers_a_retained_message_once(server: Mosquitto, device: Device, name: str) -> None:
     device.publish(name, [b"old"], retain=True)
     with subscribed(server, name, {"mqtt.version": "5"}) as source:
         assert values(source, 1) == [b"old"]
@@ -157,7 +157,7 @@ def test_version_5_gets_a_retained_message_once(server: Mosquitto, device: Devic
         assert values(source, 1) == [b"new"]
 
 
-def test_keep_alives_go_on_while_the_source_can_not_read(tmp_path: Path, name: str) -> None:
+def test_keep_alives_continue_while_the_source_cannot_read(tmp_path: Path, name: str) -> None:
     payloads = numbers(17_000)  # more than the driver and the inbox take
     with (
         Mosquitto(tmp_path, "log_type all") as server,
@@ -172,7 +172,7 @@ def test_keep_alives_go_on_while_the_source_can_not_read(tmp_path: Path, name: s
         assert server.log.count(f"Sending CONNACK to {name}") == 1
 
 
-def test_a_server_that_has_lost_the_session_is_subscribed_to_again(
+def test_the_source_resubscribes_when_the_server_loses_the_session(
     tmp_path: Path, name: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     with Mosquitto(tmp_path, "log_type all") as server, subscribed(server, name, {}) as source:
@@ -196,7 +196,7 @@ def test_the_sink_publishes_in_order(
         assert device.receive(600) == [(name, each) for each in numbers(600)]
 
 
-def test_the_sink_writes_structures_as_json_and_null_as_nothing(
+def test_the_sink_writes_structs_as_json_and_null_as_an_empty_payload(
     server: Mosquitto, device: Device, name: str
 ) -> None:
     device.subscribe(f"{name}/#")
@@ -205,7 +205,7 @@ def test_the_sink_writes_structures_as_json_and_null_as_nothing(
     assert device.receive(3) == [(f"{name}/7", each) for each in (b'{"bpm":72}', "é".encode(), b"")]
 
 
-def test_a_record_that_the_server_can_not_take_affects_only_itself(
+def test_a_record_that_the_server_rejects_does_not_affect_other_records(
     server: Mosquitto, device: Device, name: str
 ) -> None:
     device.subscribe(f"{name}/#")
@@ -228,7 +228,7 @@ def test_the_next_server_is_tried(server: Mosquitto, device: Device, name: str) 
 
 
 @VERSIONS
-def test_messages_pass_with_tls_and_a_login(secured: Keys, name: str, version: str) -> None:
+def test_messages_are_delivered_with_tls_and_authentication(secured: Keys, name: str, version: str) -> None:
     keys, payloads = secured | {"mqtt.version": version}, [*numbers(100), bytes(1_000_000)]
     reading = keys | {"mqtt.topics": f"ward/{name}", "mqtt.client.id": name}
     with (
@@ -251,7 +251,7 @@ def test_messages_pass_with_tls_and_a_login(secured: Keys, name: str, version: s
         ({"mqtt.version": "5", "mqtt.qos": 2}, "Check the permissions"),
     ],
 )
-def test_a_refusal_says_what_to_check(secured: Keys, keys: Keys, advice: str) -> None:
+def test_a_rejection_says_what_to_check(secured: Keys, keys: Keys, advice: str) -> None:
     with (
         pytest.raises(ConnectError, match=advice),
         SinkDriver(MqttSinkConnector, secured | keys, timeout_ms=_TIMEOUT_MS) as sink,
@@ -259,9 +259,7 @@ def test_a_refusal_says_what_to_check(secured: Keys, keys: Keys, advice: str) ->
         sink.write(b"72")
 
 
-def test_a_device_can_not_forge_the_headers_of_the_source(
-    server: Mosquitto, device: Device, name: str
-) -> None:
+def test_a_device_cannot_forge_source_headers(server: Mosquitto, device: Device, name: str) -> None:
     properties = Properties(PacketTypes.PUBLISH)  # type: ignore[no-untyped-call]
     properties.UserProperty = ("mqtt.topic", "ward/8")
     with subscribed(server, name, {"mqtt.version": "5"}) as source:
@@ -270,7 +268,7 @@ def test_a_device_can_not_forge_the_headers_of_the_source(
     assert [each.value for each in record.headers if each.key == "mqtt.topic"] == [name]
 
 
-def test_a_new_filter_begins_before_the_one_that_it_replaces_ends(server: Mosquitto, name: str) -> None:
+def test_a_new_filter_is_subscribed_before_the_old_one_is_unsubscribed(server: Mosquitto, name: str) -> None:
     async def change() -> None:
         subscriber = Subscriber()
         await subscriber.open(
@@ -292,7 +290,7 @@ def test_the_sink_does_not_turn_numbers_into_null(server: Mosquitto, device: Dev
     assert device.receive(1) == [(name, b'{"low":-1E+999}')]
 
 
-def test_a_key_that_leads_to_a_forbidden_topic_affects_only_its_record(secured: Keys) -> None:
+def test_a_key_that_maps_to_a_forbidden_topic_affects_only_its_record(secured: Keys) -> None:
     keys = secured | {"mqtt.version": "5", "mqtt.topic": "{key}/alarm", "errors.tolerance": "all"}
     with SinkDriver(MqttSinkConnector, keys, timeout_ms=_TIMEOUT_MS) as sink:
         for key in ("lab", "ward"):
@@ -309,7 +307,7 @@ def test_a_key_that_leads_to_a_forbidden_topic_affects_only_its_record(secured: 
         ("message_size_limit", "5", 2),
     ],
 )
-def test_a_record_above_a_limit_that_the_server_does_not_announce_affects_only_itself(
+def test_a_record_over_an_unannounced_server_limit_does_not_affect_other_records(
     tmp_path: Path, name: str, limit: str, version: str, qos: int
 ) -> None:
     keys = {"mqtt.version": version, "mqtt.qos": qos, "errors.tolerance": "all"}
@@ -321,7 +319,9 @@ def test_a_record_above_a_limit_that_the_server_does_not_announce_affects_only_i
         assert device.receive(3) == [(name, each) for each in (b"70", bytes(1_000), b"72")]
 
 
-def test_a_server_that_closes_at_each_message_makes_no_record_wrong(tmp_path: Path, name: str) -> None:
+def test_records_are_not_marked_invalid_if_the_server_disconnects_on_every_message(
+    tmp_path: Path, name: str
+) -> None:
     async def publish(uri: str) -> None:
         keys = MqttConfig.from_properties({"mqtt.server.uri": uri})
         with closing(Publisher(keys, name, 1, retains=True, has_topic_per_key=False)) as publisher:

@@ -1,4 +1,4 @@
-"""No property of PUBLISH (MQTT 5, section 3.3.2.3) stops the source."""
+"""Tests that no PUBLISH property (MQTT 5, section 3.3.2.3) stops the source."""
 
 import socket
 
@@ -61,7 +61,7 @@ def test_each_accepted_message_arrives_with_its_readable_properties(
     assert {(record.value, record.headers[-1].key) for record in records} == {(b"72", "unit")}
 
 
-def test_the_log_names_an_unreadable_property_once_without_its_content(
+def test_an_unreadable_property_is_logged_once_without_its_content(
     server: Mosquitto, name: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     with subscribed(server, name, {"mqtt.version": "5"}) as source:

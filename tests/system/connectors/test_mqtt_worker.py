@@ -1,4 +1,4 @@
-"""The source and the sink in a worker, between Mosquitto and a broker."""
+"""Tests for the MQTT source and sink in a worker, between Mosquitto and a broker."""
 
 import itertools
 import threading
@@ -78,7 +78,7 @@ def load(send: Callable[[list[bytes]], object]) -> Iterator[list[bytes]]:
         thread.join()
 
 
-def test_the_examples_of_the_page_take_a_pulse_to_kafka_and_back(
+def test_the_documented_examples_send_a_pulse_to_kafka_and_back(
     deployment: Deployment, server: Mosquitto
 ) -> None:
     for text in PAGE[:2]:
@@ -117,7 +117,7 @@ def test_one_device_does_not_stop_the_first_example(tmp_path: Path, exactly_once
         own.worker.expect(lambda: own.worker.trace("monitors"), equals="")
 
 
-def test_a_device_that_subscribes_again_gets_no_old_command(
+def test_a_device_that_resubscribes_does_not_receive_old_commands(
     deployment: Deployment, server: Mosquitto
 ) -> None:
     topic = deployment.kafka.topic()
@@ -129,7 +129,7 @@ def test_a_device_that_subscribes_again_gets_no_old_command(
             assert device.receive(1) == [("command/7", command)]
 
 
-def test_mosquitto_keeps_messages_with_qos_0_for_an_absent_subscriber(server: Mosquitto) -> None:
+def test_mosquitto_keeps_qos_0_messages_for_an_offline_subscriber(server: Mosquitto) -> None:
     with Device(server.port, session="source") as subscriber:
         subscriber.subscribe("ward/#")
     with Device(server.port) as device:
@@ -139,7 +139,7 @@ def test_mosquitto_keeps_messages_with_qos_0_for_an_absent_subscriber(server: Mo
         assert subscriber.receive(1) == [("ward/7", b"0")]
 
 
-def test_a_message_of_5_mb_affects_only_itself(deployment: Deployment, server: Mosquitto) -> None:
+def test_a_5_mb_message_does_not_affect_other_messages(deployment: Deployment, server: Mosquitto) -> None:
     topic, failed = deployment.kafka.topic(), deployment.kafka.topic()
     put_source(deployment, server, topic, errors_tolerance="all", errors_deadletterqueue_topic_name=failed)
     with Device(server.port) as device:
@@ -150,7 +150,7 @@ def test_a_message_of_5_mb_affects_only_itself(deployment: Deployment, server: M
 
 
 @pytest.mark.slow
-def test_fewer_tasks_lose_no_share_of_the_messages(deployment: Deployment, server: Mosquitto) -> None:
+def test_reducing_the_task_count_does_not_lose_messages(deployment: Deployment, server: Mosquitto) -> None:
     topic, keys = deployment.kafka.topic(), {"mqtt_topics": "$share/kafka/ward/#"}
     put_source(deployment, server, topic, tasks_max=3, **keys)
     with Device(server.port) as device, load(lambda values: device.publish("ward/7", values)) as sent:
@@ -161,7 +161,7 @@ def test_fewer_tasks_lose_no_share_of_the_messages(deployment: Deployment, serve
 
 
 @pytest.mark.slow
-def test_a_filter_that_is_removed_brings_no_more_messages(deployment: Deployment, server: Mosquitto) -> None:
+def test_a_removed_filter_stops_delivering_messages(deployment: Deployment, server: Mosquitto) -> None:
     topic = deployment.kafka.topic()
     put_source(deployment, server, topic)
     put_source(deployment, server, topic, mqtt_topics="lab/#")
@@ -173,7 +173,7 @@ def test_a_filter_that_is_removed_brings_no_more_messages(deployment: Deployment
 
 @pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
-def test_the_source_loses_no_message_and_keeps_the_order(
+def test_the_source_delivers_every_message_in_order(
     deployment: Deployment, server: Mosquitto, outage: str
 ) -> None:
     topic, version = deployment.kafka.topic(), ("3.1.1", "5")[OUTAGES.index(outage) % 2]
@@ -203,7 +203,7 @@ def test_the_source_loses_no_message_and_keeps_the_order(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
-def test_the_sink_loses_no_record_and_keeps_the_order(
+def test_the_sink_delivers_every_record_in_order(
     deployment: Deployment, server: Mosquitto, outage: str
 ) -> None:
     topic, sent = deployment.kafka.topic(), [b"%d" % each for each in range(1_500)]

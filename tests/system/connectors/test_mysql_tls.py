@@ -1,4 +1,4 @@
-"""The TLS options of a JDBC URL, with a server that has no trusted certificate."""
+"""Tests for the TLS options in a JDBC URL, with a server whose certificate isn't trusted."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The sink with an S3 server."""
+"""Tests for the object storage sink with an S3 server."""
 
 import json
 import shutil
@@ -39,7 +39,7 @@ def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]
         yield started
 
 
-def test_an_object_larger_than_a_part_arrives_whole(server: S3Server) -> None:
+def test_a_multipart_object_arrives_intact(server: S3Server) -> None:
     topic, value = uuid4().hex, "7" * 6_000_000
     keys = server.keys | {"topics": topic, "s3.part.size": "5242880"}
     with SinkDriver(S3SinkConnector, keys, timeout_ms=60_000) as sink:
@@ -48,7 +48,7 @@ def test_an_object_larger_than_a_part_arrives_whole(server: S3Server) -> None:
     assert list(map(json.loads, server.lines(f"topics/{topic}"))) == [value]
 
 
-def test_a_missing_bucket_is_named_as_such(server: S3Server) -> None:
+def test_a_missing_bucket_is_reported_clearly(server: S3Server) -> None:
     with pytest.raises(ConnectError, match=r"NoSuchBucket\. Check the bucket"):
         SinkDriver(S3SinkConnector, server.keys | {"s3.bucket.name": "missing"}, timeout_ms=60_000)
 
@@ -74,7 +74,7 @@ def test_an_object_is_written_with_an_assumed_role(server: S3Server, prefix: str
     assert server.lines(f"topics/{topic}") == [b"7"]
 
 
-def test_a_role_is_assumed_through_the_proxy_and_again_before_it_expires(
+def test_a_role_is_assumed_through_the_proxy_and_renewed_before_it_expires(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def answer(call: Call) -> Reply:
@@ -102,7 +102,7 @@ def test_a_role_is_assumed_through_the_proxy_and_again_before_it_expires(
     assert [call.method for call in proxy.calls] == ["POST", "GET", "POST", "PUT"]
 
 
-def test_a_refused_role_fails_the_task_with_the_remedy(server: S3Server) -> None:
+def test_a_denied_role_fails_the_task_with_a_suggested_fix(server: S3Server) -> None:
     with (
         WebServer(lambda _: Reply(403, b"<Error><Code>AccessDenied</Code></Error>")) as sts,
         pytest.raises(ConnectError, match=r"AccessDenied\..*trust policy"),
@@ -111,7 +111,7 @@ def test_a_refused_role_fails_the_task_with_the_remedy(server: S3Server) -> None
 
 
 @pytest.mark.slow
-def test_an_own_authority_is_trusted_only_if_it_is_named(tmp_path: Path) -> None:
+def test_a_private_ca_is_trusted_only_if_it_is_configured(tmp_path: Path) -> None:
     if shutil.which("minio") is None:
         pytest.skip("minio is not installed")
     certificates = create_certificates(tmp_path)
@@ -125,7 +125,7 @@ def test_an_own_authority_is_trusted_only_if_it_is_named(tmp_path: Path) -> None
     assert list(tmp_path.glob("minio/archive/topics/test/*/*"))
 
 
-def test_the_example_of_the_page_archives_a_quiet_topic(deployment: Deployment, server: S3Server) -> None:
+def test_the_documented_example_archives_a_quiet_topic(deployment: Deployment, server: S3Server) -> None:
     properties, path = (block.text for block in blocks(ROOT / "docs/connectors/object-storage.md"))
     lines = properties.replace("http://localhost:9000", server.url).splitlines()
     keys, value = dict(line.split("=", 1) for line in lines), b'{"time":"2026-01-02T03:04:05Z","bpm":72}'
@@ -137,7 +137,7 @@ def test_the_example_of_the_page_archives_a_quiet_topic(deployment: Deployment, 
 
 
 @pytest.mark.slow
-def test_plain_json_becomes_parquet_and_an_invalid_record_a_dead_letter(
+def test_plain_json_is_written_as_parquet_and_invalid_records_become_dead_letters(
     deployment: Deployment, server: S3Server
 ) -> None:
     topic, failed = deployment.kafka.topic(), deployment.kafka.topic()
@@ -158,7 +158,7 @@ def test_plain_json_becomes_parquet_and_an_invalid_record_a_dead_letter(
 
 
 @pytest.mark.slow
-def test_a_topic_that_is_created_again_replaces_no_object(deployment: Deployment, server: S3Server) -> None:
+def test_a_recreated_topic_does_not_overwrite_objects(deployment: Deployment, server: S3Server) -> None:
     topic = deployment.kafka.topic()
     deployment.kafka.produce(topic, b"1", b"2", b"3")
     deployment.worker.put(topic, "S3SinkConnector", topics=topic, flush_size=1, **server.keys, **PLAIN_JSON)
@@ -173,7 +173,9 @@ def test_a_topic_that_is_created_again_replaces_no_object(deployment: Deployment
 
 @pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
-def test_each_record_is_in_one_object(deployment: Deployment, server: S3Server, outage: str) -> None:
+def test_each_record_is_stored_in_exactly_one_object(
+    deployment: Deployment, server: S3Server, outage: str
+) -> None:
     """Folders and objects depend on the clock, so a second attempt would not replace those of the first."""
     topic, sent = deployment.kafka.topic(2), [b"%d" % each for each in range(30_000)]
     for partition in range(2):

@@ -1,4 +1,4 @@
-"""Change capture with PostgreSQL, without a worker."""
+"""Tests for PostgreSQL change data capture (CDC), without a worker."""
 
 import asyncio
 from collections.abc import Iterator
@@ -79,7 +79,7 @@ def summary(records: list[SourceRecord]) -> list[tuple[Any, ...]]:
     return [(each["op"], *(each["after"] or each["before"]).values()) for each in events]
 
 
-def test_a_masked_value_is_in_no_row_key_header_or_schema(database: Database) -> None:
+def test_a_masked_value_never_appears_in_rows_keys_headers_or_schemas(database: Database) -> None:
     database.execute(
         "create table people (id text primary key, name text not null default 'Ada', tags text[]);"
         "alter table people replica identity full; insert into people values ('Ada1', 'Ada', '{Ada}')"
@@ -95,7 +95,7 @@ def test_a_masked_value_is_in_no_row_key_header_or_schema(database: Database) ->
     )
 
 
-def test_a_masked_key_is_in_no_offset(database: Database) -> None:
+def test_a_masked_key_never_appears_in_an_offset(database: Database) -> None:
     database.execute("create table t (id text primary key); insert into t values ('Ada-1'), ('Ada-2')")
     with capture(database, **{"column.mask.hash.MD5.with.salt.s": ".*id"}) as source:
         (first,) = source.read(1)
@@ -146,7 +146,7 @@ def test_a_child_table_inherits_masks_and_exclusions(database: Database) -> None
     ],
     ids=["dropped", "detached", "created and dropped", "dropped with its parent", "not yet attached"],
 )
-def test_a_former_or_future_partition_has_the_settings_of_its_parent(
+def test_a_former_or_future_partition_uses_its_parent_table_settings(
     database: Database, columns: dict[str, str], retention: str
 ) -> None:
     database.execute("""
@@ -164,7 +164,7 @@ def test_a_former_or_future_partition_has_the_settings_of_its_parent(
     ("rename", "new_name"),
     [("rename bpm to pulse", "public.beds.pulse"), ("rename to cots", "public.cots.bpm")],
 )
-def test_a_mask_that_loses_the_old_name_does_not_expose_the_backlog(
+def test_dropping_the_old_column_name_from_a_mask_does_not_expose_the_backlog(
     database: Database, rename: str, new_name: str
 ) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60)")
@@ -186,7 +186,7 @@ def test_a_mask_that_loses_the_old_name_does_not_expose_the_backlog(
     assert asyncio.run(start(f"public.beds.bpm,{new_name}")) == ""
 
 
-def test_the_log_names_the_patterns_that_hide_no_column(
+def test_patterns_that_match_no_column_are_logged(
     database: Database, caplog: pytest.LogCaptureFixture
 ) -> None:
     database.execute(BEDS)
@@ -197,9 +197,7 @@ def test_the_log_names_the_patterns_that_hide_no_column(
 
 
 @pytest.mark.parametrize("pattern", ["bpm", "beds.bpm", "db.public.beds.bpm"])
-def test_a_mask_that_names_a_column_in_the_wrong_form_fails_the_task(
-    database: Database, pattern: str
-) -> None:
+def test_a_mask_with_a_malformed_column_name_fails_the_task(database: Database, pattern: str) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60)")
     with (
         pytest.raises(ConnectError, match=r"Write public\.beds\.bpm"),
@@ -219,7 +217,7 @@ def test_field_names_are_adjusted_for_avro(database: Database, keys: dict[str, s
             source.read(1)
 
 
-def test_a_mask_that_would_give_all_rows_one_key_is_refused(database: Database) -> None:
+def test_a_mask_that_would_give_all_rows_the_same_key_is_rejected(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60)")
     with (
         capture(database, column_mask_with_2_chars=".*id") as source,
@@ -228,7 +226,7 @@ def test_a_mask_that_would_give_all_rows_one_key_is_refused(database: Database) 
         source.read(1)
 
 
-def test_a_transaction_that_is_open_at_the_start_appears_once(database: Database) -> None:
+def test_a_transaction_that_is_open_at_startup_appears_once(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60), (2, 60)")
     with capture(database, max_batch_size=1) as source, database.connect() as slow:
         first = source.read(1)
@@ -238,7 +236,7 @@ def test_a_transaction_that_is_open_at_the_start_appears_once(database: Database
         assert summary(first + source.read(1)) == [("r", 1, 60), ("r", 2, 60), ("u", 2, 70)]
 
 
-def test_an_interrupted_snapshot_continues_without_gap_or_repeat(database: Database) -> None:
+def test_an_interrupted_snapshot_resumes_without_gaps_or_duplicates(database: Database) -> None:
     database.execute("""
         create table a (name text primary key, n int); insert into a values ('z', 0);
         create table b (name text collate "und-x-icu" primary key, n int);
@@ -261,7 +259,7 @@ def test_an_interrupted_snapshot_continues_without_gap_or_repeat(database: Datab
         assert summary(source.read(1)) == [("u", "y", 2)]
 
 
-def test_a_resumed_snapshot_doubles_no_row_of_a_table_without_a_key(database: Database) -> None:
+def test_a_resumed_snapshot_does_not_duplicate_rows_in_a_keyless_table(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0); create table notes as select 1 n")
     with capture(database) as source:
         source.read(1)
@@ -270,7 +268,7 @@ def test_a_resumed_snapshot_doubles_no_row_of_a_table_without_a_key(database: Da
         assert summary(source.read(2)) == [("r", 1), ("r", 2)]
 
 
-def test_an_insert_whose_key_the_snapshot_cannot_look_up_is_sent(database: Database) -> None:
+def test_an_insert_is_sent_if_the_snapshot_cannot_look_up_its_key(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0)")
     with capture(database) as source:
         source.read(1)
@@ -279,7 +277,7 @@ def test_an_insert_whose_key_the_snapshot_cannot_look_up_is_sent(database: Datab
         assert summary(source.read(3)) == [("c", 3, 0), ("r", 2, 0), ("r", 3, 0)]
 
 
-def test_a_connector_without_an_offset_warns_of_a_used_slot(database: Database) -> None:
+def test_a_connector_without_an_offset_warns_if_its_slot_was_used_before(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database) as first:
         assert first.warning is None
@@ -287,7 +285,7 @@ def test_a_connector_without_an_offset_warns_of_a_used_slot(database: Database) 
         wait_for_warning(second, "may repeat events")
 
 
-def test_a_restart_inside_a_transaction_continues_at_the_next_change(database: Database) -> None:
+def test_a_restart_inside_a_transaction_resumes_at_the_next_change(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database) as source:
         with database.connect() as connection, connection.cursor().copy("copy beds from stdin") as copy:
@@ -298,7 +296,7 @@ def test_a_restart_inside_a_transaction_continues_at_the_next_change(database: D
             source.restart()
 
 
-def test_old_changes_have_the_columns_of_their_time(database: Database) -> None:
+def test_old_changes_keep_the_columns_they_were_written_with(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database) as source:
         source.restart()
@@ -313,7 +311,7 @@ def test_old_changes_have_the_columns_of_their_time(database: Database) -> None:
     assert (records[0].key, records[-1].topic) == ({"id": 9}, "db.public.places")
 
 
-def test_the_slot_follows_the_log_while_its_tables_are_quiet(database: Database, postgres: Postgres) -> None:
+def test_the_slot_advances_while_its_tables_are_idle(database: Database, postgres: Postgres) -> None:
     database.execute(BEDS)
     with streaming(database, slot_retention_ms=0) as source:
         postgres.database().execute("create table other as select 1")
@@ -329,7 +327,7 @@ def test_the_slot_releases_an_offset_only_when_a_much_later_one_is_stored() -> N
 
 
 @pytest.mark.parametrize(("keeps_all", "released_lsn"), [(False, 7), (True, 0)])
-def test_near_the_wal_limit_the_slot_follows_at_once_unless_commits_would_wait_for_it(
+def test_the_slot_advances_early_near_the_wal_limit_unless_commits_would_wait_for_it(
     keeps_all: bool, released_lsn: int
 ) -> None:
     retention = Retention(60)
@@ -351,18 +349,18 @@ def test_a_failover_slot_needs_version_17(database: Database) -> None:
             assert database.execute(slots) == []
 
 
-def test_no_heartbeat_takes_the_place_of_the_first_record_that_a_task_awaits(database: Database) -> None:
+def test_a_heartbeat_does_not_replace_the_first_record_that_a_task_is_waiting_for(database: Database) -> None:
     database.execute(BEDS)
     with capture(database, heartbeat_interval_ms=600_000) as source:
         assert source.read() == []
 
 
-def test_a_quiet_database_gets_heartbeats(database: Database) -> None:
+def test_an_idle_database_produces_heartbeats(database: Database) -> None:
     with capture(database, heartbeat_interval_ms=300) as source:
         assert {record.topic for record in source.read(2)} == {"__debezium-heartbeat.db"}
 
 
-def test_a_delete_that_kafka_has_lost_in_a_restore_is_read_again(database: Database) -> None:
+def test_a_delete_lost_in_a_kafka_restore_is_read_again(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database) as source:
         database.execute("insert into beds values (1, 0)")
@@ -379,7 +377,7 @@ def test_a_delete_that_kafka_has_lost_in_a_restore_is_read_again(database: Datab
         assert summary(source.read(2)) == lost
 
 
-def test_a_restore_into_the_snapshot_loses_no_delete_of_a_row_that_a_copy_has(database: Database) -> None:
+def test_restoring_to_mid_snapshot_does_not_lose_deletes_for_already_copied_rows(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0), (3, 0)")
     with capture(database) as source:
         restored, *_ = source.read(3)
@@ -389,7 +387,7 @@ def test_a_restore_into_the_snapshot_loses_no_delete_of_a_row_that_a_copy_has(da
         assert summary(source.read(2))[0] == ("d", 2, None)
 
 
-def test_it_continues_after_a_crash_of_the_database(database: Database, postgres: Postgres) -> None:
+def test_capture_resumes_after_a_database_crash(database: Database, postgres: Postgres) -> None:
     database.execute(BEDS)
     with streaming(database) as source:
         database.execute("insert into beds values (1, 0)")
@@ -400,7 +398,7 @@ def test_it_continues_after_a_crash_of_the_database(database: Database, postgres
         assert summary(source.read(1)) == [("c", 2, 0)]
 
 
-def test_it_does_not_delay_a_shutdown_while_offsets_are_not_stored(
+def test_capture_does_not_delay_shutdown_while_offsets_are_unstored(
     database: Database, postgres: Postgres
 ) -> None:
     database.execute(BEDS)
@@ -462,7 +460,7 @@ def test_a_slot_that_is_ahead_of_the_offset_still_delivers_its_events(database: 
         assert summary(source.read(1)) == [("c", 1, 0)]
 
 
-def test_a_user_with_few_rights_gets_the_rows_and_columns_of_its_publication(database: Database) -> None:
+def test_a_restricted_user_captures_the_published_rows_and_columns(database: Database) -> None:
     database.execute("""
         create table beds (
             id int primary key, bpm int, name text, twice int generated always as (id * 2) stored
@@ -478,7 +476,7 @@ def test_a_user_with_few_rights_gets_the_rows_and_columns_of_its_publication(dat
         assert summary(first + source.read(1)) == [("r", 2, 0), ("u", 2, 1)]
 
 
-def test_a_partitioned_table_can_be_one_topic(database: Database) -> None:
+def test_a_partitioned_table_can_map_to_a_single_topic(database: Database) -> None:
     database.execute(f"{BEDS} partition by range (id); create table part partition of beds default")
     database.execute("insert into beds values (1, 0)")
     with capture(database, publish_via_partition_root=True) as source:
@@ -488,14 +486,14 @@ def test_a_partitioned_table_can_be_one_topic(database: Database) -> None:
     assert topics == ["db.public.beds", "db.public.beds"]
 
 
-def test_a_value_without_a_form_affects_only_its_change(database: Database) -> None:
+def test_an_unrepresentable_value_affects_only_its_own_change(database: Database) -> None:
     database.execute("create table doses (id int primary key, mg numeric(4,1), grid int[])")
     with streaming(database, errors_tolerance="all") as source:
         database.execute("insert into doses values (1, 'NaN', null), (2, 1, '{{1}}'), (3, null, null)")
         assert (summary(source.read(1)), len(source.failed_records)) == ([("c", 3, None, None)], 2)
 
 
-def test_a_connector_takes_no_table_out_of_a_shared_publication(database: Database) -> None:
+def test_a_connector_never_removes_tables_from_a_shared_publication(database: Database) -> None:
     database.execute(f"{BEDS}; create table wards (id int primary key)")
     mode = {"publication_autocreate_mode": "filtered"}
     with (
@@ -506,7 +504,7 @@ def test_a_connector_takes_no_table_out_of_a_shared_publication(database: Databa
     assert published == [("beds",), ("wards",)]
 
 
-def test_a_delete_never_gets_the_key_of_another_row(database: Database) -> None:
+def test_a_delete_never_carries_the_key_of_another_row(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database, message_key_columns="public.beds:bpm") as source:
         database.execute("insert into beds values (1, 5); update beds set id = 2; delete from beds")
@@ -518,7 +516,7 @@ def test_a_delete_never_gets_the_key_of_another_row(database: Database) -> None:
     ]
 
 
-def test_a_default_is_rounded_to_the_scale_of_its_column(database: Database) -> None:
+def test_a_default_is_rounded_to_the_column_scale(database: Database) -> None:
     database.execute("create table t (n numeric(5, 2) not null default 1.235); insert into t default values")
     with capture(database) as source:
         (record,) = source.read(1)
@@ -532,7 +530,7 @@ def test_the_status_names_a_partitioned_table_whose_rows_are_not_captured(databa
         assert "SET (publish_via_partition_root)" in (source.warning or "")
 
 
-def test_a_task_that_waits_for_kafka_lets_the_server_shut_down(
+def test_a_task_waiting_for_kafka_does_not_block_server_shutdown(
     database: Database, postgres: Postgres, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     class Blocked(PostgresSource):
@@ -554,7 +552,7 @@ def test_a_task_that_waits_for_kafka_lets_the_server_shut_down(
         assert summary(source.read(2)) == [("c", 1, 0), ("c", 2, 0)]
 
 
-def test_a_publication_that_is_gone_is_a_gap(database: Database) -> None:
+def test_a_dropped_publication_counts_as_a_gap(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database) as source:
         source.restart()
@@ -563,7 +561,7 @@ def test_a_publication_that_is_gone_is_a_gap(database: Database) -> None:
             source.read()
 
 
-def test_a_table_that_is_created_again_returns_to_a_filtered_publication_without_a_snapshot(
+def test_a_recreated_table_rejoins_a_filtered_publication_without_a_snapshot(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS", 0)
@@ -575,7 +573,7 @@ def test_a_table_that_is_created_again_returns_to_a_filtered_publication_without
         assert summary(source.read(1)) == [("c", 1, 0)]
 
 
-def test_the_log_names_a_table_whose_key_is_deferrable(
+def test_a_table_with_a_deferrable_key_is_logged(
     database: Database, caplog: pytest.LogCaptureFixture
 ) -> None:
     database.execute("create table beds (id int primary key deferrable)")
@@ -583,7 +581,7 @@ def test_the_log_names_a_table_whose_key_is_deferrable(
         assert "refuses updates and deletes" in caplog.text
 
 
-def test_the_snapshot_of_a_table_that_joins_resumes_and_leaves_the_others_alone(database: Database) -> None:
+def test_a_snapshot_of_a_newly_added_table_resumes_without_affecting_other_tables(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database, publication_autocreate_mode="filtered") as source:
         source.restart()
@@ -608,7 +606,7 @@ def test_a_user_needs_only_the_captured_columns_of_a_published_schema(database: 
         assert summary(source.read(1)) == [("r", 1)]
 
 
-def test_a_server_that_is_connected_but_silent_is_left(database: Database, postgres: Postgres) -> None:
+def test_an_unresponsive_server_is_disconnected(database: Database, postgres: Postgres) -> None:
     database.execute(f"{BEDS}; alter database {database.name} set wal_sender_timeout = '1s'")
     sender = "select active_pid from pg_replication_slots where slot_name = %s and active"
     logins, other = (
@@ -627,7 +625,7 @@ def test_a_server_that_is_connected_but_silent_is_left(database: Database, postg
         assert summary(source.read(1)) == [("c", 1, 60)]
 
 
-def test_a_table_gets_its_snapshot_although_no_offset_says_that_it_has_joined(database: Database) -> None:
+def test_a_new_table_is_snapshotted_even_if_no_offset_records_its_addition(database: Database) -> None:
     database.execute("create table wards (id int primary key)")
     mode = {"publication_autocreate_mode": "filtered"}
     with streaming(database, **mode) as source:
@@ -642,7 +640,7 @@ def test_a_table_gets_its_snapshot_although_no_offset_says_that_it_has_joined(da
         assert summary(source.read(1)) == [("u", 7, 2)]
 
 
-def test_a_publication_of_all_tables_has_the_changes_of_a_replaced_table(database: Database) -> None:
+def test_an_all_tables_publication_includes_changes_to_a_replaced_table(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0)")
     with capture(
         database, table_include_list="public.beds", publication_autocreate_mode="all_tables"
@@ -657,7 +655,7 @@ def test_a_publication_of_all_tables_has_the_changes_of_a_replaced_table(databas
         assert [change[:2] for change in summary(source.read(2))] == [("d", 3)]
 
 
-def test_an_interrupted_snapshot_continues_after_its_key_is_renamed(database: Database) -> None:
+def test_an_interrupted_snapshot_resumes_after_its_key_is_renamed(database: Database) -> None:
     database.execute("create table t (a int, b int, n int, primary key (b, a))")
     database.execute("insert into t values (2, 1, 0), (1, 2, 0), (1, 3, 0)")
     with capture(database) as source:
@@ -667,7 +665,7 @@ def test_an_interrupted_snapshot_continues_after_its_key_is_renamed(database: Da
         assert summary(source.read(4)) == [("u", 2, 1, 1), ("u", 2, 1, 2), ("r", 1, 2, 2), ("r", 1, 3, 2)]
 
 
-def test_an_interrupted_snapshot_begins_again_if_its_key_gets_another_order(database: Database) -> None:
+def test_an_interrupted_snapshot_restarts_if_the_key_ordering_changes(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (9, 0), (10, 0)")
     with capture(database) as source:
         source.read(1)
@@ -676,7 +674,7 @@ def test_an_interrupted_snapshot_begins_again_if_its_key_gets_another_order(data
         assert summary(source.read(1)) == [("r", "10", 0)]
 
 
-def test_a_server_that_hangs_during_a_snapshot_is_left(
+def test_a_server_that_hangs_during_a_snapshot_is_disconnected(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(hang_detector, "SILENCE_S", 0.1)
@@ -691,7 +689,7 @@ def test_a_server_that_hangs_during_a_snapshot_is_left(
     assert [each.key["id"] for each in records] == list(range(1, 21))
 
 
-def test_a_snapshot_that_waits_for_a_transaction_is_not_taken_for_a_hang(
+def test_a_snapshot_waiting_for_a_transaction_is_not_mistaken_for_a_hang(
     database: Database, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(hang_detector, "SILENCE_S", 0.05)
@@ -703,7 +701,7 @@ def test_a_snapshot_that_waits_for_a_transaction_is_not_taken_for_a_hang(
     assert "is not responding" not in caplog.text
 
 
-def test_a_query_does_not_wait_for_a_process_that_hangs(
+def test_a_query_does_not_wait_for_a_hung_process(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def query() -> None:
@@ -719,7 +717,7 @@ def test_a_query_does_not_wait_for_a_process_that_hangs(
         asyncio.run(query())
 
 
-def test_plain_json_keeps_the_unit_of_a_timestamp(database: Database) -> None:
+def test_plain_json_preserves_the_timestamp_unit(database: Database) -> None:
     database.execute(
         "create table t as select '2026-03-01'::timestamp(3) at; create table copy (at timestamp)"
     )
@@ -732,7 +730,7 @@ def test_plain_json_keeps_the_unit_of_a_timestamp(database: Database) -> None:
 
 
 @pytest.mark.parametrize("is_older", [True, False])
-def test_a_table_that_is_captured_later_gets_its_old_rows(database: Database, is_older: bool) -> None:
+def test_existing_rows_are_captured_when_a_table_is_added_later(database: Database, is_older: bool) -> None:
     wards = "create table wards (id int primary key); insert into wards values (5)"
     database.execute(f"{BEDS}; {wards if is_older else ''}")
     with streaming(database, table_include_list="public.beds") as source:
@@ -761,7 +759,7 @@ def test_a_signal_requests_a_snapshot_of_one_table(database: Database) -> None:
         assert summary(records + source.read(1)) == [("r", 1, 0), ("r", 2, 0), ("c", 6)]
 
 
-def test_a_migration_of_an_outbox_repeats_no_event(database: Database) -> None:
+def test_migrating_an_outbox_does_not_duplicate_events(database: Database) -> None:
     insert = "insert into outbox values ({0}, 'stay', 7, '{0}')"
     database.execute(
         "create table outbox (id int primary key, aggregatetype text, aggregateid int, payload text)"
@@ -774,7 +772,7 @@ def test_a_migration_of_an_outbox_repeats_no_event(database: Database) -> None:
         assert [record.value for record in records + source.read(1)] == ["1", "2"]
 
 
-def test_a_snapshot_gives_way_to_a_migration(database: Database) -> None:
+def test_a_snapshot_yields_to_a_migration(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0), (3, 0)")
     with capture(database, max_batch_size=1) as source:
         records = source.read(1)
@@ -784,7 +782,7 @@ def test_a_snapshot_gives_way_to_a_migration(database: Database) -> None:
 
 @pytest.mark.parametrize("setting", ["column.exclude.list", "column.mask.with.2.chars"])
 @pytest.mark.parametrize("is_streaming", [False, True])
-def test_a_tolerated_rename_that_exposes_a_column_leaves_out_its_table(
+def test_a_table_is_skipped_if_a_tolerated_rename_would_expose_a_column(
     database: Database, setting: str, *, is_streaming: bool
 ) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60), (2, 60)")

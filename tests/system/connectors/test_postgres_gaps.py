@@ -1,4 +1,5 @@
-"""The status names what change capture waits for, or can't repair. See also `copies/test_migrations.py`."""
+"""Tests that the status reports what CDC is waiting for or can't repair. See also
+`copies/test_migrations.py`."""
 
 import asyncio
 import re
@@ -64,7 +65,7 @@ def test_the_status_names_a_transaction_that_delays_a_snapshot(
 
 
 @pytest.mark.parametrize("column", ["id", "a"])
-def test_a_byte_that_is_not_utf_8_makes_only_its_row_invalid(postgres: Postgres, column: str) -> None:
+def test_invalid_utf_8_affects_only_its_own_row(postgres: Postgres, column: str) -> None:
     name = f"ascii_{column}"
     Database(postgres.port, "postgres").execute(
         f"create database {name} template template0 encoding 'SQL_ASCII' locale 'C'"
@@ -87,7 +88,7 @@ def test_a_byte_that_is_not_utf_8_makes_only_its_row_invalid(postgres: Postgres,
         drop_slots(database)
 
 
-def test_after_a_later_mask_the_status_names_the_clear_values(
+def test_the_status_warns_about_unmasked_values_when_a_mask_is_added_later(
     database: Database,
 ) -> None:
     with source_of(database) as source:
@@ -97,7 +98,7 @@ def test_after_a_later_mask_the_status_names_the_clear_values(
         assert "clear" in (source.warning or "")
 
 
-def test_with_the_snapshot_mode_always_each_start_reads_the_rows_and_loses_no_delete(
+def test_snapshot_mode_always_rereads_rows_at_each_startup_without_losing_deletes(
     database: Database,
 ) -> None:
     database.execute(TABLES)
@@ -123,7 +124,7 @@ def test_the_status_names_a_table_whose_deferrable_key_has_changed(database: Dat
         assert "public.t (its deferrable key" in (source.warning or "")
 
 
-def test_a_warning_outlasts_snapshots_and_restarts_until_a_later_signal(database: Database) -> None:
+def test_a_warning_survives_snapshots_and_restarts_until_a_later_signal(database: Database) -> None:
     signal = """
         insert into signals (type, data) values ('execute-snapshot', '{"data-collections": ["public.t"]}')
     """
@@ -140,7 +141,7 @@ def test_a_warning_outlasts_snapshots_and_restarts_until_a_later_signal(database
 
 
 @pytest.mark.parametrize(("action", "rows"), [("dismiss", 0), ("snapshot", 2)])
-def test_a_request_ends_the_warning_of_its_table_and_is_applied_once(
+def test_a_request_clears_the_warning_for_its_table_and_is_applied_once(
     database: Database, action: str, rows: int
 ) -> None:
     with source_of(database) as source:
@@ -153,7 +154,7 @@ def test_a_request_ends_the_warning_of_its_table_and_is_applied_once(
         assert ["public.t" in str(source.warning), "public.marks" in str(source.warning)] == [False, True]
 
 
-def test_a_dismissal_takes_no_snapshot_with_the_snapshot_mode_always(database: Database) -> None:
+def test_dismissing_a_warning_does_not_trigger_a_snapshot_in_always_mode(database: Database) -> None:
     database.execute(TABLES)
     with capture(database, snapshot_mode="always", table_include_list="public.(t|marks)") as source:
         source.read(2)
@@ -162,7 +163,7 @@ def test_a_dismissal_takes_no_snapshot_with_the_snapshot_mode_always(database: D
         assert drain(source, database) == []
 
 
-def test_the_warning_of_a_table_that_has_left_the_list_can_be_dismissed(database: Database) -> None:
+def test_a_warning_for_a_table_removed_from_the_list_can_be_dismissed(database: Database) -> None:
     with source_of(database) as source:
         source.read(2)
         database.execute("drop table t")
@@ -177,7 +178,7 @@ def test_the_warning_of_a_table_that_has_left_the_list_can_be_dismissed(database
         assert source.warning is None
 
 
-def test_a_table_that_returns_to_the_list_gets_a_snapshot_and_a_warning(database: Database) -> None:
+def test_readding_a_table_to_the_list_triggers_a_snapshot_and_a_warning(database: Database) -> None:
     database.execute(TABLES)
     with capture(database, publication_name="everything", table_include_list="public.(t|marks)") as source:
         source.read(2)
@@ -201,7 +202,7 @@ def test_the_status_shows_a_snapshot_while_it_runs(database: Database) -> None:
         assert source.activity is None
 
 
-def test_a_table_that_joins_the_publication_late_gets_a_snapshot_and_a_warning(database: Database) -> None:
+def test_publishing_a_table_late_triggers_a_snapshot_and_a_warning(database: Database) -> None:
     database.execute("create table marks (id serial primary key)")
     with capture(database, publication_autocreate_mode="filtered") as source:
         drain(source, database)
@@ -222,7 +223,7 @@ def test_a_table_that_joins_the_publication_late_gets_a_snapshot_and_a_warning(d
     ],
     ids=["not owned", "not readable", "with row security", "unlogged"],
 )
-def test_the_others_go_on_and_the_sql_in_the_status_fixes_a_table(
+def test_other_tables_continue_and_the_sql_in_the_status_fixes_the_broken_one(
     database: Database, obstacle: str, is_at_start: bool
 ) -> None:
     user = f"{database.name}_user"
@@ -245,7 +246,7 @@ def test_the_others_go_on_and_the_sql_in_the_status_fixes_a_table(
         assert summary(records) == [("r", 1)]
 
 
-def test_a_locked_table_delays_no_other(database: Database) -> None:
+def test_a_locked_table_does_not_delay_other_tables(database: Database) -> None:
     with source_of(database) as source, database.connect() as slow:
         source.read(2)
         database.execute("alter table t alter a set default 'x'; insert into t values (3)")

@@ -1,4 +1,5 @@
-"""Capture notices a different history, but not a healthy restart. See also `copies/test_outbox.py`."""
+"""Tests that CDC detects a diverged database history, but isn't confused by a normal restart. See also
+`copies/test_outbox.py`."""
 
 import asyncio
 from collections.abc import Iterator
@@ -43,7 +44,7 @@ def crash(postgres: Postgres) -> None:
     postgres.start()
 
 
-def test_a_table_can_join_the_list_while_a_job_is_inserting_into_it(database: Database) -> None:
+def test_a_table_can_be_added_to_the_list_while_a_job_is_inserting_into_it(database: Database) -> None:
     database.execute(f"{BEDS}; create table t (id int primary key)")
     with streaming(database, table_include_list="public.beds") as source:
         with ThreadPoolExecutor(1) as thread, database.connect() as job:
@@ -127,7 +128,7 @@ def test_a_restore_fails_the_task_and_leaves_the_new_changes_in_the_slot(
         assert summary(source.read(2)) == [("c", 2, 0), ("c", 3, 0)]
 
 
-def test_capture_continues_when_it_reaches_the_real_database_after_an_old_copy(
+def test_capture_resumes_on_the_real_database_after_connecting_to_an_old_copy(
     database: Database, postgres: Postgres
 ) -> None:
     database.execute(BEDS)

@@ -1,4 +1,4 @@
-"""Change capture in a worker: the examples of its page, and outages."""
+"""Tests for CDC in a worker, covering the documented examples and outages."""
 
 import json
 import re
@@ -53,7 +53,7 @@ def tolerant(topic: str) -> dict[str, str]:
     return {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": topic}
 
 
-def test_the_examples_of_the_page_work(deployment: Deployment, database: Database) -> None:
+def test_the_documented_examples_work(deployment: Deployment, database: Database) -> None:
     database.execute("""
         create table beds as select 7 id;
         create table outbox as select 1 id, 'stay' aggregatetype, 7 aggregateid, '{"bed": 7}'::jsonb payload
@@ -68,7 +68,7 @@ def test_the_examples_of_the_page_work(deployment: Deployment, database: Databas
         deployment.worker.request("DELETE", f"/connectors/example_{number}")
 
 
-def test_the_outbox_recipe_publishes_only_committed_events_and_in_order(
+def test_the_outbox_recipe_publishes_only_committed_events_in_order(
     deployment: Deployment, database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     url = f"postgresql+psycopg://{USER}:{PASSWORD}@127.0.0.1:{database.port}/{database.name}"
@@ -111,7 +111,9 @@ def test_a_renamed_connector_with_the_old_offsets_repeats_nothing(
         worker.request("DELETE", f"/connectors/{name}")
 
 
-def test_the_status_of_a_running_task_has_its_warning(deployment: Deployment, database: Database) -> None:
+def test_the_status_of_a_running_task_includes_its_warning(
+    deployment: Deployment, database: Database
+) -> None:
     database.execute("create table doses (id int primary key, twice int generated always as (2 * id) stored)")
     worker = deployment.worker
     worker.put("doses", CONNECTOR, topic_prefix="doses", slot_name="doses", **database.capture_keys(), **JSON)
@@ -155,7 +157,7 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
     worker.request("DELETE", "/connectors/orders")
 
 
-def test_a_tolerated_change_stops_no_other_table_and_the_status_names_its_table(
+def test_a_tolerated_change_is_reported_without_stopping_other_tables(
     deployment: Deployment, database: Database
 ) -> None:
     def warned() -> set[str]:
@@ -187,7 +189,7 @@ def test_a_tolerated_change_stops_no_other_table_and_the_status_names_its_table(
         worker.request("DELETE", "/connectors/one")
 
 
-def test_a_tolerated_missing_topic_stops_no_other_table_and_the_status_names_its_table(
+def test_a_tolerated_missing_topic_is_reported_without_stopping_other_tables(
     database: Database, tmp_path: Path
 ) -> None:
     database.execute("""
@@ -214,7 +216,7 @@ def test_a_tolerated_missing_topic_stops_no_other_table_and_the_status_names_its
         assert len(kafka.read("failed.lost", 2)) == 2
 
 
-def test_a_stuck_task_still_names_the_transaction_that_it_waits_for(
+def test_a_stuck_task_still_reports_the_transaction_it_is_waiting_for(
     deployment: Deployment, database: Database, tmp_path: Path
 ) -> None:
     database.execute("create table beds (id int primary key)")
@@ -259,7 +261,7 @@ def replayed(events: list[Any]) -> dict[int, int]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
-def test_each_change_arrives_once_with_outages_in_the_snapshot_and_after_it(
+def test_each_change_arrives_once_despite_outages_during_and_after_the_snapshot(
     deployment: Deployment, postgres: Postgres, database: Database, outage: str
 ) -> None:
     database.execute(
@@ -311,7 +313,7 @@ def test_without_transactions_a_delete_after_an_unstored_offset_is_not_lost(
 
 
 @pytest.mark.slow
-def test_bad_input_affects_only_itself_and_is_not_logged(deployment: Deployment, database: Database) -> None:
+def test_bad_input_is_isolated_and_not_logged(deployment: Deployment, database: Database) -> None:
     database.execute("""
         create table notes (id text primary key, note text, mg numeric);
         insert into notes values

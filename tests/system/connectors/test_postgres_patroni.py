@@ -1,4 +1,4 @@
-"""The Patroni recipe works in its documented order. The test creates the slot as Patroni does."""
+"""Tests that the Patroni recipe works in the documented order. The test creates the slot as Patroni does."""
 
 import pytest
 import yaml

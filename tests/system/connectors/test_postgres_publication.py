@@ -1,4 +1,5 @@
-"""The default publication harms no table outside of the lists, and the status names what it lacks."""
+"""Tests that the default publication doesn't affect unlisted tables, and that the status reports missing
+tables."""
 
 import re
 from collections.abc import Iterator
@@ -37,7 +38,7 @@ def _with_a_keyless_table(database: Database, monkeypatch: pytest.MonkeyPatch) -
 
 
 @pytest.mark.parametrize("keys", LISTS, ids=str)
-def test_the_application_still_deletes_from_other_tables(database: Database, keys: dict[str, str]) -> None:
+def test_the_application_can_still_delete_from_other_tables(database: Database, keys: dict[str, str]) -> None:
     database.execute(BEDS)
     with streaming(database, **keys) as source:
         database.execute("delete from app.notes; insert into beds values (1, 0)")
@@ -53,7 +54,7 @@ def test_all_tables_are_published_without_a_list_or_on_request(
 
 
 @pytest.mark.parametrize(("keys", "table"), [*((keys, BEDS) for keys in LISTS), (LISTS[0], PARTITIONED)])
-def test_the_publication_of_an_administrator_gets_a_warning_and_no_table(
+def test_an_admin_managed_publication_triggers_a_warning_and_is_not_modified(
     database: Database, keys: dict[str, str], table: str
 ) -> None:
     database.execute(f"{table}; create publication dbz_publication")
@@ -64,7 +65,7 @@ def test_the_publication_of_an_administrator_gets_a_warning_and_no_table(
 
 @pytest.mark.parametrize("content", ["all tables", "tables in schema public", "table beds", "table beds_1"])
 @pytest.mark.parametrize("via_root", [False, True])
-def test_a_partitioned_table_whose_rows_are_published_gets_no_warning(
+def test_a_partitioned_table_with_published_rows_does_not_trigger_a_warning(
     database: Database, content: str, via_root: bool
 ) -> None:
     options = f"with (publish_via_partition_root = {via_root})"
@@ -108,7 +109,7 @@ def test_without_snapshots_an_old_table_that_joins_delivers_only_changes(databas
         assert summary(source.read(1)) == [("c", 2, 0)]
 
 
-def test_the_status_says_how_a_future_outbox_loses_no_event(database: Database) -> None:
+def test_the_status_explains_how_to_avoid_losing_events_from_a_future_outbox(database: Database) -> None:
     with streaming(database, **LISTS[0]) as source:
         [statement] = re.findall(r"ALTER PUBLICATION.*;", source.warning or "")
         database.execute(f"{BEDS}; {statement.replace('NAME', 'beds')}")
@@ -116,14 +117,14 @@ def test_the_status_says_how_a_future_outbox_loses_no_event(database: Database) 
         assert summary(source.read(1)) == [("c", 1, 0)]
 
 
-def test_a_connector_of_all_tables_completes_the_publication_of_one_with_a_list(database: Database) -> None:
+def test_an_all_tables_connector_extends_a_filtered_publication(database: Database) -> None:
     database.execute(f"{BEDS}; insert into app.notes values ('a')")
     keys = {"slot.name": f"{database.name}_2", "publication.autocreate.mode": "all_tables"}
     with streaming(database, **LISTS[0]), capture(database, **keys) as second:
         assert summary(second.read(1)) == [("r", "a")]
 
 
-def test_a_user_who_does_not_own_a_table_gets_the_statement_that_adds_it(database: Database) -> None:
+def test_a_non_owner_is_shown_the_statement_that_adds_the_table(database: Database) -> None:
     user = f"{database.name}_user"
     database.execute(f"""
         {BEDS}; insert into beds values (1, 0); create user {user} replication password 'p';
@@ -138,7 +139,7 @@ def test_a_user_who_does_not_own_a_table_gets_the_statement_that_adds_it(databas
 @pytest.mark.parametrize(
     ("key", "valid"), [("table.include.list", "PUBLIC.beds"), ("schema.include.list", "public")]
 )
-def test_the_status_has_each_included_name_that_matches_nothing(
+def test_the_status_lists_each_included_name_that_matches_nothing(
     database: Database, key: str, valid: str
 ) -> None:
     database.execute(BEDS)
@@ -149,7 +150,7 @@ def test_the_status_has_each_included_name_that_matches_nothing(
 @pytest.mark.parametrize(
     ("key", "valid"), [("table.exclude.list", "app.notes"), ("schema.exclude.list", "app")]
 )
-def test_only_the_log_has_an_exclusion_that_matches_nothing(
+def test_an_exclusion_that_matches_nothing_is_only_logged(
     database: Database, caplog: pytest.LogCaptureFixture, key: str, valid: str
 ) -> None:
     with streaming(database, **{key: f"{valid},.*_tmp"}) as source:

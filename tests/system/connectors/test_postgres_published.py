@@ -1,4 +1,4 @@
-"""Capture finds the same tables as the view `pg_publication_tables`, but waits for no lock."""
+"""Tests that CDC finds the same tables as the `pg_publication_tables` view, without waiting for locks."""
 
 import asyncio
 from contextlib import aclosing
@@ -50,7 +50,7 @@ async def found(database: Database, publication: str) -> list[tuple[str, list[st
     return sorted((table.name, table.columns or ["id", "a"], bool(table.filter_oid)) for table in tables)
 
 
-def test_the_tables_of_each_kind_of_publication_are_found_while_they_are_locked(database: Database) -> None:
+def test_locked_tables_are_found_in_every_kind_of_publication(database: Database) -> None:
     database.execute(TABLES)
     for number, (content, via_root) in enumerate(product(CONTENTS, (False, True))):
         statement = f"create publication p{number} {content} with (publish_via_partition_root = {via_root})"

@@ -1,4 +1,4 @@
-"""Debezium and our connector capture the same changes. Their records are compared with their schemas."""
+"""Tests that our connector captures the same changes as Debezium. Both records and schemas are compared."""
 
 import json
 from collections.abc import Iterator
@@ -120,13 +120,13 @@ def has_records(kafka: Kafka, topic: str, count: int) -> bool:
     return False
 
 
-def test_the_topics_are_the_same(sides: tuple[Topics, Topics]) -> None:
+def test_topics_match_debezium(sides: tuple[Topics, Topics]) -> None:
     ours, theirs = sides
     assert ours.keys() == theirs.keys()
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_the_records_are_the_same(sides: tuple[Topics, Topics], case: str) -> None:
+def test_records_match_debezium(sides: tuple[Topics, Topics], case: str) -> None:
     ours, theirs = (
         without_differences({k: v for k, v in each.items() if k.startswith(case)}) for each in sides
     )

@@ -1,4 +1,4 @@
-"""PostgreSQL never waits for change capture as for a synchronous standby."""
+"""Tests that PostgreSQL never waits for CDC as if it were a synchronous standby."""
 
 import subprocess
 from collections.abc import Iterator
@@ -82,7 +82,7 @@ def standby(database: Database, directory: Path, name: str) -> Iterator[None]:
             process.kill()
 
 
-def test_capture_warns_exactly_if_the_server_accepts_a_standby_with_its_name(
+def test_capture_warns_if_and_only_if_the_server_would_treat_it_as_a_standby(
     source: SourceDriver, database: Database, tmp_path: Path
 ) -> None:
     accepted = "select sync_priority > 0 from pg_stat_replication where usename = user and flush_lsn > '0/0'"
@@ -112,7 +112,7 @@ def test_commits_do_not_wait_for_capture_even_before_its_next_review(
 
 
 @pytest.mark.parametrize("restarts", [False, True])
-def test_the_slot_stays_until_the_setting_is_corrected(
+def test_the_slot_does_not_advance_until_the_setting_is_corrected(
     source: SourceDriver, database: Database, restarts: bool
 ) -> None:
     reload(database, "*")
@@ -128,7 +128,7 @@ def test_the_slot_stays_until_the_setting_is_corrected(
 
 
 @pytest.mark.needs("promtool")
-def test_the_alert_has_the_fix(source: SourceDriver, database: Database, tmp_path: Path) -> None:
+def test_the_alert_includes_the_fix(source: SourceDriver, database: Database, tmp_path: Path) -> None:
     reload(database, "*")
     wait_for_warning(source, SETTING)
     [rule] = [rule for rule in rules() if rule["alert"] == "OttlaConnectTaskWarning"]

@@ -1,4 +1,4 @@
-"""The task warns when a standby in `synchronized_standby_slots` blocks capture."""
+"""Tests that the task warns when a standby in `synchronized_standby_slots` blocks capture."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The SQL connectors with PostgreSQL, without a worker."""
+"""Tests for the SQL connectors with PostgreSQL, without a worker."""
 
 from datetime import UTC, datetime
 from decimal import Decimal
@@ -55,7 +55,7 @@ def test_patterns_find_tables_and_their_timestamps_in_all_schemas(database: Data
 
 
 @pytest.mark.parametrize("mode", ["incrementing", "timestamp", "timestamp+incrementing"])
-def test_a_row_that_is_committed_after_a_later_one_is_read(database: Database, mode: str) -> None:
+def test_a_row_committed_out_of_order_is_still_read(database: Database, mode: str) -> None:
     database.execute(RESULTS)
     with source_of(database, mode) as source, database.connect() as slow:
         slow.execute(OLD)
@@ -65,7 +65,7 @@ def test_a_row_that_is_committed_after_a_later_one_is_read(database: Database, m
         assert ids(source, 2) == [1, 2]
 
 
-def test_an_id_that_is_taken_early_and_prepared_is_waited_for(database: Database) -> None:
+def test_the_source_waits_for_an_earlier_id_in_a_prepared_transaction(database: Database) -> None:
     database.execute(RESULTS)
     with source_of(database) as source, database.connect(autocommit=True) as slow:
         slow.execute("begin; select nextval('results_id_seq')")
@@ -77,7 +77,7 @@ def test_an_id_that_is_taken_early_and_prepared_is_waited_for(database: Database
         assert ids(source, 2) == [1, 2]
 
 
-def test_a_user_who_may_only_select_waits_for_writers_of_its_table_alone(database: Database) -> None:
+def test_a_read_only_user_waits_only_for_writers_to_its_own_table(database: Database) -> None:
     database.execute(f"{RESULTS}; create table other (id serial); {OLD}")
     database.execute("create user reader password 'reader'; grant select on results to reader")
     keys = {"connection_user": "reader", "connection_password": "reader", "table_whitelist": "public.results"}
@@ -90,7 +90,7 @@ def test_a_user_who_may_only_select_waits_for_writers_of_its_table_alone(databas
 
 
 @pytest.mark.parametrize("keys", [{}, {"query": "select * from kinds", "topic_prefix": "t"}])
-def test_all_types_arrive_in_a_copy_of_their_table(database: Database, keys: dict[str, Any]) -> None:
+def test_all_column_types_survive_a_table_copy(database: Database, keys: dict[str, Any]) -> None:
     database.execute("""
         create table kinds as select 1 id, 2::int2 a, 3::int8 b, 1.5::real c, 0.1::float8 d,
             61.50::numeric(5,2) e, 1.234 f, true g, 'é'::varchar(3) h, '\\x00ff'::bytea i, date
@@ -116,7 +116,7 @@ def test_all_types_arrive_in_a_copy_of_their_table(database: Database, keys: dic
     assert database.execute("select e, p from created") == [(Decimal("61.50"), [1, None])]
 
 
-def test_a_row_that_python_has_no_value_for_affects_only_itself(database: Database) -> None:
+def test_a_row_that_python_cannot_represent_does_not_affect_other_rows(database: Database) -> None:
     database.execute(f"{RESULTS}; insert into results values (1, 'infinity'), (2, now())")
     with source_of(database, errors_tolerance="all") as source:
         assert (ids(source), len(source.failed_records)) == ([2], 1)
@@ -130,7 +130,7 @@ def test_the_source_continues_after_a_lost_connection(database: Database) -> Non
         assert first + ids(source, 47) == list(range(1, 51))
 
 
-def test_a_query_can_not_write(database: Database) -> None:
+def test_a_query_cannot_write(database: Database) -> None:
     database.execute(RESULTS)
     keys = {"query": "select setval('results_id_seq', 9) id", "topic_prefix": "t"}
     with source_of(database, "bulk", **keys) as source, pytest.raises(ConnectError, match="must not write"):
@@ -151,7 +151,7 @@ def test_json_without_a_schema_keeps_fractions_and_nested_values(database: Datab
     "wrong",
     [{"name": "hush hush"}, {"name": "hush"}, {"name": "\0"}, {"seen": "hush"}, {"id": "hush"}, {"n": 2**40}],
 )
-def test_a_refused_row_is_an_invalid_record_whose_error_has_no_content(
+def test_a_rejected_row_is_an_invalid_record_and_its_error_omits_the_data(
     database: Database, wrong: object
 ) -> None:
     database.execute("""
@@ -203,7 +203,7 @@ def test_no_value_in_any_column_fails_the_task(database: Database) -> None:
     assert database.execute("select count(*) from test where c0 = 7") == [(1,)]
 
 
-def test_the_password_of_the_workers_user_is_not_used(
+def test_the_password_of_the_worker_os_user_is_not_used(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PGPASSWORD", PASSWORD)
@@ -211,7 +211,7 @@ def test_the_password_of_the_workers_user_is_not_used(
         sink_of(database, connection_password="")
 
 
-def test_a_server_with_too_many_connections_is_waited_for(database: Database) -> None:
+def test_a_too_many_connections_error_is_retried(database: Database) -> None:
     database.execute("create user limited password 'p' connection limit 0")
     with pytest.raises(psycopg.OperationalError) as caught:
         database.connect(user="limited", password="p")
@@ -237,7 +237,7 @@ def test_a_wrong_password_fails_the_task_and_is_not_shown(database: Database) ->
         ("hstore", '"a"=>"b"', '"a"=>"b"'),
     ],
 )
-def test_a_type_and_its_domain_store_the_same(
+def test_a_type_and_its_domain_store_the_same_value(
     database: Database, kind: str, value: object, stored: str
 ) -> None:
     database.execute(f"create extension hstore; create domain d as {kind}; create table test (a {kind}, b d)")
@@ -254,7 +254,7 @@ def test_a_value_that_its_column_would_misread_is_an_invalid_record(database: Da
             sink.write(value)
 
 
-def test_a_table_whose_name_would_be_cut_is_refused(database: Database) -> None:
+def test_a_table_name_that_would_be_truncated_is_rejected(database: Database) -> None:
     with (
         sink_of(database, auto_create=True, table_name_format="t" * 64) as sink,
         pytest.raises(ConnectError, match="63 bytes"),
@@ -275,7 +275,7 @@ def test_the_source_reads_domains_and_arrays_of_any_type(database: Database, key
     assert record.value == {"id": 1, "f": True, "b": b"hi", "m": ["a", "b c"], "n": ["1", "22"]}
 
 
-def test_the_sink_follows_a_column_that_gets_another_type(database: Database) -> None:
+def test_the_sink_adapts_to_a_column_type_change(database: Database) -> None:
     database.execute(f"""
         create table t (n numeric, at timestamp); alter database {database.name} set timezone = 'Asia/Tokyo'
     """)
@@ -307,7 +307,7 @@ def test_a_field_with_a_reserved_name_is_an_invalid_record(database: Database, n
 
 
 @pytest.mark.parametrize(("option", "silence_s"), [("?socketTimeout=1", 1_000), ("", 0.1)])
-def test_the_source_leaves_a_server_that_hangs(
+def test_the_source_disconnects_from_a_hung_server(
     database: Database, monkeypatch: pytest.MonkeyPatch, option: str, silence_s: float
 ) -> None:
     monkeypatch.setattr(hang_detector, "SILENCE_S", silence_s)
@@ -328,7 +328,7 @@ def test_the_sink_waits_for_a_slow_statement(database: Database, monkeypatch: py
     assert database.execute("select id from test") == [(1,)]
 
 
-def test_a_sequence_that_has_begun_again_fails_the_source(database: Database) -> None:
+def test_a_restarted_sequence_fails_the_source(database: Database) -> None:
     database.execute(f"{RESULTS}; {OLD}; {OLD}; {OLD}")
     with source_of(database) as source:
         assert ids(source) == [1, 2, 3]
@@ -340,7 +340,7 @@ def test_a_sequence_that_has_begun_again_fails_the_source(database: Database) ->
             source.read()
 
 
-def test_the_sink_sets_identity_columns_and_leaves_computed_ones(database: Database) -> None:
+def test_the_sink_sets_identity_columns_and_skips_computed_columns(database: Database) -> None:
     database.execute("""
         create table test (
             id int generated always as identity primary key, number int generated always as identity,
@@ -367,7 +367,7 @@ def test_two_sinks_behind_pgbouncer_each_write_their_own_table(database: Databas
     assert [database.execute(f"table {name}") for name in ("pulse", "glucose")] == [[(1,)] * 16, [(2,)] * 16]
 
 
-def test_the_status_names_the_transaction_that_new_rows_wait_for(
+def test_the_status_names_the_transaction_that_is_blocking_new_rows(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(table_reader, "_WARNING_S", 0)
@@ -393,7 +393,7 @@ def test_the_status_names_the_transaction_that_new_rows_wait_for(
         ("America/Lima", "UTC", False),
     ],
 )
-def test_the_status_says_when_a_time_zone_holds_rows_back(
+def test_the_status_reports_when_the_time_zone_delays_rows(
     database: Database, written: str, configured: str, is_held: bool
 ) -> None:
     database.execute("create table results (id int primary key, changed timestamp not null)")

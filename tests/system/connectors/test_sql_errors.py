@@ -1,4 +1,4 @@
-"""The text of a database error can quote a row, so it reaches neither the status nor the log."""
+"""Tests that database error messages, which can quote a row, never reach the status or the log."""
 
 import psycopg
 import pytest

@@ -1,4 +1,4 @@
-"""The SQL sink with foreign keys and unique columns in its target."""
+"""Tests for the SQL sink when the target has foreign keys and unique columns."""
 
 import json
 from collections.abc import Iterable, Iterator
@@ -64,7 +64,7 @@ def produce(kafka: Kafka, topic: str, *rows: object) -> None:
 
 @pytest.mark.parametrize("more", [{}, {"offsets.table": "offsets"}])
 @in_loop
-async def test_only_the_child_waits_also_across_a_restart(
+async def test_only_the_child_row_waits_even_across_a_restart(
     kafka: Kafka, database: Database, more: dict[str, str]
 ) -> None:
     encounter = kafka.topic()
@@ -83,7 +83,7 @@ async def test_only_the_child_waits_also_across_a_restart(
 
 
 @in_loop
-async def test_a_row_finds_its_parent_beyond_its_batch(kafka: Kafka, database: Database) -> None:
+async def test_a_row_finds_its_parent_in_another_batch(kafka: Kafka, database: Database) -> None:
     database.execute(STAFF)
     topic = kafka.topic()
     produce(kafka, topic, {"id": 0, "boss": 600}, *({"id": at} for at in range(1, 601)))
@@ -117,7 +117,7 @@ def add_topics(kafka: Kafka, database: Database) -> tuple[str, str]:
 
 @pytest.mark.parametrize("more", [{}, UPSERT], ids=["insert", "upsert"])
 @in_loop
-async def test_a_child_outwaits_the_orphans_before_its_parent(
+async def test_a_child_keeps_waiting_while_orphans_block_its_parent(
     kafka: Kafka, database: Database, monkeypatch: pytest.MonkeyPatch, more: dict[str, str]
 ) -> None:
     monkeypatch.setattr(sink_backlog, "_BYTES_MAX", 1)  # each queue is full
@@ -132,7 +132,9 @@ async def test_a_child_outwaits_the_orphans_before_its_parent(
 
 
 @in_loop
-async def test_a_child_outwaits_an_invalid_row_before_its_parent(kafka: Kafka, database: Database) -> None:
+async def test_a_child_keeps_waiting_while_an_invalid_row_blocks_its_parent(
+    kafka: Kafka, database: Database
+) -> None:
     patient, visit = add_topics(kafka, database)
     produce(kafka, patient, *({"id": at, "up": 9} for at in range(3)), {"id": "x"}, {"id": 4})
     produce(kafka, visit, {"id": 1, "up": 4})
@@ -158,7 +160,7 @@ async def test_upserts_overtake_a_waiting_row_and_are_committed_with_it(
 
 
 @pytest.mark.parametrize(("later", "rows"), [(None, []), ({"boss": None}, [(1, None)])])
-def test_a_later_change_of_a_child_ends_its_wait(target: Any, later: object, rows: list[object]) -> None:
+def test_a_later_change_to_a_child_row_ends_its_wait(target: Any, later: object, rows: list[object]) -> None:
     target.execute(STAFF)
     with sink_of(target, **BY_KEY) as sink:
         sink.write({"boss": 9}, key={"id": 1})
@@ -167,7 +169,7 @@ def test_a_later_change_of_a_child_ends_its_wait(target: Any, later: object, row
     assert target.execute("select * from test order by id") == [*rows, (2, 2)]
 
 
-def test_the_delete_of_a_parent_waits_for_that_of_its_child(target: Any) -> None:
+def test_a_parent_delete_waits_for_the_child_delete(target: Any) -> None:
     target.execute(STAFF)
     target.execute("insert into test values (1, null), (2, 1)")
     with sink_of(target, **BY_KEY) as sink:
@@ -177,7 +179,7 @@ def test_the_delete_of_a_parent_waits_for_that_of_its_child(target: Any) -> None
 
 
 @in_loop
-async def test_a_truncate_event_of_several_partitions_deletes_nothing(
+async def test_a_truncate_event_on_a_multi_partition_topic_deletes_nothing(
     kafka: Kafka, database: Database
 ) -> None:
     database.execute(f"{STAFF}; insert into test values (1)")
@@ -189,7 +191,7 @@ async def test_a_truncate_event_of_several_partitions_deletes_nothing(
     assert database.execute("select id from test") == [(1,)]
 
 
-def test_an_upsert_never_changes_the_row_of_another_key(target: Any) -> None:
+def test_an_upsert_never_changes_a_row_with_another_key(target: Any) -> None:
     target.execute(USERS)
     with sink_of(target, insert_mode="upsert", pk_mode="record_value", pk_fields="id") as sink:
         sink.write({"id": 1, "email": "a", "n": 0}, {"id": 1, "email": "a", "n": 1})
@@ -205,7 +207,7 @@ def test_an_upsert_needs_a_unique_index_on_its_key(target: Any) -> None:
 
 
 @pytest.mark.parametrize("release", [None, {"email": "b"}])
-def test_changes_can_repeat_after_a_unique_value_has_moved(target: Any, release: object) -> None:
+def test_changes_can_be_replayed_after_a_unique_value_has_moved(target: Any, release: object) -> None:
     target.execute(USERS)
     with sink_of(target, **BY_KEY) as sink:
         for _ in range(2):
@@ -227,7 +229,7 @@ def add_family(target: Any, on_delete: str) -> None:
 
 
 @pytest.mark.parametrize("on_delete", ["cascade", "set null"])
-def test_the_late_delete_of_a_reinserted_parent_keeps_its_children(target: Any, on_delete: str) -> None:
+def test_a_late_delete_of_a_reinserted_parent_keeps_its_children(target: Any, on_delete: str) -> None:
     add_family(target, on_delete)
     with sink_of(target, **BY_KEY) as sink:
         sink.write(None, key={"id": 2})
@@ -236,7 +238,7 @@ def test_the_late_delete_of_a_reinserted_parent_keeps_its_children(target: Any, 
     assert target.execute("select * from test left join child on up = id") == [(1, 7, 1)]
 
 
-def test_a_delete_does_not_cascade_into_another_database_of_mariadb(mariadb: MariaDb) -> None:
+def test_a_delete_does_not_cascade_into_another_mariadb_database(mariadb: MariaDb) -> None:
     other = mariadb.database()
     mariadb.execute("create table test (id int primary key, n int)", "insert into test values (1, 0)")
     key = f"foreign key (id) references {mariadb.name}.test (id) on delete cascade"
@@ -246,7 +248,7 @@ def test_a_delete_does_not_cascade_into_another_database_of_mariadb(mariadb: Mar
     assert other.execute("select id from test") == [(1,)]
 
 
-def test_a_delete_cascades_into_a_table_that_is_listed_for_that(target: Any) -> None:
+def test_a_delete_cascades_into_an_explicitly_listed_table(target: Any) -> None:
     add_family(target, "cascade")
     with sink_of(target, **BY_KEY, delete_cascade_tables="child") as sink:
         sink.write(None, key={"id": 1})
@@ -264,7 +266,9 @@ def test_a_row_that_cascades_to_itself_is_deleted(target: Any, value: object) ->
 
 @pytest.mark.parametrize("on_delete", ["cascade", "restrict"])
 @in_loop
-async def test_a_late_truncate_event_waits_with_the_remedy(kafka: Kafka, target: Any, on_delete: str) -> None:
+async def test_a_late_truncate_event_waits_and_suggests_a_fix(
+    kafka: Kafka, target: Any, on_delete: str
+) -> None:
     add_family(target, on_delete)
     topic = kafka.topic()
     produce(kafka, topic, event("t", None))

@@ -1,4 +1,4 @@
-"""The SQL connectors in a worker: the examples of their page, and outages."""
+"""Tests for the SQL connectors in a worker, covering the documented examples and outages."""
 
 import json
 import threading
@@ -29,7 +29,7 @@ def rows(database: Database, query: str) -> object:
     return None
 
 
-def test_the_examples_of_the_page_work(deployment: Deployment, database: Database) -> None:
+def test_the_documented_examples_work(deployment: Deployment, database: Database) -> None:
     database.execute("create table results (id serial, value real); insert into results values (1, 4.5)")
     deployment.kafka.produce("pulse", b'{"bed": 7, "bpm": 70}', b'{"bed": 7, "bpm": 72}')
     for block in blocks(ROOT / "docs/connectors/jdbc.md"):
@@ -83,7 +83,7 @@ def test_each_row_is_copied_once_and_in_order(
 
 
 @pytest.mark.slow
-def test_bad_input_affects_only_itself_and_is_not_logged(deployment: Deployment, database: Database) -> None:
+def test_bad_input_is_isolated_and_not_logged(deployment: Deployment, database: Database) -> None:
     database.execute("""
         create table notes (id serial primary key, note text);
         insert into notes (note) values ('a'), (repeat('hush', 1300000)), ('hush'), ('b');

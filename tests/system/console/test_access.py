@@ -1,4 +1,4 @@
-"""The login, users and ACLs, in a browser."""
+"""Browser tests for login, users and ACLs."""
 
 import pytest
 from playwright.sync_api import Page, expect

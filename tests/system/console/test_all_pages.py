@@ -1,4 +1,5 @@
-"""All pages work with Ottla and with Apache Kafka: empty, with data, and while brokers are down."""
+"""Tests that all pages work with Ottla and Apache Kafka: when empty, with data, and while brokers are
+down."""
 
 from pathlib import Path
 
@@ -38,7 +39,7 @@ _DETAILS = [
 
 
 @pytest.mark.parametrize("kind", ["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))])
-def test_each_page_appears_without_a_fault(page: Page, tmp_path: Path, kind: str) -> None:
+def test_each_page_renders_without_errors(page: Page, tmp_path: Path, kind: str) -> None:
     def check(situation: str, paths: list[str], statuses: set[int]) -> None:
         for path in paths:
             response = page.goto(f"{visitor.url}/{path}")
@@ -75,7 +76,7 @@ def test_each_page_appears_without_a_fault(page: Page, tmp_path: Path, kind: str
         check("down", _SECTIONS[:4], {200, 503, 504})
 
 
-def test_the_table_of_nodes_fits_a_laptop_in_spanish(page: Page, tmp_path: Path) -> None:
+def test_the_node_table_fits_a_laptop_screen_in_spanish(page: Page, tmp_path: Path) -> None:
     with (
         our_cluster(tmp_path, combined=1, properties={"broker.rack": "eu-west-1a"}) as cluster,
         console(cluster.bootstrap) as visitor,

@@ -1,4 +1,4 @@
-"""Creating connectors with the generated form, in a browser."""
+"""Browser tests for creating connectors with the generated form."""
 
 import json
 import sqlite3
@@ -109,14 +109,14 @@ def test_the_json_view_contains_only_what_was_entered(page: Page, url: str) -> N
     }
 
 
-def test_the_list_of_plugins_is_accessible_and_fits_a_phone(page: Page, url: str) -> None:
+def test_the_plugin_list_is_accessible_and_fits_a_phone(page: Page, url: str) -> None:
     page.goto(f"{url}/connectors/new/form", timeout=60_000)
     check_page(page, "connector-plugins")
 
     expect(page.get_by_text("Receives HL7 v2 messages over MLLP.")).to_be_visible()
 
 
-def test_fixed_choices_are_drop_downs_and_rare_settings_are_folded(page: Page, url: str) -> None:
+def test_fixed_choices_are_dropdowns_and_rare_settings_are_collapsed(page: Page, url: str) -> None:
     page.goto(f"{url}/connectors/new/form?plugin=JdbcSinkConnector", timeout=60_000)
 
     expect(field(page, "insert.mode").get_by_role("option")).to_contain_text(["Default (insert)", "upsert"])

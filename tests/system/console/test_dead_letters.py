@@ -1,4 +1,4 @@
-"""The pages of dead letters in a browser."""
+"""Browser tests for the dead letter pages."""
 
 import pytest
 from playwright.sync_api import Page, expect

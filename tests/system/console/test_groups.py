@@ -1,4 +1,4 @@
-"""The pages of groups and the explanations of topics, in a browser."""
+"""Browser tests for the group pages and topic explanations."""
 
 import asyncio
 import time
@@ -85,7 +85,7 @@ def test_a_stuck_member_is_shown_and_explained(page: Page, url: str, kafka: Kafk
         expect(page.get_by_role("row").filter(has_text=group)).to_contain_text("Not advancing")
 
 
-def test_a_partition_without_an_owner_is_marked_and_explained(
+def test_an_unassigned_partition_is_marked_and_explained(
     page: Page, url: str, kafka: Kafka, admin: Admin
 ) -> None:
     behind(kafka, admin, "admissions", "beds")
@@ -114,7 +114,7 @@ def test_a_partition_without_an_owner_is_marked_and_explained(
 
 
 @pytest.mark.slow
-def test_a_share_group_has_members_and_its_offsets_can_be_reset(
+def test_a_share_group_shows_its_members_and_its_offsets_can_be_reset(
     page: Page, url: str, kafka: Kafka, admin: Admin
 ) -> None:
     admin.create_topic("scans", partitions=1)
@@ -133,7 +133,7 @@ def test_a_share_group_has_members_and_its_offsets_can_be_reset(
 
 
 @pytest.mark.slow
-def test_the_topology_of_an_application_is_a_picture(
+def test_an_application_topology_is_shown_as_a_diagram(
     page: Page, url: str, kafka: Kafka, admin: Admin
 ) -> None:
     admin.create_topic("notes", partitions=2)

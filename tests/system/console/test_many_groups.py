@@ -1,4 +1,4 @@
-"""The pages stay quick, and the console small, in a large cluster."""
+"""Tests that pages stay fast and the console's memory use stays low in a large cluster."""
 
 import asyncio
 import time
@@ -38,7 +38,7 @@ def resident_mb() -> float:
 
 
 @pytest.mark.alone
-def test_pages_appear_within_a_second_with_1000_groups_and_10000_partitions(tmp_path: Path) -> None:
+def test_pages_load_within_a_second_with_1000_groups_and_10000_partitions(tmp_path: Path) -> None:
     with ottla_node(tmp_path) as kafka, closing(LoopThread()) as loop:
         loop.run(fill(kafka.bootstrap))
         with console(kafka.bootstrap) as visitor:

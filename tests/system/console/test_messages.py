@@ -1,4 +1,4 @@
-"""The pages of messages, in a browser."""
+"""Browser tests for the message pages."""
 
 import json
 from collections.abc import Iterator
@@ -84,7 +84,7 @@ def test_a_long_search_shows_its_progress_and_can_be_stopped(page: Page, url: st
 
 
 @pytest.mark.slow
-def test_the_live_view_shows_what_arrives_also_after_a_pause(page: Page, url: str, kafka: Kafka) -> None:
+def test_the_live_view_shows_new_messages_even_after_a_pause(page: Page, url: str, kafka: Kafka) -> None:
     page.goto(f"{url}/topics/{(topic := kafka.topic())}/messages")
     expect(page.get_by_text("There are no messages to show.")).to_be_visible()
     check_page(page, "messages-empty")
@@ -97,16 +97,14 @@ def test_the_live_view_shows_what_arrives_also_after_a_pause(page: Page, url: st
 
 
 @pytest.mark.slow
-def test_the_page_of_a_topic_with_many_partitions_loads_its_rows_afterwards(
-    page: Page, url: str, kafka: Kafka
-) -> None:
+def test_a_topic_page_with_many_partitions_loads_its_rows_lazily(page: Page, url: str, kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(510), b"only", partition=505)
     page.goto(f"{url}/topics/{topic}/messages")
     expect(page.locator(".row > .value")).to_have_text(["only"])
 
 
 @pytest.mark.slow
-def test_an_export_is_a_file_with_all_matches(page: Page, url: str, topic: str) -> None:
+def test_an_export_contains_all_matches(page: Page, url: str, topic: str) -> None:
     page.goto(f"{url}/topics/{topic}/messages?q=pulse&order=oldest")
     with page.expect_download() as download:
         page.get_by_role("button", name="Export").click()
@@ -115,7 +113,7 @@ def test_an_export_is_a_file_with_all_matches(page: Page, url: str, topic: str) 
     check_page(page, "messages-export")
 
 
-def test_a_message_is_produced_with_a_schema_and_again(
+def test_a_message_can_be_produced_with_a_schema_and_then_resent(
     page: Page, url: str, kafka: Kafka, registry: str
 ) -> None:
     schema = {"type": "record", "name": "V", "fields": [{"name": "pulse", "type": ["null", "int"]}]}
@@ -148,7 +146,7 @@ def test_a_message_is_produced_with_a_schema_and_again(
 
 
 @pytest.mark.slow
-def test_masked_hl7_shows_its_listed_fields_by_name_also_in_spanish(
+def test_masked_hl7_shows_listed_fields_by_name_including_in_spanish(
     page: Page, masked: str, topic: str
 ) -> None:
     page.goto(f"{masked}/topics/{topic}/messages/1/0")
@@ -162,7 +160,7 @@ def test_masked_hl7_shows_its_listed_fields_by_name_also_in_spanish(
 
 
 @pytest.mark.slow
-def test_a_topic_with_a_list_of_fields_shows_only_these(page: Page, kafka: Kafka, topic: str) -> None:
+def test_a_topic_with_a_field_allowlist_shows_only_those_fields(page: Page, kafka: Kafka, topic: str) -> None:
     with console(kafka.bootstrap, {"show.*": "patient.id, pulse, MSH-9, PV1-3"}) as visitor:
         page.goto(f"{visitor.url}/topics/{topic}/messages")
         expect(page.get_by_text("Only these fields appear here")).to_be_visible()
@@ -174,7 +172,7 @@ def test_a_topic_with_a_list_of_fields_shows_only_these(page: Page, kafka: Kafka
 
 
 @pytest.mark.slow
-def test_a_large_export_ends_early_and_says_so(page: Page, url: str, kafka: Kafka) -> None:
+def test_a_large_export_is_truncated_with_a_notice(page: Page, url: str, kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(), *[b"a"] * 5_001)
     page.goto(f"{url}/topics/{topic}/messages")
     page.locator("#exporting").evaluate("dialog => dialog.dataset.bytesMax = 1")

@@ -1,4 +1,4 @@
-"""The Search page, in a browser."""
+"""Browser tests for the Search page."""
 
 import json
 
@@ -13,7 +13,9 @@ from tests.system.console.browser import check_page
 pytestmark = [pytest.mark.needs("chromium"), pytest.mark.slow]
 
 
-def test_one_id_finds_a_stay_and_unticking_a_topic_restarts_it(page: Page, url: str, kafka: Kafka) -> None:
+def test_one_id_finds_a_whole_stay_and_unticking_a_topic_reruns_the_search(
+    page: Page, url: str, kafka: Kafka
+) -> None:
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
         producer.send("stay-admissions", json.dumps({"patient": "P-42", "bed": 7}), key="A-42")
         producer.send("stay-results", HL7, key="P-42")

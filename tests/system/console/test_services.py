@@ -1,4 +1,4 @@
-"""The pages of connectors, schemas and transactions, and the map, in a browser."""
+"""Browser tests for the connector, schema and transaction pages, and for the map."""
 
 import json
 from pathlib import Path
@@ -87,7 +87,7 @@ def test_a_connector_is_managed_and_its_dead_letters_are_found(
         expect(page.get_by_text("There are no connectors yet.")).to_be_visible()
 
 
-def test_a_schema_shows_its_differences_to_the_previous_version(page: Page, url: str, registry: str) -> None:
+def test_a_schema_shows_a_diff_against_the_previous_version(page: Page, url: str, registry: str) -> None:
     fields: list[object] = [{"name": "bed", "type": "int"}]
     for added in ([], [{"name": "ward", "type": "string", "default": "<script>alert(1)</script>"}]):
         schema = json.dumps({"type": "record", "name": "Stay", "fields": [*fields, *added]})

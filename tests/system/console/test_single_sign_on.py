@@ -1,4 +1,5 @@
-"""The recipe in docs/operations/single-sign-on.md works with Keycloak, oauth2-proxy and Chromium."""
+"""Tests that the recipe in docs/operations/single-sign-on.md works with Keycloak, oauth2-proxy and
+Chromium."""
 
 import json
 import os
@@ -176,7 +177,9 @@ def expect_topics(page: Page, names: list[str]) -> None:
     expect(page.get_by_role("link", name=re.compile("^(salaries|vitals)$"))).to_have_text(names)
 
 
-def test_a_person_logs_in_outlasts_their_first_token_and_logs_out(hospital: Hospital, page: Page) -> None:
+def test_a_user_logs_in_stays_logged_in_past_token_expiry_and_logs_out(
+    hospital: Hospital, page: Page
+) -> None:
     with deployed(hospital):
         log_in(page, f"{hospital.url}/topics", "ana")
         expect_topics(page, ["vitals"])
@@ -201,7 +204,7 @@ def test_a_person_logs_in_outlasts_their_first_token_and_logs_out(hospital: Hosp
     assert "patient-4711" not in (hospital.directory / "proxy.log").read_text()
 
 
-def test_a_forged_token_is_useless(hospital: Hospital, page: Page) -> None:
+def test_a_forged_token_grants_no_access(hospital: Hospital, page: Page) -> None:
     keys = json.loads((hospital.directory / "keycloak-keys.json").read_text())["keys"]
     key_id = next(key["kid"] for key in keys if key["use"] == "sig")
     now_s = int(time.time())
@@ -234,7 +237,7 @@ def test_a_keycloak_user_called_admin_is_a_super_user_only_if_the_brokers_use_na
         expect_topics(page, topics)
 
 
-def test_only_enabled_members_of_the_group_get_in(hospital: Hospital, browser: Browser) -> None:
+def test_only_enabled_group_members_can_log_in(hospital: Hospital, browser: Browser) -> None:
     with deployed(hospital):
         with new_page(browser) as page:
             log_in(page, hospital.url, "outsider")

@@ -1,4 +1,5 @@
-"""A receiver rejects one HL7 message. An operator gets the alert, skips the message, and sends it again."""
+"""Tests in which a receiver rejects an HL7 message, and an operator is alerted, skips the message and resends
+it."""
 
 import subprocess
 import sys
@@ -19,7 +20,7 @@ from tests.system.monitoring.prometheus import watching
 pytestmark = [pytest.mark.needs("chromium"), pytest.mark.needs("prometheus")]
 
 
-def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_path: Path) -> None:
+def test_an_operator_unblocks_a_feed_from_the_console(page: Page, tmp_path: Path) -> None:
     messages = [admission(number) for number in range(3)]
     rejected = {messages[1]}
     stored: list[int] = []

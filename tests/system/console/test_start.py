@@ -1,4 +1,4 @@
-"""The console of `ottla start`."""
+"""Tests for the console that `ottla start` serves."""
 
 from pathlib import Path
 
@@ -8,7 +8,7 @@ from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 
 
-def test_the_console_of_a_node_starts_with_its_first_request_and_finds_the_registry(tmp_path: Path) -> None:
+def test_the_built_in_console_starts_on_first_request_and_finds_the_registry(tmp_path: Path) -> None:
     console_port, registry_port = free_ports(2)
 
     class Node(OttlaNode):

@@ -1,4 +1,4 @@
-"""Lists and forms use the same time zone. The browser of these tests is in Madrid."""
+"""Tests that lists and forms use the same time zone. The test browser is set to Madrid time."""
 
 from datetime import UTC, datetime
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.needs("chromium")
 
 
 @pytest.mark.parametrize(("month", "listed"), [(1, "2025-01-15 19:53"), (7, "2025-07-15 20:53")])
-def test_a_reset_to_the_listed_time_of_a_message_reads_it_again(
+def test_resetting_to_the_displayed_time_of_a_message_redelivers_it(
     page: Page, url: str, kafka: Kafka, month: int, listed: str
 ) -> None:
     name = kafka.topic(retention_ms=-1)

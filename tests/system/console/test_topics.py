@@ -1,4 +1,4 @@
-"""The overview and the pages of topics, in a browser."""
+"""Browser tests for the overview and the topic pages."""
 
 import pytest
 from playwright.sync_api import Page, expect
@@ -62,7 +62,7 @@ def test_a_topic_is_created_changed_and_deleted(page: Page, url: str) -> None:
     expect(page.get_by_role("link", name="lab-results")).to_have_count(0)
 
 
-def test_the_list_of_topics_is_filtered_while_the_user_types(page: Page, url: str, kafka: Kafka) -> None:
+def test_the_topic_list_is_filtered_as_the_user_types(page: Page, url: str, kafka: Kafka) -> None:
     wanted, other = kafka.topic(), kafka.topic()
     page.goto(f"{url}/topics")
     expect(page.get_by_role("link", name=other)).to_be_visible()
@@ -72,7 +72,7 @@ def test_the_list_of_topics_is_filtered_while_the_user_types(page: Page, url: st
     expect(page.get_by_role("rowheader")).to_have_text([wanted])
 
 
-def test_the_theme_and_the_language_stay_as_chosen(page: Page, url: str) -> None:
+def test_the_theme_and_language_choices_persist(page: Page, url: str) -> None:
     page.goto(url)
     check_page(page, "overview")
     page.get_by_role("button", name="Dark").click()

@@ -1,4 +1,5 @@
-"""Programs for Java's clients (`Sequences.java`), with the result that the application must see at each step.
+"""Programs for the Java clients (`Sequences.java`), with the result that the application must see at each
+step.
 
 A program has its own topic, group and transactional id. Its clients are a transactional producer, a plain
 producer, a consumer with `read_committed` and an admin client. Results contain no offsets, because these

@@ -1,4 +1,4 @@
-"""All sections of requests in their order, and the files with Apache Kafka's recorded responses."""
+"""The ordered list of request sections, and the files that hold Apache Kafka's recorded responses."""
 
 import json
 from collections.abc import Callable

@@ -1,4 +1,5 @@
-"""The recorded responses match Apache Kafka. If OTTLA_RECORD is set, the test updates the recordings."""
+"""Tests that the recorded responses match Apache Kafka. If OTTLA_RECORD is set, the test updates the
+recordings."""
 
 import os
 from pathlib import Path
@@ -11,7 +12,7 @@ from tests.system.differential.recording import SETTINGS, load, record_responses
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
-def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
+def test_the_recorded_responses_match_kafka(tmp_path: Path) -> None:
     node = ApacheKafka(tmp_path / "kafka", overrides=SETTINGS)
     node.format()
     try:

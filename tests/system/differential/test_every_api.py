@@ -1,4 +1,4 @@
-"""The recorded responses cover every supported API and version."""
+"""Tests that the recorded responses cover every supported API and version."""
 
 import pytest
 

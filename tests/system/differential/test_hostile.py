@@ -1,6 +1,6 @@
-"""Invalid requests get the same errors as from Apache Kafka and do not affect other clients.
+"""Tests that invalid requests return the same errors as in Apache Kafka and don't affect other clients.
 
-The tables in `hostile` list each case with the expected outcomes of Apache Kafka and Ottla.
+The tables in `hostile` list each case with the expected outcomes for Apache Kafka and Ottla.
 """
 
 import os
@@ -75,14 +75,14 @@ def check(node: WatchedNode, port: int, case: Case) -> None:
 
 
 @pytest.mark.parametrize("name", AT_CLIENTS)
-def test_an_invalid_request_of_a_client_gets_the_expected_error(
+def test_an_invalid_client_request_returns_the_expected_error(
     node: WatchedNode, other_connection: Connection, name: str
 ) -> None:
     check(node, node.port, AT_CLIENTS[name])
 
 
 @pytest.mark.parametrize("name", PEERS)
-def test_an_invalid_request_of_a_peer_gets_the_expected_error(
+def test_an_invalid_peer_request_returns_the_expected_error(
     node: WatchedNode, other_connection: Connection, name: str
 ) -> None:
     check(node, node.controller_port, PEERS[name])

@@ -1,6 +1,6 @@
-"""Ottla returns the same responses as Apache Kafka for every API and version.
+"""Tests that Ottla returns the same responses as Apache Kafka for every API and version.
 
-`kafka_responses` has the recorded responses of Apache Kafka. `test_against_kafka` updates them.
+`kafka_responses` contains the responses recorded from Apache Kafka. `test_against_kafka` updates them.
 """
 
 from typing import Any
@@ -24,7 +24,7 @@ def ours(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, Any]]:
 
 
 @pytest.mark.parametrize("section", [*SECTIONS, *AFTER_RESTART])
-def test_responses_are_the_same_as_those_of_kafka(section: str, ours: dict[str, dict[str, Any]]) -> None:
+def test_responses_match_kafka(section: str, ours: dict[str, dict[str, Any]]) -> None:
     theirs = load(section)
     assert ours[section].keys() == theirs.keys()
     differing = {label for label in theirs if ours[section][label] != theirs[label]}

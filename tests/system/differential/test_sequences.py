@@ -1,6 +1,6 @@
-"""Applications with Java's clients see the same on three nodes of Ottla as on three of Apache Kafka.
+"""Tests that Java applications see the same results on three Ottla nodes as on three Apache Kafka nodes.
 
-The clients don't pause, so their requests overlap with markers, elections and changes of metadata.
+The clients don't pause, so their requests overlap with markers, elections and metadata changes.
 """
 
 import subprocess
@@ -45,14 +45,14 @@ def check_results(directory: Path, programs: Sequence[Program], apache: Collecti
             )
 
 
-def test_short_programs_have_the_predicted_results(tmp_path: Path) -> None:
+def test_short_programs_produce_the_predicted_results(tmp_path: Path) -> None:
     programs = [aborts_and_commits_in_turns("turns"), random_program(1, 120), random_program(2, 120)]
     check_results(tmp_path, programs)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("apache", [(), (1, 2, 3), (2,)], ids=["ottla", "apache", "mixed"])
-def test_long_programs_have_the_predicted_results(apache: Collection[int], tmp_path: Path) -> None:
+def test_long_programs_produce_the_predicted_results(apache: Collection[int], tmp_path: Path) -> None:
     programs = [aborts_and_commits_in_turns(f"turns-{number}") for number in range(3)]
     programs += [random_program(seed, 500) for seed in range(1, 1 + 3 * EFFORT)]
     check_results(tmp_path, programs, apache)

@@ -1,4 +1,4 @@
-"""Members of Kafka Streams applications get the same responses as from Apache Kafka (KIP-1071)."""
+"""Tests that Kafka Streams group members receive the same responses as from Apache Kafka (KIP-1071)."""
 
 import os
 from pathlib import Path
@@ -19,7 +19,7 @@ _SETTINGS = {
 }
 
 
-def test_responses_are_the_same_as_those_of_kafka(tmp_path: Path) -> None:
+def test_responses_match_kafka(tmp_path: Path) -> None:
     node = OttlaNode(tmp_path, overrides=[f"{key}={value}" for key, value in _SETTINGS.items()])
     node.start()
     try:
@@ -33,7 +33,7 @@ def test_responses_are_the_same_as_those_of_kafka(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.needs("kafka")
-def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
+def test_the_recorded_responses_match_kafka(tmp_path: Path) -> None:
     with apache_kafka(tmp_path / "kafka", overrides=_SETTINGS) as kafka:
         responses = run_section(streams_groups, kafka)
     if os.environ.get("OTTLA_RECORD"):

@@ -1,4 +1,5 @@
-"""Ottla returns the same committed records from a transactional log as Apache Kafka, which wrote it."""
+"""Tests that Ottla returns the same committed records as Apache Kafka from a transactional log that Kafka
+wrote."""
 
 import json
 from collections.abc import Iterator

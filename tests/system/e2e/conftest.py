@@ -1,4 +1,4 @@
-"""One broker for the tests that need no particular configuration."""
+"""A shared broker for tests that don't need a special configuration."""
 
 from collections.abc import Iterator
 

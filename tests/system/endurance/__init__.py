@@ -1,1 +1,1 @@
-"""Processes that run for a long time while their clients come and go must not grow."""
+"""Soak tests: long-running processes must not leak resources as clients come and go."""

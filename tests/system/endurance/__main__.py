@@ -1,4 +1,5 @@
-"""Check that no process grows while clients, groups, topics and connectors come and go: `make endurance`."""
+"""Check that no process leaks resources while clients, groups, topics and connectors come and go:
+`make endurance`."""
 
 import argparse
 import shutil

@@ -1,4 +1,4 @@
-"""Six minutes of `make endurance`, and the rule by which it judges."""
+"""Tests that run `make endurance` for six minutes, and tests for its leak detection rule."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from tests.system.endurance.usage import Usage, is_flat, own_usage, quarters
 
 
 @pytest.mark.slow
-def test_no_process_grows_while_clients_topics_and_connectors_come_and_go(tmp_path: Path) -> None:
+def test_no_process_leaks_while_clients_topics_and_connectors_come_and_go(tmp_path: Path) -> None:
     samples = run(360, 2, tmp_path)
     assert not {name: quarters(series) for name, series in samples.items() if not is_flat(series)}
 
@@ -33,5 +33,5 @@ def test_growth_in_the_first_half_and_single_peaks_count_as_flat() -> None:
 
 
 @pytest.mark.parametrize("leak", [Usage(0.006, 0), Usage(0, 0.03)])
-def test_an_hour_shows_a_leak_of_6_kb_in_each_round_or_of_a_file_in_30_rounds(leak: Usage) -> None:
+def test_an_hour_detects_a_leak_of_6_kb_per_round_or_one_file_per_30_rounds(leak: Usage) -> None:
     assert not is_flat([Usage(number * leak.memory_mb, number * leak.open_files) for number in range(720)])

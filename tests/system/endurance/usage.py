@@ -1,4 +1,4 @@
-"""The memory and the open files of processes, and the rule that says whether they are flat."""
+"""Measure a process's memory and open files, and decide whether its usage is flat."""
 
 import ctypes
 import gc

@@ -1,4 +1,4 @@
-"""Send valid and damaged requests of every supported API and version to a node: `make fuzz`."""
+"""Send valid and corrupt requests for every supported API and version to a node: `make fuzz`."""
 
 import argparse
 import sys

@@ -1,4 +1,4 @@
-"""A well-behaved client that measures how long its requests wait, in CPU time of the node.
+"""A well-behaved client that measures how long its requests wait, in terms of the node's CPU time.
 
 CPU time hardly depends on other processes. Only time in which the response has certainly not arrived counts,
 so a busy machine can make a wait look shorter, but not longer. The bystander sends only requests that one

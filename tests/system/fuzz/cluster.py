@@ -1,4 +1,4 @@
-"""Three nodes that are brokers and controllers.
+"""A cluster of three combined broker and controller nodes.
 
 The first node leads the partitions that fuzzed requests name, and is the coordinator of all groups and
 transactions. The other two replicate them. One of those two is the active controller, so that forwarded

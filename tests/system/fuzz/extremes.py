@@ -1,4 +1,4 @@
-"""Requests in which one field has an extreme value: the longest text, the largest array, and so on."""
+"""Requests in which one field has an extreme value: the longest string, the largest array, and so on."""
 
 import struct
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Send valid and damaged TLS handshakes, and requests without TLS, to an encrypted listener."""
+"""Send valid and corrupt TLS handshakes, and plaintext requests, to an encrypted listener."""
 
 import ssl
 from collections import Counter

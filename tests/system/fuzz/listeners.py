@@ -1,4 +1,4 @@
-"""The listeners of the fuzzed node, and their users. Anonymous clients may do everything."""
+"""The fuzzed node's listeners and their users. Anonymous clients may do anything."""
 
 import time
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Damage a request frame at random. The API key and version stay unchanged."""
+"""Corrupt a request frame at random. The API key and version stay unchanged."""
 
 from collections.abc import Callable
 from random import Random

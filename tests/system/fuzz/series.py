@@ -1,4 +1,4 @@
-"""Send a series of frames of one API and version, and check the outcome of each."""
+"""Send a series of frames for one API and version, and check the outcome of each."""
 
 import struct
 from collections import Counter

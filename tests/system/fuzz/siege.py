@@ -1,4 +1,5 @@
-"""A hostile client attacks a cluster. Checks what happens to each node, and to a bystander at each node."""
+"""Attack a cluster with a hostile client, and check the effect on each node and on a bystander at each
+node."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""Send the extremes of every field of every API to three nodes."""
+"""Send extreme values for every field of every API to three nodes."""
 
 from collections.abc import Callable, Iterator
 from itertools import count

@@ -1,4 +1,4 @@
-"""Extreme requests harm neither nodes nor other clients. `make fuzz` sends all of them."""
+"""Tests that extreme requests harm neither nodes nor other clients. `make fuzz` sends all of them."""
 
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
@@ -110,13 +110,13 @@ def siege(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Siege]:
         *_PATTERNS,
     ],
 )
-def test_other_clients_do_not_wait_for(name: str, siege: Siege) -> None:
+def test_an_expensive_request_does_not_delay_other_clients(name: str, siege: Siege) -> None:
     client, api, version, request, times = _attack(name)
     extreme = Extreme(name, frame_of(api, version, request) * times, times)
     assert siege.attack(client, extreme, timeout_s=60) == []
 
 
-def test_consumers_that_stop_reading_use_bounded_memory_and_others_still_get_records(siege: Siege) -> None:
+def test_stalled_consumers_use_bounded_memory_and_do_not_starve_others(siege: Siege) -> None:
     with closing(Recorder(siege.broker.port)) as recorder, ExitStack() as stalled:
         create_topic(recorder, "large", [[NODE_IDS[0]]])
         recorder.wait_for_topic("large")
@@ -138,11 +138,11 @@ def test_consumers_that_stop_reading_use_bounded_memory_and_others_still_get_rec
         "describe_share_group_offsets:1:groups.topics.partitions: different elements, size 9900",
     ],
 )
-def test_other_clients_do_not_wait_for_the_partitions_of(name: str, siege: Siege) -> None:
+def test_a_request_for_thousands_of_partitions_does_not_delay_other_clients(name: str, siege: Siege) -> None:
     assert list(sweep(siege, READER_AND_WRITER, only=name)) == []
 
 
-def test_denials_of_users_with_long_names_do_not_flood_the_log(siege: Siege) -> None:
+def test_denials_for_users_with_long_names_do_not_flood_the_log(siege: Siege) -> None:
     assert list(sweep(siege, WITH_CERTIFICATES, only="read_share_group_state:0:pipelined")) == []
 
 
@@ -159,7 +159,7 @@ def test_many_extreme_requests_do_no_harm(client: Client, tmp_path: Path) -> Non
 
 
 @pytest.mark.slow
-def test_a_reader_gets_the_metadata_of_20_000_partitions_and_others_do_not_wait(tmp_path: Path) -> None:
+def test_fetching_metadata_for_20_000_partitions_does_not_delay_other_clients(tmp_path: Path) -> None:
     request = MetadataRequest(topics=[MetadataRequestTopic(name=name) for name in WIDE_TOPICS])
     with besieged(tmp_path) as own, closing(Recorder(own.broker.port)) as admin:
         for name in WIDE_TOPICS:

@@ -1,4 +1,4 @@
-"""The fuzzer finds no errors with a few frames per API and version. `make fuzz` sends hundreds."""
+"""Tests that the fuzzer finds no errors with a few frames per API and version. `make fuzz` sends hundreds."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Each check of a siege finds a planted bug."""
+"""Tests that each siege check detects a planted bug."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -39,7 +39,7 @@ def test_a_request_without_a_bug_does_no_harm(siege: Siege) -> None:
         ("a flooded log", "bytes within a minute"),
     ],
 )
-def test_harm_to_the_broker_is_found(bug: str, harm: str, siege: Siege) -> None:
+def test_harm_to_the_broker_is_detected(bug: str, harm: str, siege: Siege) -> None:
     assert any(line.startswith("Node 1") and harm in line for line in _trigger(siege, bug).splitlines())
 
 
@@ -50,22 +50,22 @@ def test_harm_to_the_broker_is_found(bug: str, harm: str, siege: Siege) -> None:
         ("an exception in the controller", "logged an error"),
     ],
 )
-def test_harm_to_the_active_controller_is_found(bug: str, harm: str, siege: Siege) -> None:
+def test_harm_to_the_active_controller_is_detected(bug: str, harm: str, siege: Siege) -> None:
     assert f"Node {siege.resources.active_controller()} {harm}" in _trigger(siege, bug)
 
 
-def test_a_disconnected_bystander_is_found(tmp_path: Path) -> None:
+def test_a_disconnected_bystander_is_detected(tmp_path: Path) -> None:
     with besieged(tmp_path, has_bugs=True) as own:
         assert "Node 1 failed a bystander" in _trigger(own, "closed connections")
 
 
-def test_stopped_replication_is_found(tmp_path: Path) -> None:
+def test_stopped_replication_is_detected(tmp_path: Path) -> None:
     with besieged(tmp_path, has_bugs=True) as own:
         _trigger(own, "ignored followers")
         assert "A well-behaved client is affected" in own.resources.side_effect()
 
 
-def test_a_request_that_halts_the_active_controller_halts_no_other_node(tmp_path: Path) -> None:
+def test_a_request_that_halts_the_active_controller_does_not_halt_other_nodes(tmp_path: Path) -> None:
     with besieged(tmp_path, has_bugs=True) as own:
         controller = own.active_controller
         assert "has halted" in _trigger(own, "a halt of the controller")

@@ -1,4 +1,5 @@
-"""Press random buttons of the hospital for an hour. Its check must end green, and its memory stay flat.
+"""Press random buttons in the hospital demo for an hour. Its check must end green, and its memory must stay
+flat.
 
 "Kill everything" restarts all programs, and would hide a leak. So it is pressed only in the first quarter of
 the time, and the memory at the end of that quarter is compared with the memory at the end.

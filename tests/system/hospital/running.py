@@ -1,4 +1,4 @@
-"""The hospital of examples/, in processes as `make hospital` starts them."""
+"""Run the hospital demo from examples/ in processes, as `make hospital` does."""
 
 import os
 import signal

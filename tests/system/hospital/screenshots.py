@@ -1,4 +1,4 @@
-"""Take the pictures in docs/images/ from the running hospital, and check each page with axe.
+"""Take the screenshots in docs/images/ from the running hospital demo, and check each page with axe.
 
 If OTTLA_SCREENSHOTS names a folder, it gets all pages in both themes and three widths.
 Use an idle machine that has the font Inter (Debian: fonts-inter). On a busy one, the board shows no pulses.

@@ -1,4 +1,4 @@
-"""The compose file of the hospital works, here as processes on this machine."""
+"""Tests for the hospital demo's compose file, run as local processes."""
 
 import re
 from contextlib import suppress
@@ -28,7 +28,7 @@ def test_no_tag_is_built_for_two_services() -> None:
         assert len(tags) == len(set(tags))
 
 
-def test_change_capture_has_the_same_converters_and_router_as_polling() -> None:
+def test_cdc_uses_the_same_converters_and_router_as_polling() -> None:
     captured, polled = (
         re.findall(r"^(?:transforms|\w+\.converter).*", (EXAMPLE / each).read_text(), re.MULTILINE)
         for each in ("compose/outbox.properties", "hospital/connectors/outbox.properties")
@@ -60,7 +60,7 @@ def wait_until_whole(hospital: ComposedCluster) -> None:
 
 @pytest.mark.slow
 @pytest.mark.needs("postgres", "mosquitto", "curl")
-def test_the_check_is_green_also_after_a_broker_and_connect_were_killed(tmp_path: Path) -> None:
+def test_the_check_stays_green_after_a_broker_and_connect_are_killed(tmp_path: Path) -> None:
     with composed(tmp_path, first="examples/hospital/compose.yaml") as hospital:
         wait_until_whole(hospital)
         assert "outbox" in Visitor(url(hospital, 8401)).get("/connectors").text

@@ -1,4 +1,4 @@
-"""The hospital runs, survives each of its buttons, and forgets a patient."""
+"""Tests that the hospital demo runs, survives each of its buttons, and can erase a patient."""
 
 import json
 import os
@@ -73,7 +73,7 @@ def test_a_hospital_under_nohup_outlives_its_terminal() -> None:
     subprocess.run(["nohup", sys.executable, "-c", program], env=ENVIRONMENT, capture_output=True, check=True)
 
 
-def test_old_data_are_refused_for_another_kind_of_cluster(tmp_path: Path) -> None:
+def test_existing_data_from_another_kind_of_cluster_is_rejected(tmp_path: Path) -> None:
     hospital = Hospital(tmp_path)
     hospital.directory.mkdir()
     (hospital.directory / "cluster.txt").write_text("--secure")
@@ -82,7 +82,7 @@ def test_old_data_are_refused_for_another_kind_of_cluster(tmp_path: Path) -> Non
     assert "has data of a start with --secure" in refused.value.output
 
 
-def test_a_mistyped_cluster_is_named_and_leaves_no_data(tmp_path: Path) -> None:
+def test_a_mistyped_cluster_is_reported_and_leaves_no_data(tmp_path: Path) -> None:
     hospital = Hospital(tmp_path)
     with pytest.raises(subprocess.CalledProcessError) as refused:
         hospital.run("--bootstrap-server=kafka")
@@ -110,7 +110,7 @@ def test_the_check_is_green_after_each_button_and_after_a_restart(
 
 
 @pytest.mark.slow
-def test_admissions_after_the_restore_point_have_one_bill_after_each_loss_of_the_site(
+def test_admissions_after_the_restore_point_are_billed_once_after_each_site_loss(
     tmp_path: Path,
 ) -> None:
     with running_hospital(tmp_path, "--secure") as hospital:
@@ -127,7 +127,7 @@ def test_admissions_after_the_restore_point_have_one_bill_after_each_loss_of_the
 
 
 @pytest.mark.slow
-def test_the_first_vital_signs_come_from_the_mirror_after_the_loss_of_the_site(tmp_path: Path) -> None:
+def test_the_oldest_vital_signs_come_from_the_mirror_after_a_site_loss(tmp_path: Path) -> None:
     def first_segments(place: str) -> list[Path]:
         return list(hospital.directory.glob(f"{place}/{20 * '0'}*.log"))
 
@@ -155,7 +155,7 @@ def test_the_services_run_unchanged_on_apache_kafka(tmp_path: Path) -> None:
         hospital.wait_until_whole()
 
 
-def test_the_name_of_an_erased_patient_is_in_no_file_of_the_running_site(tmp_path: Path) -> None:
+def test_an_erased_patient_name_is_absent_from_all_files_on_the_running_site(tmp_path: Path) -> None:
     """The standby keeps the name until the next full copy, as the page on privacy says."""
     name = "Zacarias Quixote"
 
@@ -185,7 +185,7 @@ def test_the_name_of_an_erased_patient_is_in_no_file_of_the_running_site(tmp_pat
 
 @pytest.mark.slow
 @pytest.mark.needs("chromium")
-def test_a_pulse_of_zero_reaches_the_board_in_the_language_of_the_browser(tmp_path: Path) -> None:
+def test_a_zero_pulse_reaches_the_board_in_the_browser_language(tmp_path: Path) -> None:
     with running_hospital(tmp_path, "--secure") as hospital, chromium() as browser:
         hospital.wait_until_whole()
         assert call(f"{hospital.admissions}/outbox/health").status == 200

@@ -1,4 +1,5 @@
-"""The hospital's monitoring service tells a silent monitor from an outage. It runs in the simulator."""
+"""Tests that the hospital's monitoring service distinguishes a silent monitor from an outage. They run in the
+simulator."""
 
 import asyncio
 import sys

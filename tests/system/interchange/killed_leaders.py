@@ -1,4 +1,4 @@
-"""Kill leaders of partitions and active controllers of a mixed cluster, five nodes of each implementation."""
+"""Kill partition leaders and active controllers in a mixed cluster, five nodes from each implementation."""
 
 from collections import Counter
 

@@ -1,4 +1,4 @@
-"""A streams group in which tasks with state move to a second member."""
+"""A streams group in which stateful tasks move to a second member."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""The releases of Apache Kafka that share clusters and directories with Ottla."""
+"""The Apache Kafka releases that share clusters and directories with Ottla."""
 
 import pytest
 

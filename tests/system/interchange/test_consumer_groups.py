@@ -1,4 +1,5 @@
-"""Consumers of the new protocol keep their partitions while Ottla replaces Apache Kafka, and back."""
+"""Tests that consumers using the new protocol keep their partitions when moving from Apache Kafka to Ottla
+and back."""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Apache Kafka continues with the permissions, passwords, quotas and tokens that Ottla has stored."""
+"""Tests that Apache Kafka picks up the ACLs, passwords, quotas and tokens that Ottla stored."""
 
 from pathlib import Path
 
@@ -34,7 +34,7 @@ VIEWS = [
 ]
 
 
-def test_kafka_lists_the_same_as_ottla(tmp_path: Path) -> None:
+def test_kafka_lists_the_same_entries_as_ottla(tmp_path: Path) -> None:
     kafka = ApacheKafka(tmp_path / "kafka", overrides=SETTINGS)
     kafka.format()
     ours = OttlaNode(tmp_path / "ottla", properties=kafka.configure(), port=kafka.port)

@@ -1,6 +1,6 @@
-"""A data directory can be moved from Apache Kafka to Ottla and back without loss.
+"""Tests that a data directory can move from Apache Kafka to Ottla and back without data loss.
 
-The directory has groups of all types and an open transaction. Ottla compacts __consumer_offsets.
+The directory contains groups of every type and an open transaction. Ottla compacts __consumer_offsets.
 """
 
 from collections.abc import Callable, Iterator
@@ -110,7 +110,7 @@ def compact_groups(ours: OttlaNode, tool: Tool) -> None:
     wait_until(both_are_clean, "compacted logs")
 
 
-def test_a_directory_of_a_killed_kafka_node_moves_to_ottla_and_back(
+def test_a_directory_from_a_killed_kafka_node_moves_to_ottla_and_back(
     kafka: ApacheKafka, tool: Tool, tmp_path: Path
 ) -> None:
     assert "done" in run_tool(str(PROGRAM), kafka.bootstrap, timeout_s=180).stdout

@@ -1,6 +1,7 @@
-"""Groups keep their members, epochs and offsets when their coordinator moves between Ottla and Apache Kafka.
+"""Tests that groups keep their members, epochs and offsets when their coordinator moves between Ottla and
+Apache Kafka.
 
-The groups are of every kind and in every state. Their members go on with the new coordinator.
+The tests cover every group type and state. The members continue with the new coordinator.
 """
 
 from collections.abc import Iterator

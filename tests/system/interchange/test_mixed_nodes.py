@@ -1,4 +1,4 @@
-"""A broker of Apache Kafka works with a controller of Ottla."""
+"""Tests that an Apache Kafka broker works with an Ottla controller."""
 
 import subprocess
 import sys
@@ -64,7 +64,7 @@ def tool(node: ApacheKafka, name: str, *arguments: str, stdin: str = "") -> str:
 
 
 @each_release
-def test_a_broker_of_apache_kafka_works_with_a_controller_of_ottla(broker: ApacheKafka) -> None:
+def test_a_kafka_broker_works_with_an_ottla_controller(broker: ApacheKafka) -> None:
     tool(broker, "TopicCommand", "--create", "--topic", "t", "--partitions", "2")
     assert tool(broker, "TopicCommand", "--describe", "--topic", "t").count("Leader: 2") == 2
     tool(broker, "ConsoleProducer", "--topic", "t", stdin="a\nb\n")

@@ -1,4 +1,4 @@
-"""Nodes of Ottla and Apache Kafka log in to each other, with certificates and with SCRAM."""
+"""Tests that Ottla and Apache Kafka nodes authenticate to each other with certificates and with SCRAM."""
 
 import subprocess
 import sys
@@ -86,7 +86,7 @@ def cluster(tmp_path: Path) -> Iterator[MixedCluster]:
         running.ottla.kill()
 
 
-def test_replicas_are_in_sync_without_an_open_listener(cluster: MixedCluster) -> None:
+def test_replicas_stay_in_sync_without_an_unauthenticated_listener(cluster: MixedCluster) -> None:
     cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1:2,2:1")
     cluster.run("kafka-console-producer", "--topic", "t", "--request-required-acks", "all", stdin="a\nb\n")
     described = cluster.run("kafka-topics", "--describe", "--topic", "t")

@@ -1,4 +1,5 @@
-"""The procedures of docs/operations/scaling.md move a cluster between Ottla and Apache Kafka."""
+"""Tests for the procedures in docs/operations/scaling.md that move a cluster between Ottla and Apache
+Kafka."""
 
 from contextlib import closing
 from pathlib import Path
@@ -57,7 +58,7 @@ def test_a_cluster_moves_to_kafka_and_back_without_loss_or_rebalance(tmp_path: P
 
 
 @each_release
-def test_a_cluster_moves_to_new_brokers_of_kafka_without_loss(tmp_path: Path, release: str) -> None:
+def test_a_cluster_moves_to_new_kafka_brokers_without_data_loss(tmp_path: Path, release: str) -> None:
     """At the end no node of Ottla is left, and the commands still work."""
     two = {
         "offsets.topic.replication.factor": "2",

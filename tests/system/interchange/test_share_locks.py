@@ -1,4 +1,4 @@
-"""Records stay locked for a consumer of a share group when its coordinators move to the other system.
+"""Tests that records stay locked for a share consumer when its coordinators move to the other system.
 
 One broker coordinates the group and stores its delivery state. The other one leads the partition, and
 remembers which consumer has which record.

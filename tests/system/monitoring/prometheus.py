@@ -1,4 +1,4 @@
-"""Runs a real Prometheus with the files of deploy/monitoring/, thirty times as fast."""
+"""Run a real Prometheus with the files in deploy/monitoring/, sped up thirty times."""
 
 import json
 import re

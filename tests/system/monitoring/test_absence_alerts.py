@@ -1,4 +1,4 @@
-"""A missing backup raises an alert, and so does a deployed component that stops reporting."""
+"""Tests for the alerts that fire when a backup is missing or a deployed component stops reporting."""
 
 import subprocess
 from pathlib import Path
@@ -41,7 +41,7 @@ def test_a_cluster_with_only_nodes_warns_about_its_backup_after_an_hour(tmp_path
     expect_alerts(tmp_path, {up("ottla", "broker"): _ALWAYS}, {59: [], 61: ["OttlaBackupMissing"]})
 
 
-def test_the_first_restore_point_ends_the_warning(tmp_path: Path) -> None:
+def test_the_first_restore_point_clears_the_warning(tmp_path: Path) -> None:
     expect_alerts(tmp_path, {_BACKUP_AGE: "_x70 5x10"}, {65: ["OttlaBackupMissing"], 75: []})
 
 
@@ -74,5 +74,5 @@ def test_a_target_that_fails_raises_only_one_alert(tmp_path: Path) -> None:
         pytest.param({up("postgres", "database"): _FOR_AN_HOUR}, id="another job"),
     ],
 )
-def test_replaced_pods_and_other_jobs_raise_no_alert(tmp_path: Path, targets: dict[str, str]) -> None:
+def test_replaced_pods_and_other_jobs_do_not_raise_alerts(tmp_path: Path, targets: dict[str, str]) -> None:
     expect_alerts(tmp_path, targets | {_BACKUP_AGE: _ALWAYS}, {65: [], 75: [], 90: []})

@@ -1,4 +1,4 @@
-"""The gauges of a broker that protects its cluster raise their alerts at once."""
+"""Tests that alerts fire immediately on the gauges that show a broker protecting its cluster."""
 
 import subprocess
 from pathlib import Path

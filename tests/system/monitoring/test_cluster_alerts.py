@@ -1,4 +1,4 @@
-"""Failures in the cluster of compose.yaml make their alerts fire, and repairs end them."""
+"""Tests that failures in the compose.yaml cluster fire the expected alerts, and that repairs resolve them."""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,4 +1,5 @@
-"""Each query of the dashboard has a result in a real Prometheus that watches the cluster of compose.yaml."""
+"""Tests that each dashboard query returns a result from a real Prometheus that monitors the compose.yaml
+cluster."""
 
 import json
 import re
@@ -37,7 +38,7 @@ def test_prometheus_accepts_the_files_unchanged() -> None:
 
 @pytest.mark.slow
 @pytest.mark.needs("prometheus")
-def test_each_query_has_a_result(tmp_path: Path) -> None:
+def test_each_query_returns_a_result(tmp_path: Path) -> None:
     with composed(tmp_path, "deploy/compose.console.yaml") as cluster:
         bootstrap = cluster.address("broker-1", 19092)
         with (

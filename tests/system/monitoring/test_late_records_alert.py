@@ -1,4 +1,4 @@
-"""An application that drops late records raises an alert for an hour."""
+"""Tests that an application that drops late records raises an alert for an hour."""
 
 import subprocess
 from pathlib import Path

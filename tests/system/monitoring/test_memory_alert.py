@@ -1,4 +1,4 @@
-"""A node that stays above the sizing guide's 1 GB raises an alert."""
+"""Tests for the alert that fires when a node stays above the sizing guide's 1 GB."""
 
 import subprocess
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Failures of one node and its clients make their alerts fire."""
+"""Tests that failures in a single node or its clients fire the expected alerts."""
 
 import asyncio
 import signal
@@ -64,7 +64,7 @@ def test_a_corrupt_batch_that_stops_compaction_raises_an_alert(tmp_path: Path) -
         prometheus.expect("OttlaCompactionStopped")
 
 
-def test_a_shortened_log_raises_an_alert(tmp_path: Path) -> None:
+def test_a_truncated_log_raises_an_alert(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     with (
         ottla_node(tmp_path / "node", overrides=[f"ottla.metrics.listener={address}"]) as node,
@@ -81,7 +81,7 @@ def test_a_shortened_log_raises_an_alert(tmp_path: Path) -> None:
         assert b"it ends at offset 0, but was on disk up to offset 1" in node.output_since_start
 
 
-def test_a_certificate_raises_an_alert_from_a_month_before_its_expiry_until_its_renewal(
+def test_a_certificate_raises_an_alert_from_a_month_before_expiry_until_it_is_renewed(
     tmp_path: Path,
 ) -> None:
     issue = ["certificates", str(tmp_path), "node", "127.0.0.1", "localhost", "--days"]
@@ -97,7 +97,7 @@ def test_a_certificate_raises_an_alert_from_a_month_before_its_expiry_until_its_
         prometheus.expect_none_of("OttlaCertificateExpiresSoon")
 
 
-def test_a_node_that_rarely_gets_the_processor_raises_an_alert(tmp_path: Path) -> None:
+def test_a_cpu_starved_node_raises_an_alert(tmp_path: Path) -> None:
     with watched(tmp_path) as (node, prometheus):
 
         def freeze() -> None:
@@ -207,7 +207,7 @@ class _NodeOnSmallDisk(OttlaNode):
 
 
 @pytest.mark.needs("unshare")
-def test_a_disk_that_fills_raises_an_alert(tmp_path: Path) -> None:
+def test_a_disk_that_is_filling_up_raises_an_alert(tmp_path: Path) -> None:
     if subprocess.run([*_OWN_MOUNTS, "true"]).returncode:
         pytest.skip("this user may not mount a small file system")
     address = f"127.0.0.1:{free_ports(1)[0]}"

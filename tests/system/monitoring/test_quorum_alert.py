@@ -1,4 +1,4 @@
-"""A single voter raises an alert only if the cluster has other controllers."""
+"""Tests that a single voter raises an alert only if the cluster has other controllers."""
 
 import subprocess
 from pathlib import Path

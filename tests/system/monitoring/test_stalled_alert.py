@@ -1,4 +1,4 @@
-"""Each stalled consumer raises one alert, with the most that its metrics say."""
+"""Tests that each stalled consumer raises one alert, with as much detail as its metrics provide."""
 
 import subprocess
 from pathlib import Path

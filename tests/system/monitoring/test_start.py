@@ -1,4 +1,4 @@
-"""`ottla start` and its port for metrics."""
+"""Tests for the metrics port that `ottla start` opens."""
 
 import socket
 import struct
@@ -28,20 +28,20 @@ from tests.support.waiting import wait_until
         ("--env", 0),
     ],
 )
-def test_only_a_start_with_defaults_opens_the_port_unasked(arguments: str, port: int) -> None:
+def test_the_metrics_port_opens_automatically_only_with_default_settings(arguments: str, port: int) -> None:
     # click keeps the help option of a command's first context, also for later tests.
     context = command.make_context("start", arguments.split(), help_option_names=["-h", "--help"])
     assert _metrics_port(StartArguments(**context.params)) == port
 
 
-def test_each_node_of_a_local_cluster_gets_the_next_port(tmp_path: Path) -> None:
+def test_local_cluster_nodes_use_consecutive_metrics_ports(tmp_path: Path) -> None:
     ports = list(map(str, consecutive_free_ports(3)))
     nodes = local_nodes(tmp_path, 3, 0, [], metrics_port=int(ports[0]))
     urls = " ".join(f"http://localhost:{port}/metrics" for port in ports)
     assert metrics_line(node_config(node.settings) for node in nodes) == f"  metrics  {urls}\n"
 
 
-def test_a_taken_port_is_a_warning_as_an_option_and_an_error_as_a_property(tmp_path: Path) -> None:
+def test_a_port_in_use_is_a_warning_if_set_by_option_and_an_error_if_set_by_property(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
         with started(["--port", "0", "--metrics-port", str(port)], tmp_path):
@@ -66,7 +66,7 @@ def test_a_node_that_waits_for_its_quorum_is_healthy_but_not_ready(tmp_path: Pat
         node.kill()
 
 
-def test_clients_that_reset_their_connections_leave_nothing_in_the_log(tmp_path: Path) -> None:
+def test_connection_resets_are_not_logged(tmp_path: Path) -> None:
     (port,) = free_ports(1)
     with started(["--port", "0", "--metrics-port", str(port)], tmp_path):
         for sent in (

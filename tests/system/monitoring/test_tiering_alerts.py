@@ -1,4 +1,4 @@
-"""A store that is unavailable makes the alerts of tiered storage fire."""
+"""Tests that the tiered storage alerts fire when the store is unavailable."""
 
 from functools import partial
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Runs a consumer or a Streams application. Its arguments are the kind, and settings as JSON."""
+"""Run a consumer or a Streams application. The arguments are the kind and the settings as JSON."""
 
 import asyncio
 import json

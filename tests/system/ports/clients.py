@@ -1,4 +1,4 @@
-"""Connects to a port, and watches the memory of its process."""
+"""Connect to a port and watch the listening process's memory."""
 
 import re
 import socket

@@ -1,4 +1,4 @@
-"""Starts the real process behind each kind of port. A port with TLS requires client certificates."""
+"""Start the real process behind each kind of port. TLS ports require client certificates."""
 
 import json
 import subprocess

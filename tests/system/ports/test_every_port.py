@@ -1,4 +1,5 @@
-"""At every kind of port, a hostile client costs only itself, and the limits cut off no honest client."""
+"""Tests that on every kind of port, a hostile client harms only itself and the limits don't cut off honest
+clients."""
 
 import os
 import re
@@ -100,7 +101,7 @@ def large_bodies(clients: Clients) -> Attack:
     ],
     indirect=["clients"],
 )
-def test_an_attack_neither_locks_out_an_honest_client_nor_exhausts_the_memory(
+def test_an_attack_neither_locks_out_an_honest_client_nor_exhausts_memory(
     clients: Clients, attack: Callable[[Clients], Attack]
 ) -> None:
     for number, step in enumerate(attack(clients)):
@@ -113,7 +114,7 @@ def test_an_attack_neither_locks_out_an_honest_client_nor_exhausts_the_memory(
 
 @pytest.mark.parametrize("clients", _rows(_TLS_PORTS, short=_MLLP), indirect=True)
 @pytest.mark.parametrize("version", ["TLSv1_2", "TLSv1_3", "TLSv1_2 without tickets"])
-def test_a_certificate_of_a_withdrawn_authority_can_not_resume_its_session(
+def test_a_certificate_from_a_withdrawn_ca_cannot_resume_its_session(
     deployment: Deployment, clients: Clients, version: str
 ) -> None:
     context = trusting(deployment.own.authority, deployment.partner.client)
@@ -134,7 +135,9 @@ def test_a_certificate_of_a_withdrawn_authority_can_not_resume_its_session(
 
 @pytest.mark.alone  # a port allows 10 s for a handshake, and this process makes them all
 @pytest.mark.parametrize("clients", _rows(_PORTS, short=_MLLP), indirect=True)
-def test_devices_that_reconnect_at_once_are_all_served(deployment: Deployment, clients: Clients) -> None:
+def test_devices_that_reconnect_simultaneously_are_all_served(
+    deployment: Deployment, clients: Clients
+) -> None:
     if clients.tls:  # a node has less room for clients without any permission
         clients.tls = trusting(deployment.own.authority, deployment.own.server)
     count = clients.kind.clients_max
@@ -151,7 +154,7 @@ def test_devices_that_reconnect_at_once_are_all_served(deployment: Deployment, c
 
 
 @pytest.mark.parametrize("clients", _rows(_UPLOAD_PORTS, short="fhir"), indirect=True)
-def test_a_slow_and_large_upload_outlasts_clients_that_have_stalled(clients: Clients) -> None:
+def test_a_large_slow_upload_outlasts_stalled_clients(clients: Clients) -> None:
     request = clients.kind.protocol.request(clients.kind.protocol.padding_max)
     piece_bytes = len(request) // 40 + 1
     upload = clients.secure(clients.connect())
@@ -161,7 +164,7 @@ def test_a_slow_and_large_upload_outlasts_clients_that_have_stalled(clients: Cli
     assert clients.has_success(upload)
 
 
-def test_every_module_that_listens_has_its_kind_of_port() -> None:
+def test_every_listening_module_is_covered_by_a_port_kind() -> None:
     package = ROOT / "src/ottla"
     listens = re.compile(r"\.(start|create)_(unix_)?server\b|[ .(]serving\(|await bind\(")
     found = {

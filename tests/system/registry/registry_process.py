@@ -1,4 +1,4 @@
-"""A registry in a process of its own."""
+"""Run a schema registry in a separate process."""
 
 import os
 import subprocess

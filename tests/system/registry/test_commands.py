@@ -1,4 +1,4 @@
-"""`ottla schemas`, the console tools, and the registry that `ottla start` serves."""
+"""Tests for `ottla schemas`, the console tools, and the registry that `ottla start` serves."""
 
 import json
 import os
@@ -102,7 +102,7 @@ def test_the_console_consumer_prints_what_the_producer_has_encoded(
     )
 
 
-def test_the_registry_of_a_node_starts_with_its_first_request_and_ends_with_the_node(tmp_path: Path) -> None:
+def test_the_built_in_registry_starts_on_first_request_and_stops_with_the_node(tmp_path: Path) -> None:
     (port,) = free_ports(1)
 
     class Node(OttlaNode):

@@ -1,4 +1,4 @@
-"""Registries and brokers are killed while schemas are registered."""
+"""Tests that kill registries and brokers while schemas are being registered."""
 
 import json
 from collections.abc import Iterator
@@ -27,7 +27,7 @@ from tests.system.registry.registry_process import RegistryProcess
 BROKERS = {"transaction.state.log.num.partitions": "1", "min.insync.replicas": "2"}
 
 
-def test_reads_go_on_while_kafka_is_away_and_never_say_that_an_id_is_missing(tmp_path: Path) -> None:
+def test_reads_continue_during_a_kafka_outage_and_never_report_an_id_as_missing(tmp_path: Path) -> None:
     with (
         ottla_node(tmp_path, overrides=["transaction.state.log.num.partitions=1"]) as node,
         RegistryProcess(tmp_path, node.bootstrap, "kafkastore.timeout.ms=1000") as registry,
@@ -46,7 +46,7 @@ def test_reads_go_on_while_kafka_is_away_and_never_say_that_an_id_is_missing(tmp
 
 
 @pytest.mark.slow
-def test_no_id_is_given_twice_and_no_schema_is_lost_whatever_is_killed(tmp_path: Path) -> None:
+def test_killing_any_process_never_reuses_an_id_or_loses_a_schema(tmp_path: Path) -> None:
     acknowledged: dict[int, int] = {}
     numbers: Iterator[int] = count()
     is_over, random = Event(), Random(1)
@@ -84,7 +84,7 @@ def test_no_id_is_given_twice_and_no_schema_is_lost_whatever_is_killed(tmp_path:
 
 @pytest.mark.slow
 @pytest.mark.alone
-def test_ten_thousand_schemas_load_in_three_seconds_and_a_look_up_takes_under_a_millisecond(
+def test_10_000_schemas_load_in_three_seconds_and_a_lookup_takes_under_1_ms(
     tmp_path: Path,
 ) -> None:
     with broker_process() as kafka:

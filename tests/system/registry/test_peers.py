@@ -1,4 +1,4 @@
-"""Other projects' clients use the registry, and Apicurio gives the same answers."""
+"""Tests that third-party clients work with the registry, and that its responses match Apicurio's."""
 
 import json
 import subprocess
@@ -44,7 +44,7 @@ def url() -> Iterator[str]:
 
 
 @pytest.mark.needs("node")
-def test_the_client_for_javascript_uses_all_its_calls(url: str) -> None:
+def test_all_javascript_client_calls_work(url: str) -> None:
     subprocess.run(
         ["node", "registry.js", url], cwd=ROOT / "tests/system/clients/node", check=True, timeout=300
     )
@@ -109,7 +109,7 @@ def answers(url: str) -> dict[str, Any]:
 
 @pytest.mark.slow
 @pytest.mark.needs("peer-apicurio")
-def test_apicurio_accepts_and_refuses_the_same_changes(url: str, apicurio: str) -> None:
+def test_apicurio_accepts_and_rejects_the_same_changes(url: str, apicurio: str) -> None:
     ours, theirs = answers(url), answers(apicurio)
     different = [name for name in ours if ours[name] != theirs[name]]
     # Apicurio also accepts a renamed record and an unknown symbol. Avro's own checker does not.

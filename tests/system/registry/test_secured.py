@@ -1,4 +1,5 @@
-"""A registry with TLS and the logins of its cluster. `ana` writes the topic `vitals`, and `ben` reads it."""
+"""Tests for a registry with TLS and its cluster's users. `ana` writes to the topic `vitals`, and `ben` reads
+it."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -49,7 +50,7 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Secured]:
             yield running
 
 
-def test_a_subject_has_the_permissions_of_its_topic(secured: Secured) -> None:
+def test_a_subject_inherits_permissions_from_its_topic(secured: Secured) -> None:
     reference = {"schema": '"int"', "references": [{"name": "x", "subject": "bills-value", "version": 1}]}
     expected: list[tuple[str | None, str, str, Any, int]] = [
         (None, "GET", "/schemas/ids/1", None, 401),
@@ -69,7 +70,7 @@ def test_a_subject_has_the_permissions_of_its_topic(secured: Secured) -> None:
     assert [(*each[:4], secured.call(*each[:4]).status) for each in expected] == expected
 
 
-def test_lists_have_only_what_the_user_may_read(secured: Secured) -> None:
+def test_lists_include_only_what_the_user_may_read(secured: Secured) -> None:
     assert secured.call("ben", "GET", "/subjects").body == ["vitals-value", "ward.Bed"]
     assert [each["subject"] for each in secured.call("eva", "GET", "/schemas").body] == ["ward.Bed"]
 
@@ -82,7 +83,7 @@ def test_our_client_checks_the_certificate_and_logs_in(secured: Secured) -> None
         SchemaRegistry(secured.url, username="ben", password="secret").find_blocking(1)
 
 
-def test_the_refusal_of_a_schema_id_names_no_topic(secured: Secured) -> None:
+def test_denying_access_to_a_schema_id_does_not_reveal_the_topic(secured: Secured) -> None:
     assert "vitals" not in str(secured.call("eva", "GET", "/schemas/ids/1").body)
 
 
@@ -94,7 +95,7 @@ def test_the_refusal_of_a_schema_id_names_no_topic(secured: Secured) -> None:
         ("{ward.Bed: {file: string.avsc}}", "DELETE on the topic vitals"),
     ],
 )
-def test_apply_finds_a_missing_permission_before_its_first_change(
+def test_apply_detects_a_missing_permission_before_making_changes(
     secured: Secured, tmp_path: Path, capsys: pytest.CaptureFixture[str], schemas: str, refusal: str
 ) -> None:
     assert _apply_as_ana(secured, tmp_path, schemas, "--prune") == 1
@@ -103,7 +104,7 @@ def test_apply_finds_a_missing_permission_before_its_first_change(
     assert "Nothing was changed" in error
 
 
-def test_apply_needs_no_permission_for_changes_that_it_does_not_make(
+def test_apply_does_not_need_permission_for_changes_it_does_not_make(
     secured: Secured, tmp_path: Path
 ) -> None:
     assert _apply_as_ana(secured, tmp_path, "{vitals-Pulse: {file: int.avsc}}") == 0

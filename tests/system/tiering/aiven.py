@@ -1,4 +1,4 @@
-"""Aiven's plug-in, which gives Apache Kafka a store."""
+"""Aiven's plug-in, which provides remote storage for Apache Kafka."""
 
 from pathlib import Path
 

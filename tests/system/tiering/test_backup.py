@@ -1,4 +1,4 @@
-"""The commands of disaster recovery, for a cluster with history."""
+"""Tests for the disaster recovery commands on a cluster with tiered history."""
 
 from pathlib import Path
 
@@ -37,7 +37,9 @@ def test_a_restored_cluster_serves_the_history_and_replaces_its_original(tiered:
     assert "This cluster has been replaced" in ottla("status", tiered.cluster.bootstrap, code=3)
 
 
-def test_a_hand_over_names_the_setting_of_a_broker_that_has_the_old_store(tiered: TieredCluster) -> None:
+def test_handover_reports_the_setting_of_a_broker_that_still_uses_the_old_store(
+    tiered: TieredCluster,
+) -> None:
     backup, mirror = back_up(tiered)
     directory = backup.with_name("restored")
     ottla("restore", "cluster", backup, "--dir", directory / "data", f"--override={URL}={mirror}")
@@ -47,7 +49,7 @@ def test_a_hand_over_names_the_setting_of_a_broker_that_has_the_old_store(tiered
     assert "Handed over" in output
 
 
-def test_only_a_person_can_erase_the_old_backup_while_the_new_one_is_incomplete(
+def test_erasing_the_old_backup_needs_confirmation_while_the_new_one_is_incomplete(
     tiered: TieredCluster,
 ) -> None:
     backup, mirror = back_up(tiered)
@@ -66,7 +68,9 @@ def test_only_a_person_can_erase_the_old_backup_while_the_new_one_is_incomplete(
     assert "Erased." in output
 
 
-def test_a_topic_is_restored_with_its_history_into_a_cluster_without_tiers(tiered: TieredCluster) -> None:
+def test_a_topic_is_restored_with_its_history_into_a_cluster_without_tiered_storage(
+    tiered: TieredCluster,
+) -> None:
     backup, mirror = back_up(tiered)
     file = backup.with_name("mirror.properties")
     file.write_text(f"{URL}={mirror}\n")
@@ -75,7 +79,9 @@ def test_a_topic_is_restored_with_its_history_into_a_cluster_without_tiers(tiere
         assert committed(node.bootstrap, TOPIC) == tiered.committed
 
 
-def test_a_new_url_must_take_the_mirror_over_and_is_warned_of_plain_text(tiered: TieredCluster) -> None:
+def test_a_new_backup_url_must_take_over_the_mirror_and_warns_if_it_is_unencrypted(
+    tiered: TieredCluster,
+) -> None:
     backup, mirror = back_up(tiered)
     mirroring = ("--tier", backup.with_name("tier.properties"), "--mirror", mirror)
     second = ("backup", "run", backup.with_name("second"), tiered.cluster.bootstrap, *mirroring)

@@ -1,4 +1,5 @@
-"""Readers get the same records from the store as from the disk, whatever happens to brokers and store."""
+"""Tests that readers receive the same records from the store as from disk, despite broker and store
+failures."""
 
 import shutil
 from pathlib import Path
@@ -21,7 +22,7 @@ def consumer_of(tiered: TieredCluster, start: int) -> Consumer:
     return consumer
 
 
-def test_a_reader_gets_the_committed_history_also_after_a_kill(tiered: TieredCluster) -> None:
+def test_a_reader_receives_the_committed_history_even_after_a_kill(tiered: TieredCluster) -> None:
     tiered.cluster.nodes[1].kill()
     tiered.cluster.start_stopped()
     assert committed(tiered.cluster.bootstrap, TOPIC) == tiered.committed
@@ -30,7 +31,7 @@ def test_a_reader_gets_the_committed_history_also_after_a_kill(tiered: TieredClu
     assert [offset(tiered, time) for time in times] == [0, 0, local, local - 1, local]
 
 
-def test_a_replaced_broker_copies_only_the_local_part_and_serves_all(tmp_path: Path) -> None:
+def test_a_replaced_broker_copies_only_local_segments_but_serves_the_full_history(tmp_path: Path) -> None:
     with tiered_cluster(tmp_path, brokers=3) as tiered:
         tiered.create("1:2")
         tiered.write(6)
@@ -46,7 +47,7 @@ def test_a_replaced_broker_copies_only_the_local_part_and_serves_all(tmp_path: P
         assert committed(tiered.cluster.bootstrap, TOPIC) == tiered.committed
 
 
-def test_while_the_store_is_unavailable_nothing_leaves_the_disk_and_readers_wait(
+def test_local_segments_are_kept_and_readers_wait_while_the_store_is_unavailable(
     tiered: TieredCluster,
 ) -> None:
     node = tiered.cluster.nodes[1]
@@ -67,7 +68,7 @@ def test_while_the_store_is_unavailable_nothing_leaves_the_disk_and_readers_wait
     tiered.wait_until_tiered(1)
 
 
-def test_a_damaged_object_is_an_error_that_names_it(tiered: TieredCluster) -> None:
+def test_a_corrupt_object_is_reported_by_name(tiered: TieredCluster) -> None:
     damaged = tiered.objects(".log")[0]
     damaged.write_bytes(damaged.read_bytes()[:-1] + b"?")
     consumer = consumer_of(tiered, 0)
@@ -78,7 +79,7 @@ def test_a_damaged_object_is_an_error_that_names_it(tiered: TieredCluster) -> No
     assert damaged.name.encode() in tiered.cluster.nodes[1].output_since_start
 
 
-def test_retention_moves_the_start_and_deletes_the_objects(tiered: TieredCluster) -> None:
+def test_retention_advances_the_start_offset_and_deletes_remote_objects(tiered: TieredCluster) -> None:
     tiered.configure("retention.bytes=60000")
     start = wait_until(lambda: offset(tiered, "earliest"))
     wait_until(lambda: int(tiered.objects()[0].name[:20]), equals=start)
@@ -99,7 +100,7 @@ def test_turning_tiering_off_deletes_the_history(tiered: TieredCluster) -> None:
     assert [offset(tiered, "earliest")] == tiered.local_segments(1)
 
 
-def test_a_broker_without_a_store_refuses_a_tiered_topic_before_it_opens_the_log(
+def test_a_broker_without_a_store_rejects_a_tiered_topic_before_opening_the_log(
     tiered: TieredCluster,
 ) -> None:
     node = tiered.cluster.nodes[1]

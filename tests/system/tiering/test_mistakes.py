@@ -1,4 +1,4 @@
-"""Mistakes of operators that would lose the history."""
+"""Tests for operator mistakes that would lose tiered history."""
 
 import json
 from pathlib import Path
@@ -10,7 +10,7 @@ from tests.system.tiering.test_s3 import key_pairs
 from tests.system.tiering.tiered_cluster import TOPIC, TieredCluster, tiered_cluster
 
 
-def test_no_request_removes_records_of_the_list_of_copies(tiered: TieredCluster, tmp_path: Path) -> None:
+def test_no_request_can_delete_remote_log_metadata_records(tiered: TieredCluster, tmp_path: Path) -> None:
     target = ("--bootstrap-server", tiered.cluster.bootstrap, "--topic", REMOTE_LOG_METADATA_TOPIC)
     for setting in (
         "remote.storage.enable=true",

@@ -1,4 +1,4 @@
-"""Metrics, commands and the console show the history of a tiered topic, and read it."""
+"""Tests that metrics, commands and the console can show and read a tiered topic's history."""
 
 import json
 import re
@@ -58,7 +58,7 @@ def stored_bytes(tiered: TieredCluster) -> int:
     return sum(file.stat().st_size for file in tiered.objects(".log"))
 
 
-def test_topics_shows_the_bytes_on_the_disk_and_in_the_store(tiered: TieredCluster) -> None:
+def test_the_topics_command_shows_local_and_remote_sizes(tiered: TieredCluster) -> None:
     first, second = json.loads(run(tiered, "topics", TOPIC, "--json"))[TOPIC]
     [local] = (tiered.cluster.nodes[1].directory / f"data/{TOPIC}-0").glob("*.log")
     assert (first["size"], first["localStartOffset"]) == (local.stat().st_size, int(local.stem))
@@ -66,7 +66,9 @@ def test_topics_shows_the_bytes_on_the_disk_and_in_the_store(tiered: TieredClust
     assert "LOCAL SIZE  REMOTE SIZE" in run(tiered, "topics")
 
 
-def test_the_console_shows_the_remote_size_and_hides_the_list_of_copies(tiered: TieredCluster) -> None:
+def test_the_console_shows_the_remote_size_and_hides_the_remote_log_metadata_topic(
+    tiered: TieredCluster,
+) -> None:
     with console(tiered.cluster.bootstrap) as visitor:
         assert "Remote size" in visitor.get(f"/topics/{TOPIC}").text
         assert "Remote size" in visitor.get("/topics").text
@@ -78,11 +80,11 @@ def test_tail_reads_the_whole_history(tiered: TieredCluster) -> None:
     assert len(lines) == len(tiered.committed) + 1
 
 
-def test_a_cluster_that_keeps_up_has_no_finding_about_uploads(tiered: TieredCluster) -> None:
+def test_status_does_not_mention_uploads_when_the_cluster_is_keeping_up(tiered: TieredCluster) -> None:
     assert "Uploads" not in run(tiered, "status")
 
 
-def test_a_list_of_copies_that_is_not_read_is_a_finding(tiered: TieredCluster) -> None:
+def test_unread_remote_log_metadata_is_reported(tiered: TieredCluster) -> None:
     async def find(cluster: Cluster) -> Finding | None:
         topics = await fetch_topics(cluster, TOPIC, RemoteCopies(timeout_s=-1))
         return await late_uploads(cluster, await probe_brokers(cluster), topics.partitions, [])
@@ -92,7 +94,7 @@ def test_a_list_of_copies_that_is_not_read_is_a_finding(tiered: TieredCluster) -
     assert "unknown whether tiered storage keeps up" in finding.what
 
 
-def test_the_finding_about_late_uploads_says_when_the_disk_is_full(tiered: TieredCluster) -> None:
+def test_the_late_upload_finding_predicts_when_the_disk_will_be_full(tiered: TieredCluster) -> None:
     async def find(cluster: Cluster) -> Finding | None:
         partition = (await fetch_topics(cluster, TOPIC, RemoteCopies())).partitions[TOPIC][1]
         assert partition.tier is not None
@@ -105,7 +107,7 @@ def test_the_finding_about_late_uploads_says_when_the_disk_is_full(tiered: Tiere
     assert re.search(r"behind for vitals-1\. .* on broker 1 in about \d+ d", finding.what)
 
 
-def test_the_page_lists_exactly_the_metrics_of_tiering(tiered: TieredCluster, address: str) -> None:
+def test_the_page_lists_exactly_the_tiered_storage_metrics(tiered: TieredCluster, address: str) -> None:
     served = set(re.findall(r"^# TYPE (\w*(?:remote|tiering)\w*)", get(address, "/metrics")[1], re.MULTILINE))
     page = (ROOT / "docs/operations/tiered-storage.md").read_text().split("<!-- tiering metrics -->")[1]
     rows = re.findall(r"^\| `(\w+)` \| (.*?) \|", page, re.MULTILINE)
@@ -121,7 +123,7 @@ def test_metrics_count_the_bytes_in_the_store(tiered: TieredCluster, address: st
     wait_until(lambda: expected - set(get(address, "/metrics")[1].splitlines()), equals=set())
 
 
-def test_apply_keeps_the_list_of_copies_and_warns_before_it_turns_tiering_off(
+def test_apply_keeps_remote_log_metadata_and_warns_before_disabling_tiering(
     tiered: TieredCluster, tmp_path: Path
 ) -> None:
     file = tmp_path / "topics.yaml"
@@ -134,14 +136,16 @@ def test_apply_keeps_the_list_of_copies_and_warns_before_it_turns_tiering_off(
     assert "__remote_log_metadata" not in plan + exported
 
 
-def test_dump_log_decodes_the_list_of_copies(tiered: TieredCluster) -> None:
+def test_dump_log_decodes_remote_log_metadata(tiered: TieredCluster) -> None:
     files = tiered.cluster.nodes[1].directory.glob("data/__remote_log_metadata-*/*.log")
     text = ottla("dump-log", "--remote-log-metadata-decoder", "--files", ",".join(map(str, files)))
     assert text.count("state=COPY_SEGMENT_FINISHED") == len(tiered.objects(".log"))
     assert "startOffset=0, " in text
 
 
-def test_segments_are_due_only_while_the_store_is_unavailable(tiered: TieredCluster, address: str) -> None:
+def test_segments_are_overdue_only_while_the_store_is_unavailable(
+    tiered: TieredCluster, address: str
+) -> None:
     none_due = f'ottla_tiering_due_bytes{{topic="{TOPIC}",partition="0"}} 0\n'
     hidden = tiered.store.rename(tiered.store.with_name("hidden"))
     tiered.write(2)
@@ -152,7 +156,7 @@ def test_segments_are_due_only_while_the_store_is_unavailable(tiered: TieredClus
     tiered.wait_until_tiered(1)
 
 
-def test_late_uploads_of_a_restored_cluster_name_the_hand_over(tiered: TieredCluster) -> None:
+def test_late_uploads_on_a_restored_cluster_suggest_a_handover(tiered: TieredCluster) -> None:
     async def find(cluster: Cluster) -> Finding | None:
         partition = (await fetch_topics(cluster, TOPIC)).partitions[TOPIC][1]
         brokers = await probe_brokers(cluster)

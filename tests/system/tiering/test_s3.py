@@ -1,4 +1,4 @@
-"""Tiered storage in a real S3 server, with encryption and a change of the key."""
+"""Tests for tiered storage on a real S3 server, with encryption and key rotation."""
 
 import asyncio
 from pathlib import Path
@@ -61,7 +61,7 @@ def test_history_is_encrypted_in_a_bucket_and_stays_readable_with_a_new_key(tmp_
             wait_until(lambda: s3.paths("tier"), equals=[])
 
 
-def test_a_truncated_object_has_no_bytes_after_its_end_and_is_no_outage(tmp_path: Path) -> None:
+def test_reading_past_the_end_of_a_truncated_object_is_not_an_outage(tmp_path: Path) -> None:
     with S3Server(tmp_path) as s3:
         s3.bucket.put("tier/segment.log", b"0123456789")
         options = {"endpoint": s3.url, "access_key_id": USER, "secret_access_key": SECRET}

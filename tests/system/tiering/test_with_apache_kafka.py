@@ -1,4 +1,4 @@
-"""Ottla and Apache Kafka with Aiven's plug-in share a cluster and a store."""
+"""Tests in which Ottla and Apache Kafka (with Aiven's plug-in) share a cluster and a store."""
 
 import json
 from collections.abc import Iterator

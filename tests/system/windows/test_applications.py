@@ -1,4 +1,4 @@
-"""Applications run in Windows' Python, against a broker on Linux."""
+"""Tests for applications that run on Windows Python against a broker on Linux."""
 
 import json
 import signal
@@ -37,7 +37,7 @@ def kafka() -> Iterator[Kafka]:
         yield running
 
 
-def test_what_needs_no_broker_works(wine: Wine) -> None:
+def test_features_that_do_not_need_a_broker_work(wine: Wine) -> None:
     wine.output(*PYTEST, INSIDE / "without_broker.py")
 
 

@@ -1,4 +1,4 @@
-"""The tests of every command, with the commands on Windows, and nodes and workers on Linux."""
+"""Run the tests for every command with the commands on Windows, and the nodes and workers on Linux."""
 
 import json
 import shlex

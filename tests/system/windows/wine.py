@@ -1,4 +1,4 @@
-"""Runs programs in Windows' Python under Wine."""
+"""Run programs on Windows Python under Wine."""
 
 import shutil
 import subprocess

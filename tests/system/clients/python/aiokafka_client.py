@@ -1,4 +1,4 @@
-"""Test aiokafka with the broker in the first argument. Prints "done" at the end."""
+"""Test aiokafka against the broker given as the first argument. Prints "done" at the end."""
 
 import asyncio
 import sys

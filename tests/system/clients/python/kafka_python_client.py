@@ -1,4 +1,4 @@
-"""Test kafka-python with the broker in the first argument. Prints "done" at the end."""
+"""Test kafka-python against the broker given as the first argument. Prints "done" at the end."""
 
 import sys
 from collections.abc import Callable, Sequence

@@ -1,4 +1,4 @@
-"""Constants for the programs of the Python clients."""
+"""Constants shared by the Python client programs."""
 
 START_MS = 1_700_000_000_000
 CODECS = (None, "gzip", "snappy", "lz4", "zstd")

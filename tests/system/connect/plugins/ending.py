@@ -1,4 +1,4 @@
-"""Sources whose `run` or whose thread ends."""
+"""Sources whose `run` method returns or whose thread exits."""
 
 import asyncio
 import sys

@@ -1,1 +1,1 @@
-"""Random tables are copied through Kafka Connect, and compared with their copies."""
+"""Tests that copy random tables through Kafka Connect and compare each copy with its original."""

@@ -1,4 +1,4 @@
-"""Column types with difficult values. What a stored value means is decided without the connectors' code."""
+"""Column types with tricky values. Stored values are interpreted independently of the connectors' code."""
 
 import json
 import re

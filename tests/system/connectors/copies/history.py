@@ -1,4 +1,4 @@
-"""A random table, its random changes and migrations, and the comparison with its copy."""
+"""Generate a random table with random changes and migrations, and compare it with its copy."""
 
 import re
 import sqlite3

@@ -1,4 +1,4 @@
-"""What happens to the server of an outbox, and what its operator then does."""
+"""Incidents on an outbox's database server, and how the operator responds to them."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator

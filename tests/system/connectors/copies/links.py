@@ -1,4 +1,4 @@
-"""A source and the SQL sink: in drivers, which is quick, or in a worker that is really killed."""
+"""Link a source to the SQL sink, either in test drivers (fast) or in a real worker that can be killed."""
 
 import asyncio
 import signal

@@ -1,4 +1,4 @@
-"""Each form of ALTER TABLE, ALTER TYPE, TRUNCATE and ALTER PUBLICATION in the manual of PostgreSQL 15."""
+"""Every form of ALTER TABLE, ALTER TYPE, TRUNCATE and ALTER PUBLICATION in the PostgreSQL 15 manual."""
 
 from collections.abc import Callable
 from typing import Literal, NamedTuple

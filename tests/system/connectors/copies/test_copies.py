@@ -1,4 +1,5 @@
-"""The copy equals the source: for each source, converter and target, with migrations and kills."""
+"""Tests that the copy equals the source for every source, converter and target, despite migrations and
+kills."""
 
 import time
 import urllib.request
@@ -148,7 +149,7 @@ def test_the_copy_equals_the_source(request: pytest.FixtureRequest, way: tuple[s
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(EFFORT))
 @pytest.mark.parametrize("way", list(product(("capture", *DATABASES), CONVERTERS, DATABASES)), ids="-".join)
-def test_the_copy_is_equal_on_every_route(
+def test_the_copy_equals_the_source_on_every_route(
     request: pytest.FixtureRequest, way: tuple[str, str, str], seed: int
 ) -> None:
     judge(Route(request, *way), (way, seed))
@@ -156,7 +157,7 @@ def test_the_copy_is_equal_on_every_route(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("way", SHORT[:2], ids="-".join)
-def test_the_copy_is_equal_although_its_worker_is_killed(
+def test_the_copy_equals_the_source_even_if_the_worker_is_killed(
     request: pytest.FixtureRequest, way: tuple[str, str, str]
 ) -> None:
     with deployed(request.getfixturevalue("tmp_path"), offset_flush_interval_ms="1000") as deployment:
@@ -167,7 +168,9 @@ def test_the_copy_is_equal_although_its_worker_is_killed(
 @pytest.mark.parametrize(
     ("column", "refuser"), [(column, name) for column in TYPES for name in column.refused_by.split()]
 )
-def test_a_listed_pair_is_refused(request: pytest.FixtureRequest, column: ColumnType, refuser: str) -> None:
+def test_a_known_unsupported_type_and_target_pair_is_rejected(
+    request: pytest.FixtureRequest, column: ColumnType, refuser: str
+) -> None:
     way = ("plain", refuser) if refuser in DATABASES else (refuser, "postgres")
     route = Route(request, "capture", *way)
     History(Random(0), route.source, route.target, [column])

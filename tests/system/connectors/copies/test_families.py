@@ -1,4 +1,4 @@
-"""The copy equals the source although it has foreign keys, and topics have no order among each other."""
+"""Tests that a copy with foreign keys equals the source, even though there is no ordering across topics."""
 
 import asyncio
 from collections.abc import Iterator
@@ -114,7 +114,7 @@ def test_a_copy_with_foreign_keys_equals_the_source(
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(EFFORT))
 @pytest.mark.parametrize(("target", "mode"), list(product(("postgres", "mariadb"), MODES)))
-def test_a_copy_with_foreign_keys_is_equal_after_heavy_churn(
+def test_a_copy_with_foreign_keys_equals_the_source_after_heavy_churn(
     request: pytest.FixtureRequest, kafka: Kafka, target: str, mode: str, seed: int
 ) -> None:
     judge(kafka, Route(request, "capture", "plain", target), mode, (target, mode, seed), changes=1000)

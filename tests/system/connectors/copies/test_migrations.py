@@ -1,6 +1,7 @@
-"""No migration repeats an event, and a harmless one causes no warning.
+"""Tests that migrations never duplicate events, and that harmless ones don't cause warnings.
 
-After any other, the copy equals the source, or the status names the table until an operator acts.
+After any other migration, either the copy equals the source or the status names the table until an operator
+acts.
 """
 
 import re
@@ -312,13 +313,13 @@ def judge(request: pytest.FixtureRequest, migrations: list[Migration], mode: Mod
 @pytest.mark.parametrize(
     "mode", [pytest.param(mode, marks=[pytest.mark.slow] * (mode != USUAL)) for mode in MODES], ids=str
 )
-def test_each_migration_of_a_table_is_harmless_or_warned_of(
+def test_each_table_migration_is_harmless_or_triggers_a_warning(
     request: pytest.FixtureRequest, mode: Mode
 ) -> None:
     judge(request, OF_ONE_TABLE, mode)
 
 
-def test_a_publication_of_all_tables_tells_a_rewrite_from_an_unlogged_load(
+def test_an_all_tables_publication_distinguishes_a_rewrite_from_an_unlogged_load(
     request: pytest.FixtureRequest,
 ) -> None:
     migrations = [each for each in OF_ONE_TABLE if each.is_always_quiet or "logged" in each.statements]
@@ -335,7 +336,7 @@ def test_a_publication_of_all_tables_tells_a_rewrite_from_an_unlogged_load(
     ],
     ids=str,
 )
-def test_each_migration_of_a_tool_is_harmless_or_warned_of(
+def test_each_tool_generated_migration_is_harmless_or_triggers_a_warning(
     request: pytest.FixtureRequest, mode: Mode
 ) -> None:
     judge(request, OF_TOOLS, mode)
@@ -349,7 +350,7 @@ def test_a_registry_accepts_columns_that_become_required(request: pytest.Fixture
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", [Mode("disabled", *timing) for timing in TIMINGS], ids=str)
 @pytest.mark.parametrize("migration", OF_THE_PUBLICATION, ids=lambda migration: migration.statements[34:])
-def test_no_change_of_the_publication_is_silent(
+def test_publication_changes_never_go_unnoticed(
     request: pytest.FixtureRequest, migration: Migration, mode: Mode
 ) -> None:
     judge(request, [migration], mode)

@@ -1,8 +1,10 @@
-"""All events of an outbox arrive, first in order for each key, and only once with exactly-once tasks.
+"""Tests that every outbox event arrives, that first deliveries are in order per key, and that exactly-once
+tasks don't duplicate events.
 
-Capture is interrupted at one of its stages, and then meets a limit until an operator lifts it. As in
-production, the broker needs a login, checks ACLs, creates no topics, and syncs before it acknowledges.
-Instead of a limit, capture may meet an incident of its database, whose way out may repeat events.
+Capture is interrupted at one of its stages, and then runs into a limit until an operator lifts it. As in
+production, the broker requires authentication, checks ACLs, doesn't auto-create topics, and fsyncs before it
+acknowledges. Instead of a limit, capture may run into a database incident, and recovering from that may
+duplicate events.
 """
 
 import asyncio
@@ -244,7 +246,7 @@ def test_each_event_arrives_in_order(
     ],
 )
 @pytest.mark.parametrize("stage", STAGES)
-def test_each_event_survives_an_incident_of_the_database(
+def test_each_event_survives_a_database_incident(
     production: Production, monkeypatch: pytest.MonkeyPatch, stage: Stage, incident: Incident, delivery: str
 ) -> None:
     async def run() -> None:
@@ -263,7 +265,7 @@ def test_each_event_survives_an_incident_of_the_database(
         asyncio.run(run())
 
 
-def test_restarts_at_a_refused_event_repeat_no_event_of_another_topic(
+def test_restarts_at_a_rejected_event_do_not_duplicate_events_in_other_topics(
     production: Production, database: Database
 ) -> None:
     async def run() -> None:

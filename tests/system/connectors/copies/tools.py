@@ -1,4 +1,4 @@
-"""The migrations that tools make: Django, Alembic, pg_repack and pg_partman, and those through PgBouncer."""
+"""Migrations run by Django, Alembic, pg_repack and pg_partman, and migrations run through PgBouncer."""
 
 import os
 import subprocess

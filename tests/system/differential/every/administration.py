@@ -1,4 +1,4 @@
-"""Requests of administrators to brokers and controllers."""
+"""Admin requests to brokers and controllers."""
 
 from ottla.protocol.wire.messages import alter_configs_request as legacy
 from ottla.protocol.wire.messages import incremental_alter_configs_request as incremental

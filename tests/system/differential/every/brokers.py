@@ -1,4 +1,4 @@
-"""Requests to brokers about topics and records."""
+"""Topic and record requests to brokers."""
 
 from ottla.protocol.wire.messages.alter_replica_log_dirs_request import (
     AlterReplicaLogDir,

@@ -1,4 +1,4 @@
-"""Requests about the permissions, credentials and quotas of users."""
+"""Requests that manage user permissions, credentials and quotas."""
 
 from ottla.protocol.wire.messages.alter_client_quotas_request import (
     AlterClientQuotasRequest,

@@ -1,4 +1,4 @@
-"""Requests of group members and administrators of groups."""
+"""Group membership and group administration requests."""
 
 from ottla.protocol.wire.messages.consumer_group_describe_request import ConsumerGroupDescribeRequest
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest

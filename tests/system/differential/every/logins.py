@@ -1,4 +1,5 @@
-"""Requests of logins. The listeners of these tests have no logins, so they refuse all."""
+"""Authentication requests. The listeners in these tests don't use authentication, so they reject all of
+them."""
 
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest

@@ -1,4 +1,4 @@
-"""Requests of brokers and controllers to controllers. Broker 7 is registered and unregistered."""
+"""Requests that brokers and controllers send to controllers. Broker 7 is registered and then unregistered."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Requests of administrators about the metadata quorum, to brokers and controllers."""
+"""Metadata quorum admin requests, sent to brokers and controllers."""
 
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.wire.messages.add_raft_voter_request import AddRaftVoterRequest, Listener

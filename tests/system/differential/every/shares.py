@@ -1,4 +1,4 @@
-"""Requests of the members of share groups, and of brokers for the state of share groups."""
+"""Requests from share group members, and share state requests from brokers."""
 
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages import (

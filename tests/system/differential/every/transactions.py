@@ -1,4 +1,4 @@
-"""Requests of transactional producers and transaction coordinators.
+"""Requests from transactional producers and transaction coordinators.
 
 No transaction times out during the test.
 """

@@ -1,7 +1,7 @@
-"""Well-formed but invalid requests to the listener for clients.
+"""Well-formed but invalid requests to the client listener.
 
-The scene: `plain`, `compacted` and `small` (batches of up to 2 MB, segments of 1 MiB) have one partition
-each; `plain` holds three records.
+Setup: `plain`, `compacted` and `small` (batches of up to 2 MB, segments of 1 MiB) have one partition each;
+`plain` holds three records.
 """
 
 from typing import Any

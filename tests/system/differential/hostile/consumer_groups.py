@@ -1,4 +1,4 @@
-"""Well-formed but invalid heartbeats of consumers (KIP-848)."""
+"""Well-formed but invalid consumer heartbeats (KIP-848)."""
 
 from typing import Any
 

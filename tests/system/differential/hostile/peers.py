@@ -1,4 +1,4 @@
-"""Well-formed but invalid requests to the listener of controllers."""
+"""Well-formed but invalid requests to the controller listener."""
 
 from typing import Any
 

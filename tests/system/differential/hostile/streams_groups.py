@@ -1,4 +1,4 @@
-"""Well-formed but invalid heartbeats of Kafka Streams applications (KIP-1071)."""
+"""Well-formed but invalid Kafka Streams heartbeats (KIP-1071)."""
 
 from typing import Any
 

@@ -1,1 +1,1 @@
-"""Compare authorization with Apache Kafka: the calls of the authorizer and the errors for clients."""
+"""Compare authorization with Apache Kafka, including authorizer calls and the errors that clients see."""

@@ -1,4 +1,4 @@
-"""A node with the ACLs of `clients.py`. The log of its authorizer contains all decisions."""
+"""A node with the ACLs from `clients.py`. Its authorizer logs every decision."""
 
 import re
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Requests of clients with limited permissions."""
+"""Requests from clients with limited permissions."""
 
 import json
 from collections.abc import Callable

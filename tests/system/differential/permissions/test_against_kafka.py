@@ -1,4 +1,5 @@
-"""The recording matches Apache Kafka's behaviour. If OTTLA_RECORD is set, the test updates the recording."""
+"""Tests that the recording matches Apache Kafka's behaviour. If OTTLA_RECORD is set, the test updates the
+recording."""
 
 import os
 from pathlib import Path
@@ -15,7 +16,7 @@ from tests.system.differential.recording import load, save
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
-def test_the_recorded_decisions_and_responses_are_those_of_kafka(tmp_path: Path) -> None:
+def test_the_recorded_decisions_and_responses_match_kafka(tmp_path: Path) -> None:
     settings = recording.SETTINGS | SETTINGS
     with apache_kafka(tmp_path / "kafka", overrides=settings) as node:
         recorder = Recorder(node.port, node.controller_port)

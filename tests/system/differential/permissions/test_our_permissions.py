@@ -1,6 +1,8 @@
-"""Ottla's authorizer is asked, decides and logs like that of Apache Kafka. Clients get the same errors.
+"""Tests that Ottla's authorizer calls, decisions and logs match Apache Kafka's, and that clients see the same
+errors.
 
-`kafka_responses/permissions.json` has Kafka's decisions and responses. `test_against_kafka` records them.
+`kafka_responses/permissions.json` contains Kafka's decisions and responses. `test_against_kafka` records
+them.
 """
 
 import logging
@@ -58,7 +60,7 @@ def test_the_recording_contains_all_requests(ours: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize("label", RECORDED)
-def test_decisions_and_responses_are_those_of_kafka(label: str, ours: dict[str, Any]) -> None:
+def test_decisions_and_responses_match_kafka(label: str, ours: dict[str, Any]) -> None:
     if _SHARE_REQUESTS_THAT_FAIL.fullmatch(label):
         assert RECORDED[label]["answer"] == {"error_code": ErrorCode.UNKNOWN_SERVER_ERROR}
         assert ours[label]["questions"] == RECORDED[label]["questions"]
@@ -69,7 +71,7 @@ def test_decisions_and_responses_are_those_of_kafka(label: str, ours: dict[str, 
         assert ours[label] == RECORDED[label]
 
 
-def test_a_stranger_gets_the_same_answer_for_existing_and_missing_names(ours: dict[str, Any]) -> None:
+def test_an_unauthorized_client_cannot_tell_whether_a_name_exists(ours: dict[str, Any]) -> None:
     compared = 0
     for label, recorded in ours.items():
         if label.endswith("of the stranger"):

@@ -1,4 +1,4 @@
-"""Requests of every API that names topics by id, with an id that no topic has."""
+"""Requests with an unknown topic id, for every API that identifies topics by id."""
 
 from collections.abc import Iterator
 from typing import Any

@@ -1,4 +1,4 @@
-"""Requests of administrators and idempotent producers that do not concern topics."""
+"""Admin and idempotent producer requests that don't involve topics."""
 
 from collections.abc import Sequence
 from typing import Any

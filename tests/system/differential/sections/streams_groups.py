@@ -1,4 +1,4 @@
-"""Members of Kafka Streams applications join, move tasks, make mistakes and leave (KIP-1071)."""
+"""Requests from Kafka Streams group members that join, move tasks, make mistakes and leave (KIP-1071)."""
 
 from collections.abc import Sequence
 from typing import Any

@@ -1,4 +1,4 @@
-"""Share groups that read logs with offsets that have no record."""
+"""Share groups that read logs with offset gaps."""
 
 from collections.abc import Collection, Iterator, Sequence
 from itertools import count

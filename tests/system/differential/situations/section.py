@@ -1,4 +1,4 @@
-"""The situations in their order, on a node with two log directories."""
+"""Run the situations in order on a node with two log directories."""
 
 from collections.abc import Callable
 from functools import partial

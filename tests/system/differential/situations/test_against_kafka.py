@@ -1,4 +1,4 @@
-"""Apache Kafka meets the expectations. If OTTLA_RECORD is set, the test updates the recordings."""
+"""Tests that Apache Kafka behaves as expected. If OTTLA_RECORD is set, the test updates the recordings."""
 
 import os
 from pathlib import Path
@@ -15,7 +15,7 @@ from tests.system.differential.situations.section import record_responses, setti
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
-def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
+def test_the_recorded_responses_match_kafka(tmp_path: Path) -> None:
     with apache_kafka(tmp_path / "kafka", overrides=settings(tmp_path)) as node:
         responses = record_responses(node, tmp_path)
     for name in responses:
@@ -24,7 +24,7 @@ def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
         assert responses[name] == load(name)
 
 
-def test_a_share_group_gets_the_records_around_gaps_between_batches(tmp_path: Path) -> None:
+def test_a_share_group_receives_the_records_on_both_sides_of_an_offset_gap(tmp_path: Path) -> None:
     with apache_kafka(tmp_path / "kafka", overrides=recording.SETTINGS) as node:
         gaps.restart_with_logs(node, node.data, gaps.BETWEEN_BATCHES)
         recorder = Recorder(node.port)

@@ -1,4 +1,4 @@
-"""A share group gets all records of a log that has gaps, with few requests."""
+"""Tests that a share group receives every record from a log with gaps, using few requests."""
 
 import asyncio
 from collections.abc import Iterator
@@ -35,16 +35,14 @@ def recorder(node: OttlaNode) -> Iterator[Recorder]:
 
 @pytest.mark.parametrize("mode", gaps.MODES)
 @pytest.mark.parametrize("topic", gaps.LOGS)
-def test_a_member_gets_each_record_once(recorder: Recorder, topic: str, mode: str) -> None:
+def test_a_member_receives_each_record_once(recorder: Recorder, topic: str, mode: str) -> None:
     member = gaps.Member(recorder, topic, mode, gaps.MODES[mode])
     member.create_group()
     assert member.read() == gaps.offsets_of(topic)
 
 
 @pytest.mark.parametrize("topic", ["middle", "beyond.int32", "small"])
-def test_a_record_that_is_not_acknowledged_does_not_hold_up_those_after_a_gap(
-    recorder: Recorder, topic: str
-) -> None:
+def test_an_unacknowledged_record_does_not_block_records_after_a_gap(recorder: Recorder, topic: str) -> None:
     member = gaps.Member(recorder, topic, "keeping")
     member.create_group()
     assert member.read(keeps=0, until=gaps.offsets_of(topic)[3])[:4] == gaps.offsets_of(topic)[:4]
@@ -62,7 +60,7 @@ def test_after_a_restart_only_unfinished_records_are_delivered(node: OttlaNode, 
 
 
 @pytest.mark.parametrize("topic", ["beyond.int32", "within.batch"])
-def test_our_share_consumer_gets_each_record(node: OttlaNode, topic: str) -> None:
+def test_our_share_consumer_receives_every_record(node: OttlaNode, topic: str) -> None:
     expected = gaps.offsets_of(topic)
 
     async def read() -> list[int]:

@@ -1,4 +1,4 @@
-"""With several log directories and with missing brokers, Ottla responds like Apache Kafka."""
+"""Tests that Ottla responds like Apache Kafka with multiple log directories and with missing brokers."""
 
 from typing import Any
 
@@ -23,5 +23,5 @@ def ours(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, Any]]:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_responses_are_the_same_as_those_of_kafka(name: str, ours: dict[str, dict[str, Any]]) -> None:
+def test_responses_match_kafka(name: str, ours: dict[str, dict[str, Any]]) -> None:
     assert ours[name] == load(name)

@@ -1,4 +1,5 @@
-"""kafka-acls asks before it removes ACLs. Kafka's tool reads the answer from a terminal."""
+"""Tests that kafka-acls asks for confirmation before removing ACLs. Kafka's tool reads the answer from a
+terminal."""
 
 from io import StringIO
 

@@ -1,4 +1,4 @@
-"""Shell completion of `ottla` and Kafka's tools."""
+"""Tests for shell completion in `ottla` and Kafka's tools."""
 
 import shlex
 import subprocess
@@ -20,7 +20,7 @@ def test_options_are_completed() -> None:
     assert candidates(["ottla", "start", "--te"]) == ["--temporary"]
 
 
-def test_options_of_the_corresponding_kafka_tool_are_completed() -> None:
+def test_options_from_the_corresponding_kafka_tool_are_completed() -> None:
     assert "--replication-factor" in candidates(["ottla", "topics", "--create", "--"])
 
 

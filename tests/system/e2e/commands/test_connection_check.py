@@ -1,4 +1,4 @@
-"""`ottla status` reports why clients can't connect."""
+"""Tests that `ottla status` reports why clients can't connect."""
 
 import json
 import socket
@@ -35,7 +35,7 @@ def test_all_steps_succeed_for_a_reachable_node(capsys: pytest.CaptureFixture[st
     assert found[-1]["message"] == f"broker 1 is at {kafka.bootstrap}"
 
 
-def test_the_port_of_a_controller_is_recognized(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_controller_port_is_recognized(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     port, controller_port = free_ports(2)
     with ottla_node(tmp_path, port=port, overrides=both_listeners(port, controller_port)):
         code, found = findings(capsys, f"127.0.0.1:{controller_port}")
@@ -69,7 +69,7 @@ def test_a_server_with_another_protocol_is_reported(capsys: pytest.CaptureFixtur
 
 
 @pytest.mark.slow
-def test_a_dead_broker_is_not_taken_for_a_wrong_address(
+def test_a_dead_broker_is_not_mistaken_for_a_wrong_address(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     never_fenced = {"broker.session.timeout.ms": "600000", "ottla.dead.process.detection.enable": "false"}

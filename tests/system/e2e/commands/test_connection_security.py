@@ -1,4 +1,4 @@
-"""`ottla status` explains why a client can't log in."""
+"""Tests that `ottla status` explains why a client can't authenticate."""
 
 import json
 import time
@@ -57,7 +57,7 @@ def status(node: Secured, tmp_path: Path, capsys: pytest.CaptureFixture[str]) ->
     return Status(node, tmp_path, capsys)
 
 
-def test_a_client_with_the_right_password_has_no_problem(node: Secured, status: Status) -> None:
+def test_the_correct_password_produces_no_findings(node: Secured, status: Status) -> None:
     assert status.findings(node.sasl, **status.with_user()) == []
 
 
@@ -66,7 +66,7 @@ def test_a_wrong_password_is_explained(node: Secured, status: Status) -> None:
     assert advice.startswith("The user name or the password is wrong, or the user has no password for")
 
 
-def test_a_missing_login_is_explained(node: Secured, status: Status) -> None:
+def test_missing_credentials_are_explained(node: Secured, status: Status) -> None:
     trust = str(node.certificates.authority)
     [(what, advice)] = status.findings(node.sasl, security_protocol="SSL", ssl_truststore_location=trust)
     assert what == "it requires authentication"
@@ -75,7 +75,7 @@ def test_a_missing_login_is_explained(node: Secured, status: Status) -> None:
     )
 
 
-def test_an_unknown_authority_is_explained(node: Secured, status: Status) -> None:
+def test_an_unknown_ca_is_explained(node: Secured, status: Status) -> None:
     [(what, advice)] = status.findings(node.sasl, security_protocol="SSL")
     assert "is not trusted" in what
     assert advice == "Set ssl.truststore.location to the certificate of the authority that signed it."
@@ -108,11 +108,11 @@ def test_a_missing_client_certificate_is_explained(node: Secured, status: Status
     assert "ssl.keystore.location" in advice
 
 
-def test_a_missing_encryption_is_explained(node: Secured, status: Status) -> None:
+def test_a_plaintext_connection_to_a_tls_port_is_explained(node: Secured, status: Status) -> None:
     assert status.findings(node.sasl)[0][0] == "it uses TLS"
 
 
-def test_the_check_says_who_the_client_is(node: Secured, status: Status) -> None:
+def test_the_check_reports_the_client_principal(node: Secured, status: Status) -> None:
     assert "it accepts the client as User:ana" in status.successes(node.sasl, **status.with_user())
     certificate = {
         "security_protocol": "SSL",

@@ -1,4 +1,4 @@
-"""`ottla status`, `ottla topics` and `ottla groups` show the state of running nodes."""
+"""Tests that `ottla status`, `ottla topics` and `ottla groups` show the state of running nodes."""
 
 import json
 import time
@@ -35,7 +35,7 @@ def test_the_lag_of_each_broker_is_shown(tmp_path: Path, capsys: pytest.CaptureF
     assert {each["id"]: each["lag"] for each in shown["nodes"] if "lag" in each} == {1: 0, 2: 0}
 
 
-def test_controllers_that_were_killed_are_named_with_the_consequences(
+def test_killed_controllers_are_reported_with_the_consequences(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def shown() -> tuple[set[int], str]:
@@ -59,9 +59,7 @@ def test_controllers_that_were_killed_are_named_with_the_consequences(
         assert what.startswith("No active controller is responding")
 
 
-def test_the_commands_of_kafka_cluster_are_supported(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_kafka_cluster_subcommands_are_supported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     with ottla_node(tmp_path) as node:
         assert run(["cluster", "cluster-id", "--bootstrap-server", node.bootstrap]) == 0
     assert capsys.readouterr().out.startswith("Cluster ID: ")
@@ -76,7 +74,7 @@ def test_a_refused_connection_is_reported_without_retries(
     assert "status 127.0.0.1:1" in capsys.readouterr().err
 
 
-def test_topics_are_shown_with_their_number_of_records(
+def test_topics_are_shown_with_their_record_counts(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with ottla_node(tmp_path) as node:

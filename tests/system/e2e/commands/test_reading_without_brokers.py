@@ -1,4 +1,4 @@
-"""The reader of the console and of `ottla tail`, while a broker is frozen or dead."""
+"""Tests for the reader behind the console and `ottla tail` while a broker is frozen or dead."""
 
 import signal
 from pathlib import Path
@@ -18,7 +18,7 @@ _MISSING = "Partition 1 is unavailable, so its messages are missing here."
 
 
 @pytest.mark.parametrize("fault", [signal.SIGSTOP, signal.SIGKILL], ids=["frozen", "dead"])
-def test_a_failed_broker_costs_only_its_own_partitions(
+def test_a_failed_broker_affects_only_its_own_partitions(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], fault: signal.Signals
 ) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2) as nodes:

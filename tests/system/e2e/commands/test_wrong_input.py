@@ -1,4 +1,4 @@
-"""Ottla's versions of Kafka's tools reject invalid input immediately with a clear error."""
+"""Tests that Ottla's versions of Kafka's tools reject invalid input immediately with a clear error."""
 
 import json
 from collections.abc import Iterator
@@ -59,7 +59,7 @@ def test_the_error_for_a_missing_reset_plan_names_the_file_and_says_what_to_do(
     assert "--from-file needs a plan that --reset-offsets has printed with --export." in output
 
 
-def test_records_of_valid_topics_are_deleted_despite_an_invalid_topic(
+def test_records_in_valid_topics_are_deleted_despite_an_invalid_topic(
     kafka: Kafka, tmp_path: Path, short_timeout: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     topic = kafka.topic()
@@ -85,7 +85,7 @@ def test_a_consumer_of_an_invalid_topic_stops_cleanly(
 
 
 @pytest.mark.parametrize("place", ["missing", "."])
-def test_the_error_names_a_file_of_client_properties_that_cannot_be_read(
+def test_the_error_names_an_unreadable_client_properties_file(
     place: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = str(tmp_path / place)

@@ -1,4 +1,4 @@
-"""Runs `ottla container` as a process."""
+"""Run `ottla container` as a process."""
 
 import os
 import subprocess

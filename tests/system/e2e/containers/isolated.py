@@ -1,4 +1,4 @@
-"""Runs `ottla container` with its own network, host name and data volume, so that it keeps its addresses."""
+"""Run `ottla container` with its own network, host name and data volume, so that it keeps its addresses."""
 
 import os
 import re

@@ -1,4 +1,4 @@
-"""The services of compose.yaml work, here as processes on this machine."""
+"""Tests for the services in compose.yaml, run as local processes."""
 
 import os
 import re
@@ -42,7 +42,7 @@ def test_the_console_shows_the_six_nodes(cluster: ComposedCluster) -> None:
     wait_until(lambda: "Brokers 3 of 3 up Controllers 3 of 3 up" in visitor.get("/").text, interval_s=0.5)
 
 
-def test_the_commands_of_the_readme_work_with_the_compose_cluster(cluster: ComposedCluster) -> None:
+def test_the_readme_commands_work_with_the_compose_cluster(cluster: ComposedCluster) -> None:
     bootstrap = ("--bootstrap-server", ",".join(cluster.address(name, 19092) for name in BROKERS))
     topic = ("--topic", "ejemplo")
     created = tool(
@@ -54,7 +54,7 @@ def test_the_commands_of_the_readme_work_with_the_compose_cluster(cluster: Compo
     assert sorted(read.split()) == ["dos", "tres", "uno"]
 
 
-def test_the_streams_example_of_the_readme_and_a_share_consumer_work(
+def test_the_readme_streams_example_and_a_share_consumer_work(
     cluster: ComposedCluster, tmp_path: Path
 ) -> None:
     servers = cluster.address("localhost", 29092)

@@ -1,4 +1,4 @@
-"""The image handles variables and files like the image of Apache Kafka."""
+"""Tests that the image handles variables and files like the Apache Kafka image."""
 
 import os
 import subprocess
@@ -62,7 +62,7 @@ def test_listeners_are_derived_from_advertised_listeners(tmp_path: Path) -> None
     assert "listeners=PLAINTEXT://0.0.0.0:19092,PLAINTEXT_HOST://0.0.0.0:29092" in properties
 
 
-def test_advertised_listeners_of_a_controller_are_rejected_with_the_message_of_kafka(tmp_path: Path) -> None:
+def test_advertised_listeners_on_a_controller_are_rejected_as_in_kafka(tmp_path: Path) -> None:
     output, _ = configured(
         tmp_path, "KAFKA_PROCESS_ROLES=controller", "KAFKA_ADVERTISED_LISTENERS=CONTROLLER://a:1", code=1
     )
@@ -84,7 +84,7 @@ def test_advertised_listeners_of_a_controller_are_rejected_with_the_message_of_k
         ("--config=/missing/server.properties", "Mount a writable"),
     ],
 )
-def test_a_refusal_ends_with_its_remedy(variables: str, remedy: str, tmp_path: Path) -> None:
+def test_a_rejection_ends_with_a_suggested_fix(variables: str, remedy: str, tmp_path: Path) -> None:
     output, _ = configured(tmp_path, *variables.split(), code=1)
     assert output.splitlines()[-1].startswith(remedy)
 
@@ -96,5 +96,5 @@ def test_the_right_name_is_suggested_for_a_misspelt_variable(tmp_path: Path) -> 
     assert output.count("Did you mean") == 1
 
 
-def test_every_default_of_the_image_has_an_effect() -> None:
+def test_every_image_default_has_an_effect() -> None:
     assert not list(ignored_keys(file_properties(str(ROOT / "deploy/docker/server.properties"))))

@@ -1,4 +1,5 @@
-"""A container formats its disks, founds or joins a quorum, and reports its health. Here it is a process."""
+"""Tests that a container formats its disks, bootstraps or joins a quorum, and reports its health. A plain
+process stands in for the container."""
 
 import shutil
 from collections.abc import Iterator
@@ -20,7 +21,9 @@ def containers(tmp_path: Path) -> Iterator[list[Container]]:
         container.kill()
 
 
-def test_a_founder_that_has_lost_its_disk_founds_no_second_quorum(containers: list[Container]) -> None:
+def test_a_bootstrap_controller_that_lost_its_disk_does_not_create_a_second_quorum(
+    containers: list[Container],
+) -> None:
     founder, second, third = containers
     for container in containers:
         container.start()
@@ -54,6 +57,6 @@ def test_an_added_disk_is_formatted(containers: list[Container]) -> None:
     assert (container.directory / "added/meta.properties").exists()
 
 
-def test_a_controller_without_voters_or_auto_join_is_told_what_to_set(containers: list[Container]) -> None:
+def test_a_controller_without_voters_or_auto_join_reports_what_to_set(containers: list[Container]) -> None:
     containers[0].start("KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=false")
     containers[0].expect("KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=true")

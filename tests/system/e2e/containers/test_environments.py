@@ -1,4 +1,5 @@
-"""With a compose file's variables, the image serves clients, says what to paste, or exits with a reason."""
+"""Tests that, given a compose file's variables, the image serves clients, suggests settings to paste, or
+exits with a reason."""
 
 import re
 import subprocess
@@ -54,14 +55,14 @@ def test_a_producer_and_a_group_are_served(name: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", [name for name in CASES if "exits" in CASES[name]])
-def test_variables_without_a_safe_translation_get_a_reason_but_no_paste(name: str, tmp_path: Path) -> None:
+def test_untranslatable_variables_are_explained_without_a_suggested_config(name: str, tmp_path: Path) -> None:
     with isolated_container(tmp_path, CASES[name]["environment"]) as container:
         assert container.process.poll() == 1
         assert CASES[name]["exits"] in " ".join(container.output.split())
         assert (pasted_lines(container.output), SECRET in container.output) == ({}, False)
 
 
-def test_the_data_of_a_kraft_node_stays_on_its_volume(tmp_path: Path) -> None:
+def test_kraft_data_stays_on_its_volume(tmp_path: Path) -> None:
     variables = CASES["bitnami with KRaft"]["environment"]
     before = after_one_paste(tmp_path, variables) | {"CLUSTER_ID": "MkU3OEVBNTcwNTJENDM2Qg"}
     with isolated_container(tmp_path, before) as container:
@@ -71,7 +72,7 @@ def test_the_data_of_a_kraft_node_stays_on_its_volume(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("subdirectory", [".", "logs"])
-def test_zookeepers_volume_stays_unchanged_before_and_after_the_paste(
+def test_the_zookeeper_volume_is_unchanged_before_and_after_applying_the_suggestion(
     subdirectory: str, tmp_path: Path
 ) -> None:
     (old := tmp_path / "volume" / subdirectory).mkdir(parents=True)
@@ -100,19 +101,19 @@ def test_a_node_that_was_migrated_from_zookeeper_keeps_its_records(
         assert "bed 7" in container.run_python("-m", "ottla", "tail", "admissions-0", "--no-follow").stdout
 
 
-def test_the_refusal_of_a_read_only_volume_ends_with_its_remedy(tmp_path: Path) -> None:
+def test_a_read_only_volume_is_rejected_with_a_suggested_fix(tmp_path: Path) -> None:
     with isolated_container(tmp_path, {}, volume_at="/var/lib/kafka/data:ro") as container:
         assert "Mount a writable volume" in container.output.splitlines()[-1]
 
 
-def test_the_refusal_of_another_cluster_id_ends_with_its_remedy(tmp_path: Path) -> None:
+def test_a_different_cluster_id_is_rejected_with_a_suggested_fix(tmp_path: Path) -> None:
     (tmp_path / "volume").mkdir()
     (tmp_path / "volume/meta.properties").write_text("version=1\nnode.id=1\ncluster.id=old\n")
     with isolated_container(tmp_path, {}) as container:
         assert container.output.endswith("set CLUSTER_ID=old\n")
 
 
-def test_a_default_registry_that_refuses_the_connection_counts_as_none(tmp_path: Path) -> None:
+def test_the_default_registry_is_ignored_if_it_refuses_the_connection(tmp_path: Path) -> None:
     with isolated_container(tmp_path, {}) as container:
 
         def ottla(command: str, stdin: str = "") -> str:
@@ -127,7 +128,7 @@ def test_a_default_registry_that_refuses_the_connection_counts_as_none(tmp_path:
 
 
 @pytest.mark.parametrize("path", ["/var/lib/kafka/data", "/var/lib/kafka"])
-def test_a_node_without_log_dirs_keeps_its_data_on_the_users_volume(path: str, tmp_path: Path) -> None:
+def test_a_node_without_log_dirs_keeps_its_data_on_the_user_volume(path: str, tmp_path: Path) -> None:
     variables = CASES["confluent with KRaft"]["environment"]
     for _start in range(2):
         with isolated_container(tmp_path, variables, volume_at=path) as container:
@@ -136,7 +137,9 @@ def test_a_node_without_log_dirs_keeps_its_data_on_the_users_volume(path: str, t
 
 
 @pytest.mark.parametrize("subdirectory", ["data", "kafka/data"])
-def test_a_node_does_not_start_empty_beside_the_data_on_its_volume(subdirectory: str, tmp_path: Path) -> None:
+def test_a_node_does_not_start_empty_if_its_volume_holds_data_elsewhere(
+    subdirectory: str, tmp_path: Path
+) -> None:
     (old := tmp_path / "volume" / subdirectory).mkdir(parents=True)
     cluster_id = "MkU3OEVBNTcwNTJENDM2Qg"
     (old / "meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={cluster_id}\n")
@@ -144,7 +147,7 @@ def test_a_node_does_not_start_empty_beside_the_data_on_its_volume(subdirectory:
     assert pasted == {"KAFKA_LOG_DIRS": f"/var/lib/kafka/data/{subdirectory}", "CLUSTER_ID": cluster_id}
 
 
-def test_a_node_does_not_start_empty_beside_kraft_data_at_wurstmeisters_path(
+def test_a_node_does_not_start_empty_if_the_wurstmeister_path_holds_kraft_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (old := tmp_path / "kafka-logs").mkdir()
@@ -157,7 +160,7 @@ def test_a_node_does_not_start_empty_beside_kraft_data_at_wurstmeisters_path(
     assert pasted_lines(capsys.readouterr().out) == {"KAFKA_LOG_DIRS": str(old), "CLUSTER_ID": "old"}
 
 
-def test_a_new_node_with_roles_refuses_zookeepers_data(tmp_path: Path) -> None:
+def test_a_new_node_with_roles_rejects_zookeeper_data(tmp_path: Path) -> None:
     (tmp_path / "volume").mkdir()
     (tmp_path / "volume/meta.properties").write_text("version=0\nbroker.id=1\ncluster.id=old\n")
     with isolated_container(tmp_path, CASES["confluent with KRaft"]["environment"]) as container:
@@ -165,7 +168,7 @@ def test_a_new_node_with_roles_refuses_zookeepers_data(tmp_path: Path) -> None:
         assert container.output.endswith(f"{NEW_VOLUME}\n")
 
 
-def test_a_paste_names_the_users_volume_and_not_the_anonymous_one(tmp_path: Path) -> None:
+def test_the_suggested_config_uses_the_user_volume_instead_of_the_anonymous_one(tmp_path: Path) -> None:
     variables = CASES["confluent with ZooKeeper"]["environment"]
     with isolated_container(tmp_path, variables, volume_at="/var/lib/kafka") as container:
         assert pasted_lines(container.output)["KAFKA_LOG_DIRS"] == "/var/lib/kafka/kafka-logs"
@@ -179,12 +182,12 @@ def test_data_on_an_anonymous_volume_stays_in_use_with_a_warning(tmp_path: Path)
     assert not list(tmp_path.glob("volume/**/meta.properties"))
 
 
-def test_a_directory_without_a_volume_is_replaced_because_only_root_may_create_it(tmp_path: Path) -> None:
+def test_a_log_dir_outside_any_volume_is_replaced_because_only_root_can_create_it(tmp_path: Path) -> None:
     variables = CASES["confluent with ZooKeeper"]["environment"] | {"KAFKA_LOG_DIRS": "/no-volume/logs"}
     assert after_one_paste(tmp_path, variables).items() >= VOLUME.items()
 
 
-def test_a_node_with_a_login_and_a_quorum_gets_a_controller_with_a_login(tmp_path: Path) -> None:
+def test_a_node_with_sasl_and_a_quorum_is_advised_to_use_sasl_for_its_controller(tmp_path: Path) -> None:
     variables = {
         "KAFKA_ADVERTISED_LISTENERS": "SASL_PLAINTEXT://kafka:9092",
         "KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN",
@@ -195,7 +198,7 @@ def test_a_node_with_a_login_and_a_quorum_gets_a_controller_with_a_login(tmp_pat
     assert pasted["KAFKA_SASL_MECHANISM_CONTROLLER_PROTOCOL"] == "PLAIN"
 
 
-def test_a_login_on_the_default_listener_also_protects_the_controller(tmp_path: Path) -> None:
+def test_authentication_on_the_default_listener_also_protects_the_controller(tmp_path: Path) -> None:
     variables = {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT"}
     pasted = after_one_paste(tmp_path, variables)
     assert "CONTROLLER:SASL_PLAINTEXT" in pasted["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"]
@@ -208,7 +211,7 @@ def test_the_default_controller_listens_only_on_loopback(tmp_path: Path) -> None
     assert listeners == "PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093"
 
 
-def test_a_controller_of_a_static_quorum_loses_the_advertised_listener_that_the_image_refuses(
+def test_the_suggested_config_drops_advertised_listeners_from_a_static_controller(
     tmp_path: Path,
 ) -> None:
     variables = CASES["bitnami with KRaft"]["environment"] | {
@@ -220,7 +223,7 @@ def test_a_controller_of_a_static_quorum_loses_the_advertised_listener_that_the_
 
 
 @pytest.mark.parametrize("roles", ["", "broker"])
-def test_a_properties_file_of_the_old_image_stops_the_start_until_it_is_mounted(
+def test_a_properties_file_from_the_old_image_blocks_startup_until_it_is_mounted(
     roles: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (file := tmp_path / "server.properties").write_text("log.retention.hours=-1")
@@ -252,19 +255,19 @@ def test_only_three_combined_nodes_keep_three_replicas(variables: dict[str, str]
     assert pasted.get("KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR", "3") == replicas
 
 
-def test_a_node_with_roles_is_warned_of_the_variables_that_have_no_effect(tmp_path: Path) -> None:
+def test_a_node_with_roles_warns_about_variables_that_have_no_effect(tmp_path: Path) -> None:
     variables = CASES["confluent with KRaft and leftover variables"]["environment"]
     with isolated_container(tmp_path, variables) as container:
         assert "no effect: KAFKA_CFG_NUM_PARTITIONS, KAFKA_ZOOKEEPER_CONNECT" in container.output
 
 
-def test_the_nodes_of_a_cluster_keep_their_quorum(tmp_path: Path) -> None:
+def test_cluster_nodes_keep_their_quorum(tmp_path: Path) -> None:
     voters = "0@kafka-0:9093,1@kafka-1:9093,2@kafka-2:9093"
     variables = {"KAFKA_CFG_NODE_ID": "1", "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": voters}
     assert after_one_paste(tmp_path, variables)["KAFKA_CONTROLLER_QUORUM_VOTERS"] == voters
 
 
-def test_ottla_start_warns_of_a_listener_beyond_loopback_without_a_login(tmp_path: Path) -> None:
+def test_ottla_start_warns_about_an_unauthenticated_non_loopback_listener(tmp_path: Path) -> None:
     command = [*NAMESPACES, "sh", "-ec", 'ip link set lo up; exec "$@"', "sh", f"{ROOT}/bin/ottla", "start"]
     command += [
         "--override=listeners=PLAINTEXT://:9092",

@@ -1,4 +1,4 @@
-"""Clusters with separate controllers and brokers, and with combined nodes."""
+"""Tests for clusters with separate controllers and brokers, and for clusters with combined nodes."""
 
 import signal
 from collections.abc import Mapping
@@ -15,7 +15,7 @@ KINDS = {"separate": {"controllers": 3, "brokers": 3}, "combined": {"combined": 
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_all_brokers_know_a_topic_that_was_created_through_one_of_them(tmp_path: Path, kind: str) -> None:
+def test_a_topic_created_through_one_broker_is_visible_on_all_brokers(tmp_path: Path, kind: str) -> None:
     with our_cluster(tmp_path, **KINDS[kind]) as cluster:
         first, *_ = cluster.nodes_with("broker")
         admin = AdminClient({"bootstrap.servers": first.bootstrap})

@@ -1,4 +1,5 @@
-"""Clusters recover after all nodes were killed, and when nodes return without data or with old data."""
+"""Tests that clusters recover after all nodes are killed, and when nodes return with missing or stale
+data."""
 
 import shutil
 from pathlib import Path
@@ -42,7 +43,7 @@ def test_a_node_that_lost_its_disk_fetches_a_snapshot(tmp_path: Path) -> None:
         assert "Fetching snapshot" in replaced.output.read_text()
 
 
-def test_a_broker_of_another_cluster_is_rejected(tmp_path: Path) -> None:
+def test_a_broker_from_another_cluster_is_rejected(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2) as cluster:
         other = cluster.nodes[2]
         other.kill()

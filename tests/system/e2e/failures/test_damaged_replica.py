@@ -1,4 +1,4 @@
-"""A flipped bit in one replica, and the remedies of docs/server/log.md."""
+"""Tests for a flipped bit in one replica, and for the fixes in docs/server/log.md."""
 
 import shutil
 from pathlib import Path
@@ -55,7 +55,7 @@ def first_of_librdkafka(bootstrap: str, settings: dict[str, str]) -> bytes | str
     return error.name() if (error := message.error()) else message.value()
 
 
-def test_consumers_that_check_crcs_find_a_damaged_replica_and_its_removal_repairs_it(tmp_path: Path) -> None:
+def test_crc_checks_detect_a_corrupt_replica_and_removing_it_repairs_it(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2) as cluster:
         damaged, intact = cluster.nodes_with("broker")
         orders = Replicated(damaged.bootstrap)
@@ -78,7 +78,7 @@ def test_consumers_that_check_crcs_find_a_damaged_replica_and_its_removal_repair
 
 @pytest.mark.slow
 @pytest.mark.needs("kafka")
-def test_a_controller_of_apache_kafka_elects_no_shortened_replica(tmp_path: Path) -> None:
+def test_a_kafka_controller_does_not_elect_a_truncated_replica(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2, apache={101}, properties=_PROPERTIES) as cluster:
         damaged, intact = cluster.nodes_with("broker")
         orders = Replicated(damaged.bootstrap)

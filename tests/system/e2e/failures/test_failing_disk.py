@@ -1,6 +1,6 @@
-"""Log directories that fail on a running node. The node stops when the last directory fails.
+"""Tests for log directories that fail on a running node. The node stops when the last directory fails.
 
-The tests set a limit for the size of files (RLIMIT_FSIZE), beyond which writes of the node fail.
+The tests make the node's writes fail by setting a file size limit (RLIMIT_FSIZE).
 """
 
 import resource
@@ -41,7 +41,7 @@ def two_directories(path: Path) -> tuple[str, str]:
     return f"log.dirs={path / 'one'},{path / 'two'}", f"metadata.log.dir={path / 'one'}"
 
 
-def test_only_the_partitions_of_a_failed_directory_are_offline_until_a_restart(tmp_path: Path) -> None:
+def test_only_partitions_in_the_failed_directory_go_offline_until_a_restart(tmp_path: Path) -> None:
     two = str(tmp_path / "two")
     with serving(tmp_path, *two_directories(tmp_path)) as node:
         assert node.create("a") == node.create("b") == ErrorCode.NONE
@@ -87,7 +87,7 @@ def test_a_node_stops_and_logs_the_reason_when_its_last_directory_fails(
         assert node.fetch("t") == stored
 
 
-def test_a_node_stops_although_its_output_is_on_the_full_disk_too(tmp_path: Path) -> None:
+def test_a_node_stops_even_if_its_output_is_also_on_the_full_disk(tmp_path: Path) -> None:
     with serving(tmp_path) as node:
         assert node.create("t") == ErrorCode.NONE
         process_limits(node.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
@@ -111,7 +111,7 @@ def test_a_node_serves_and_stops_cleanly_if_only_its_output_is_full(tmp_path: Pa
         node.wait()
 
 
-def test_a_start_on_a_full_disk_fails_with_a_one_line_error(tmp_path: Path) -> None:
+def test_startup_on_a_full_disk_fails_with_a_one_line_error(tmp_path: Path) -> None:
     start = ["sh", "-c", 'ulimit -f 0; exec "$0" -m ottla start --port 0', sys.executable]
     completed = subprocess.run(
         start, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=30, check=False

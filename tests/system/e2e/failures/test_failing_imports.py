@@ -1,4 +1,4 @@
-"""A node of a cluster keeps working if it can import nothing after its start.
+"""Tests that a cluster node keeps working if it can't import any modules after startup.
 
 An import fails if the node has no free file descriptor, or if an upgrade has replaced its files.
 """

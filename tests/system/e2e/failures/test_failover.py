@@ -1,4 +1,4 @@
-"""Failover of three combined nodes with default timeouts."""
+"""Tests for failover among three combined nodes with default timeouts."""
 
 import re
 import signal
@@ -130,7 +130,7 @@ def test_without_detection_a_dead_broker_leads_until_its_session_times_out(tmp_p
         assert time.monotonic() - start > 2.4
 
 
-def test_a_broker_is_not_fenced_when_the_proxy_for_its_clients_ends(tmp_path: Path) -> None:
+def test_a_broker_is_not_fenced_when_its_client_proxy_exits(tmp_path: Path) -> None:
     public, private = free_ports(2)
     cluster = OurCluster(tmp_path, controllers=1, brokers=1)
     broker, log = cluster.nodes[1], cluster.nodes[101].output

@@ -1,4 +1,4 @@
-"""A controller sees the crash of a broker that has only TLS listeners, and disturbs no healthy broker."""
+"""Tests that a controller detects the crash of a TLS-only broker without disturbing healthy brokers."""
 
 import signal
 import time
@@ -45,14 +45,14 @@ def watched_broker(directory: Path, implementation: str, *overrides: str) -> Ite
 
 
 @pytest.mark.parametrize("implementation", _BROKERS)
-def test_a_killed_broker_is_fenced_before_its_session_ends(tmp_path: Path, implementation: str) -> None:
+def test_a_killed_broker_is_fenced_before_its_session_expires(tmp_path: Path, implementation: str) -> None:
     with watched_broker(tmp_path, implementation) as cluster:
         cluster.nodes[1].kill()
         wait_until(lambda: "isn't accepting new" in cluster.nodes[101].output.read_text(), timeout_s=3)
 
 
 @pytest.mark.parametrize("implementation", _BROKERS)
-def test_the_watch_leaves_no_line_in_the_logs_of_a_broker(tmp_path: Path, implementation: str) -> None:
+def test_crash_detection_leaves_no_trace_in_the_broker_logs(tmp_path: Path, implementation: str) -> None:
     with watched_broker(tmp_path, implementation) as cluster:
         time.sleep(1.5 * _IDLE_S)  # no event marks that a timeout has not occurred
         log = cluster.nodes[1].output.read_text().partition("Kafka Server started")[2]
@@ -68,7 +68,7 @@ def test_a_broker_that_freezes_for_four_seconds_is_not_fenced(tmp_path: Path) ->
         assert [word for word in ("Fencing", "WARN") if word in log] == []
 
 
-def test_a_broker_at_its_limit_of_connections_is_not_fenced(tmp_path: Path) -> None:
+def test_a_broker_at_its_connection_limit_is_not_fenced(tmp_path: Path) -> None:
     with watched_broker(tmp_path, "ottla", "max.connections.per.ip.overrides=127.0.0.1:0") as cluster:
         wait_until(lambda: "Rejected" in cluster.nodes[1].output.read_text(), timeout_s=10)
         cluster.nodes[1].stop()

@@ -1,4 +1,4 @@
-"""In-sync replicas: changes of the ISR, min.insync.replicas and leader elections."""
+"""Tests for ISR changes, min.insync.replicas and leader elections."""
 
 import signal
 from pathlib import Path

@@ -1,4 +1,5 @@
-"""`kill -9` under load loses no acknowledged record. With one request in flight, it duplicates none."""
+"""Tests that `kill -9` under load doesn't lose acknowledged records, or duplicate them with one request in
+flight."""
 
 from pathlib import Path
 
@@ -12,7 +13,7 @@ from tests.support.waiting import wait_until
 
 
 @pytest.mark.parametrize("kills", [5, pytest.param(25 * EFFORT, marks=pytest.mark.slow)])
-def test_kills_lose_and_duplicate_no_record(tmp_path: Path, kills: int) -> None:
+def test_killing_a_node_does_not_lose_or_duplicate_records(tmp_path: Path, kills: int) -> None:
     with ottla_node(tmp_path) as node:
         orders = Replicated(node.bootstrap)
         orders.create(replicas=1)

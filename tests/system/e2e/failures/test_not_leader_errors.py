@@ -1,4 +1,4 @@
-"""Responses of a broker that is not the leader, and followers whose leader does not respond."""
+"""Tests for responses from a non-leader broker, and for followers whose leader doesn't respond."""
 
 import signal
 from pathlib import Path

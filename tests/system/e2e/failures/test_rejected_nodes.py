@@ -1,4 +1,4 @@
-"""Nodes that a cluster rejects: the cluster keeps working, and the logs explain the error."""
+"""Tests that a cluster keeps working when it rejects a node, and that the logs explain why."""
 
 import shutil
 from collections.abc import Iterator
@@ -77,7 +77,7 @@ def test_a_directory_copied_from_another_broker_is_rejected(cluster: OurCluster,
     wait_for_log(cluster.nodes[active], "Broker 2 is already registered with directory")
 
 
-def test_a_controller_of_another_cluster_does_not_disturb_the_quorum(cluster: OurCluster) -> None:
+def test_a_controller_from_another_cluster_does_not_disturb_the_quorum(cluster: OurCluster) -> None:
     epoch, active = cluster.active_controller()
     other = cluster.nodes[next(each for each in (101, 102, 103) if each != active)]
     other.stop()

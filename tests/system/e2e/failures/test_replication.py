@@ -1,4 +1,4 @@
-"""Three replicas: no record is lost when a broker is killed."""
+"""Tests that a topic with three replicas doesn't lose records when a broker is killed."""
 
 from functools import partial
 from pathlib import Path
@@ -9,7 +9,7 @@ from tests.support.nodes.traffic import Traffic
 from tests.support.waiting import wait_until
 
 
-def test_a_group_continues_from_its_committed_offset_when_its_coordinator_is_killed(tmp_path: Path) -> None:
+def test_a_group_resumes_from_its_committed_offset_when_its_coordinator_is_killed(tmp_path: Path) -> None:
     properties = {"offsets.topic.num.partitions": "1"}
     with our_cluster(tmp_path, controllers=1, brokers=3, properties=properties) as cluster:
         orders, offsets = Replicated(cluster.bootstrap), Replicated(cluster.bootstrap, "__consumer_offsets")
@@ -25,7 +25,7 @@ def _has_other_leader(topic: Replicated, killed: int) -> bool:
     return topic.leader not in (killed, -1)
 
 
-def test_killing_leaders_loses_and_duplicates_no_record(tmp_path: Path) -> None:
+def test_killing_leaders_does_not_lose_or_duplicate_records(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=3) as cluster:
         orders = Replicated(cluster.bootstrap)
         orders.create(min_insync_replicas="2")

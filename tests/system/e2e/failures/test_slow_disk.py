@@ -1,4 +1,4 @@
-"""A real node on a slow disk serves other producers without a pause."""
+"""Tests that a real node on a slow disk keeps serving other producers without pausing."""
 
 import socket
 import subprocess
@@ -77,7 +77,7 @@ def longest_pause_s(node: Served, work: Callable[[], None]) -> float:
     return max(pauses)
 
 
-def test_the_expiry_of_hundreds_of_segments_delays_no_producer(tmp_path: Path) -> None:
+def test_expiring_hundreds_of_segments_does_not_delay_producers(tmp_path: Path) -> None:
     with node_on_disk(tmp_path) as node:
         node.create("old", internal_segment_bytes="200")
         wait_until(lambda: append(node, "old", [0] * 394, 100))
@@ -90,7 +90,7 @@ def test_the_expiry_of_hundreds_of_segments_delays_no_producer(tmp_path: Path) -
         assert longest_pause_s(node, expire) < _PAUSE_MAX_S
 
 
-def test_a_consumer_of_fifty_cold_partitions_delays_no_producer(tmp_path: Path) -> None:
+def test_consuming_fifty_cold_partitions_does_not_delay_producers(tmp_path: Path) -> None:
     def consume() -> None:
         unread = set(range(50))
         while unread:
@@ -122,7 +122,7 @@ def test_a_paused_producer_with_acks_0_loses_nothing_by_disconnecting(tmp_path: 
         wait_until(lambda: segment.stat().st_size, equals=50 * len(batch))
 
 
-def test_a_read_that_gets_eio_is_a_storage_error_and_one_line(tmp_path: Path) -> None:
+def test_eio_on_a_read_returns_a_storage_error_and_logs_one_line(tmp_path: Path) -> None:
     directories = f"log.dirs={tmp_path / 'one'},{tmp_path / 'two'}", f"metadata.log.dir={tmp_path / 'two'}"
     with node_on_disk(tmp_path, *directories) as node:
         node.create("lost")
@@ -136,7 +136,7 @@ def test_a_read_that_gets_eio_is_a_storage_error_and_one_line(tmp_path: Path) ->
 
 
 @_KINDS_OF_SYNCS
-def test_slow_syncs_run_in_parallel_and_end_before_the_acknowledgement(
+def test_slow_fsyncs_run_in_parallel_and_finish_before_the_acknowledgement(
     tmp_path: Path, refused_call: str
 ) -> None:
     partitions, sync_ms = 100, 50
@@ -158,7 +158,7 @@ def test_slow_syncs_run_in_parallel_and_end_before_the_acknowledgement(
 
 
 @_KINDS_OF_SYNCS
-def test_a_failed_sync_is_not_acknowledged_and_takes_its_directory_offline(
+def test_a_failed_fsync_is_not_acknowledged_and_takes_its_directory_offline(
     tmp_path: Path, refused_call: str
 ) -> None:
     directories = f"log.dirs={tmp_path / 'one'},{tmp_path / 'two'}", f"metadata.log.dir={tmp_path / 'two'}"
@@ -171,7 +171,7 @@ def test_a_failed_sync_is_not_acknowledged_and_takes_its_directory_offline(
         assert topic.partitions[0].error_code == ErrorCode.KAFKA_STORAGE_ERROR
 
 
-def test_the_disk_is_also_slow_if_its_directory_has_a_space_in_the_name(tmp_path: Path) -> None:
+def test_the_slow_disk_works_with_a_space_in_the_directory_name(tmp_path: Path) -> None:
     directory = tmp_path / "Apache Kafka"  # as in the benchmark
     directory.mkdir()
     mapped_files = subprocess.check_output(["cat", "/proc/self/maps"], env=slow_disk(directory), text=True)

@@ -1,4 +1,5 @@
-"""Records of a later version: coordinators skip them, but a node stops at unknown cluster metadata."""
+"""Tests for records from a newer version: coordinators skip them, but a node stops at unknown cluster
+metadata."""
 
 import re
 from pathlib import Path

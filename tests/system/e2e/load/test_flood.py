@@ -1,6 +1,7 @@
-"""A client that sends ten times its quota costs other clients less than a tenth of their throughput.
+"""Tests that a client sending ten times its quota costs other clients less than a tenth of their throughput.
 
-One event loop serves all clients. They lose as much as it works for the one above its quota.
+One event loop serves all clients, so the others lose whatever time it spends on the client that is over its
+quota.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""The creation of thousands of partitions does not block other requests."""
+"""Tests that creating thousands of partitions doesn't block other requests."""
 
 from itertools import dropwhile
 from pathlib import Path

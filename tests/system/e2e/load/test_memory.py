@@ -1,4 +1,4 @@
-"""Memory of idle nodes, and limits on the memory that one client can use."""
+"""Tests for the memory use of idle nodes, and for limits on the memory that one client can use."""
 
 import struct
 import subprocess
@@ -52,7 +52,7 @@ def test_thirty_concurrent_large_fetches_need_less_than_100_mb(node: Served) -> 
     assert memory(node.process, "VmHWM") < 100_000_000
 
 
-def test_the_size_prefix_of_a_request_allocates_no_memory(node: Served) -> None:
+def test_a_request_size_prefix_alone_does_not_allocate_memory(node: Served) -> None:
     before = memory(node.process, "VmRSS")
     connections = [Connection(node.port) for _ in range(50)]
     for connection in connections:
@@ -63,7 +63,7 @@ def test_the_size_prefix_of_a_request_allocates_no_memory(node: Served) -> None:
         connection.close()
 
 
-def test_the_six_idle_nodes_of_compose_yaml_need_less_than_400_mb(tmp_path: Path) -> None:
+def test_the_six_idle_compose_nodes_use_less_than_400_mb(tmp_path: Path) -> None:
     with composed(tmp_path) as cluster:
         wait_until(lambda: all("Kafka Server started" in cluster.log(name) for name in cluster.services))
         resident = [memory(process, "VmRSS") for process in cluster.processes.values()]

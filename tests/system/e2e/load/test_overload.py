@@ -1,4 +1,5 @@
-"""A node with ten times the usual clients still serves another client with low latency."""
+"""Tests that a node with ten times the usual number of clients still serves another client with low
+latency."""
 
 import subprocess
 import sys

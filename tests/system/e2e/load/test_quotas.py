@@ -1,4 +1,4 @@
-"""Clients that use more than their quota have to wait."""
+"""Tests that clients that exceed their quota are throttled."""
 
 import time
 from collections.abc import Iterator
@@ -63,7 +63,7 @@ def fetch(connection: Connection, topic: str) -> Any:
     return ask(connection, "fetch", 12, FetchRequest(max_wait_ms=0, max_bytes=1 << 20, topics=topics))
 
 
-def test_a_producer_waits_after_the_response(
+def test_a_producer_is_throttled_after_the_response_is_sent(
     client: Connection, kafka_topic: str, request: pytest.FixtureRequest
 ) -> None:
     produce(client, kafka_topic)
@@ -77,7 +77,7 @@ def test_a_producer_waits_after_the_response(
     assert time.monotonic() - start_s >= throttle_ms / 1_000 - 0.05
 
 
-def test_a_consumer_waits_without_records(
+def test_a_throttled_consumer_receives_an_empty_response(
     client: Connection, kafka_topic: str, request: pytest.FixtureRequest
 ) -> None:
     produce(client, kafka_topic)
@@ -89,7 +89,9 @@ def test_a_consumer_waits_without_records(
     assert second.throttle_time_ms > 0
 
 
-def test_too_many_created_partitions_are_refused(client: Connection, request: pytest.FixtureRequest) -> None:
+def test_creating_partitions_beyond_the_quota_is_rejected(
+    client: Connection, request: pytest.FixtureRequest
+) -> None:
     def create(name: str) -> Any:
         topic = CreatableTopic(name=f"quota-{name}", num_partitions=20, replication_factor=1)
         return ask(client, "create_topics", 7, CreateTopicsRequest(topics=[topic], timeout_ms=5_000))

@@ -1,4 +1,4 @@
-"""The script that fills the volumes of the Docker set-up, with directories in place of the volumes."""
+"""Tests for the script that fills the Docker deployment's volumes. Directories stand in for the volumes."""
 
 import os
 import shutil
@@ -45,7 +45,7 @@ def logs_in(client: Path, node: Path) -> bool:
 
 
 @pytest.mark.slow
-def test_a_new_authority_revokes_the_old_logins_and_never_locks_out_a_current_one(tmp_path: Path) -> None:
+def test_a_new_ca_revokes_old_certificates_and_never_locks_out_current_ones(tmp_path: Path) -> None:
     new = tmp_path / "new"
     for name in VOLUMES:
         (new / name).mkdir(parents=True)
@@ -65,7 +65,7 @@ def test_a_new_authority_revokes_the_old_logins_and_never_locks_out_a_current_on
 
 
 @pytest.mark.slow
-def test_an_interrupted_change_of_the_authority_is_finished_by_the_same_command(tmp_path: Path) -> None:
+def test_rerunning_the_command_completes_an_interrupted_ca_rotation(tmp_path: Path) -> None:
     for name in VOLUMES:
         (tmp_path / name).mkdir()
     assert create_secrets(tmp_path, "next-authority") == 0

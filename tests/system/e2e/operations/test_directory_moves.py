@@ -1,4 +1,4 @@
-"""Replicas move between the log directories of their broker."""
+"""Tests for moving replicas between a broker's log directories."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -209,7 +209,7 @@ def test_deleting_a_topic_cancels_its_move(tmp_path: Path) -> None:
         assert node.create("next") is ErrorCode.NONE
 
 
-def test_a_throttle_holds_back_all_moves_together(tmp_path: Path) -> None:
+def test_the_throttle_applies_to_all_moves_combined(tmp_path: Path) -> None:
     with serving(tmp_path, *overrides(tmp_path)) as node:
         fill(node, "first", 2)
         fill(node, "second", 1)
@@ -240,7 +240,7 @@ def test_a_topic_that_becomes_compacted_during_its_move_loses_its_old_values(tmp
         wait_until(lambda: large_records(node, "moved"), equals=1)
 
 
-def test_a_batch_that_is_larger_than_a_segment_ends_only_its_move(tmp_path: Path) -> None:
+def test_a_batch_larger_than_a_segment_aborts_only_the_move(tmp_path: Path) -> None:
     with serving(tmp_path, *overrides(tmp_path)) as node:
         assert node.create("big", max_message_bytes="3000000") is ErrorCode.NONE
         assert node.produce("big", 2_000_000) is ErrorCode.NONE
@@ -264,7 +264,7 @@ def test_a_leader_without_records_knows_its_epoch_after_a_move(tmp_path: Path) -
         assert (found.leader_epoch, found.end_offset) == (0, 1)
 
 
-def test_a_partition_stays_if_the_target_of_its_move_fails(tmp_path: Path) -> None:
+def test_a_partition_stays_in_place_if_the_target_directory_fails(tmp_path: Path) -> None:
     with serving(tmp_path, *overrides(tmp_path)) as node:
         fill(node, "big", 6)
         throttle(node, f"--add-config {RATE}=1")
@@ -287,7 +287,7 @@ def test_repeating_a_move_keeps_what_was_copied(tmp_path: Path) -> None:
             assert list(tmp_path.glob("two/big-0.*-future")) == [copy]
 
 
-def test_a_batch_that_is_sent_again_after_a_move_is_stored_once(tmp_path: Path) -> None:
+def test_a_batch_retried_after_a_move_is_stored_once(tmp_path: Path) -> None:
     with serving(tmp_path, *overrides(tmp_path)) as node:
         assert node.create("orders") is ErrorCode.NONE
         for sequence in range(3):
@@ -297,7 +297,7 @@ def test_a_batch_that_is_sent_again_after_a_move_is_stored_once(tmp_path: Path) 
         assert node.end_offset("orders") == 3
 
 
-def test_a_move_of_a_replica_that_the_broker_does_not_have_yet_can_be_retried(tmp_path: Path) -> None:
+def test_moving_a_replica_that_the_broker_does_not_host_yet_can_be_retried(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2) as cluster:
         Replicated(cluster.bootstrap).create(replicas=[1])
         second = cluster.nodes[2]

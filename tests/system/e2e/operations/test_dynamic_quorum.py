@@ -1,4 +1,4 @@
-"""Controllers are added to and removed from a dynamic quorum (KIP-853)."""
+"""Tests for adding and removing controllers in a dynamic quorum (KIP-853)."""
 
 import re
 from pathlib import Path

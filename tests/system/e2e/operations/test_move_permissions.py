@@ -1,4 +1,4 @@
-"""A command that moves replicas finds a missing permission before its first change."""
+"""Tests that a command that moves replicas detects a missing permission before changing anything."""
 
 from collections.abc import Iterator
 from functools import partial
@@ -46,7 +46,7 @@ def test_decommission_names_the_missing_permission(
     assert error.endswith("--command-config FILE\n")  # nothing follows the suggested command
 
 
-def test_apply_changes_nothing_if_it_may_not_move_replicas(
+def test_apply_changes_nothing_without_permission_to_move_replicas(
     bootstrap: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "topics.yaml").write_text("topics: {first: {}, orders: {replication_factor: 2}}")

@@ -1,4 +1,4 @@
-"""`ottla decommission`, `rebalance` and `may-stop` with real nodes, signals and exit codes."""
+"""Tests for `ottla decommission`, `rebalance` and `may-stop` with real nodes, signals and exit codes."""
 
 import json
 import signal
@@ -59,7 +59,7 @@ def is_throttled(cluster: OurCluster) -> bool:
 
 
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
-def test_an_interrupted_command_leaves_no_move_and_no_throttle(cluster: OurCluster, signum: int) -> None:
+def test_an_interrupted_command_leaves_no_moves_or_throttles_behind(cluster: OurCluster, signum: int) -> None:
     with slow_decommission(cluster) as process:
         process.send_signal(signum)
         assert process.communicate(timeout=60)[1].endswith("Run again to continue.\n")
@@ -67,7 +67,7 @@ def test_an_interrupted_command_leaves_no_move_and_no_throttle(cluster: OurClust
     wait_until(lambda: (is_moving(cluster), is_throttled(cluster)), equals=(False, False))
 
 
-def test_a_killed_command_continues_at_a_new_rate(
+def test_a_killed_command_can_be_resumed_at_a_new_rate(
     cluster: OurCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with slow_decommission(cluster):
@@ -88,7 +88,7 @@ def test_a_cancellation_from_another_terminal_ends_the_command(cluster: OurClust
     assert (Replicated(cluster.bootstrap).replicas, is_throttled(cluster)) == ([1], False)
 
 
-def test_a_broker_with_the_only_replica_may_stop_after_the_topic_got_a_second(cluster: OurCluster) -> None:
+def test_a_broker_with_the_only_replica_may_stop_once_a_second_replica_is_added(cluster: OurCluster) -> None:
     may_stop = ["may-stop", "1", cluster.bootstrap, "--wait"]
     replicate = ["rebalance", cluster.bootstrap, "--topic=orders", "--replication-factor=2"]
     assert (run([*replicate, "--dry-run"]), run(replicate)) == (0, 1)  # neither changes anything

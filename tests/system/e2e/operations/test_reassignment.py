@@ -1,4 +1,4 @@
-"""Partitions are reassigned to other brokers while clients write."""
+"""Tests for reassigning partitions to other brokers while clients write."""
 
 import json
 from functools import partial
@@ -68,7 +68,7 @@ def test_a_partition_is_reassigned_without_loss_while_a_producer_writes(tmp_path
         )
 
 
-def test_cancelling_a_move_to_a_dead_broker_removes_the_throttles_of_the_others(
+def test_cancelling_a_move_to_a_dead_broker_unthrottles_the_other_brokers(
     tmp_path: Path,
 ) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=3) as cluster:

@@ -1,4 +1,4 @@
-"""A cluster that was formatted for an older release gets all features of the newest with one command."""
+"""Tests that one command upgrades a cluster formatted for an older release to all the latest features."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""A cluster with very many partitions is restarted node by node."""
+"""Tests for a rolling restart of a cluster with a very large number of partitions."""
 
 from functools import partial
 from pathlib import Path

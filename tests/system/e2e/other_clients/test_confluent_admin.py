@@ -1,4 +1,4 @@
-"""The admin client of confluent-kafka manages ACLs and passwords."""
+"""Tests for managing ACLs and passwords with the confluent-kafka admin client."""
 
 from collections.abc import Iterator
 

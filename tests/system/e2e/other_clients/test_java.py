@@ -1,4 +1,4 @@
-"""Kafka's Java clients and tools work with Ottla."""
+"""Tests that Kafka's Java clients and tools work with Ottla."""
 
 import subprocess
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Kafka Streams and Kafka Connect work with Ottla."""
+"""Tests that Kafka Streams and Kafka Connect work with Ottla."""
 
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""Kafka Streams applications in Java use Ottla with the streams group protocol (KIP-1071)."""
+"""Tests for Java Kafka Streams applications that use the streams group protocol (KIP-1071) with Ottla."""
 
 import asyncio
 import subprocess
@@ -99,7 +99,7 @@ def test_another_process_takes_over_the_tasks_and_their_state(node: OttlaNode, t
 
 
 @pytest.mark.slow
-def test_a_process_that_joins_warms_up_a_task_before_it_gets_it(node: OttlaNode, tmp_path: Path) -> None:
+def test_a_joining_process_warms_up_a_task_before_taking_it_over(node: OttlaNode, tmp_path: Path) -> None:
     async def describe() -> DescribedStreamsGroup:
         async with Admin(bootstrap_servers=node.bootstrap) as admin:
             return await cluster_of(admin).call(describe_streams_group("words"))
@@ -185,7 +185,7 @@ def streams_groups(node: OttlaNode, *arguments: str) -> str:
 
 
 @pytest.mark.slow
-def test_the_tool_prints_the_same_as_that_of_kafka(node: OttlaNode, tmp_path: Path) -> None:
+def test_the_tool_output_matches_kafka(node: OttlaNode, tmp_path: Path) -> None:
     def assert_same(*arguments: str) -> None:
         ours, theirs = streams_groups(node, *arguments), tool(node, COMMAND, *arguments)
         assert sorted(ours.splitlines()) == sorted(theirs.splitlines())
@@ -209,7 +209,7 @@ def test_the_tool_prints_the_same_as_that_of_kafka(node: OttlaNode, tmp_path: Pa
 
 
 @pytest.mark.slow
-def test_an_application_is_reset_like_by_the_tool_of_kafka(node: OttlaNode) -> None:
+def test_application_reset_matches_the_kafka_tool(node: OttlaNode) -> None:
     def assert_same(*arguments: str) -> None:
         common = ["--application-id", "words", "--input-topics", "lines,nowhere", *arguments]
         ours, theirs = [

@@ -1,4 +1,4 @@
-"""Apache Kafka continues with a data directory of Ottla, and Ottla with it afterwards."""
+"""Tests that Apache Kafka can take over an Ottla data directory, and that Ottla can take it back."""
 
 from pathlib import Path
 
@@ -37,12 +37,12 @@ def consume(bootstrap: str, count: int) -> list[bytes | None]:
 
 
 @each_release
-def test_kafka_continues_with_ottlas_directory_after_a_kill(tmp_path: Path, release: str) -> None:
+def test_kafka_takes_over_an_ottla_directory_after_a_kill(tmp_path: Path, release: str) -> None:
     hand_over(tmp_path, "kill", release)
 
 
 @pytest.mark.slow
-def test_kafka_continues_with_ottlas_directory_after_a_clean_shutdown(tmp_path: Path) -> None:
+def test_kafka_takes_over_an_ottla_directory_after_a_clean_shutdown(tmp_path: Path) -> None:
     hand_over(tmp_path, "stop", LATEST)
 
 

@@ -1,4 +1,4 @@
-"""kcat, with the librdkafka of the distribution, works with Ottla."""
+"""Tests that kcat, with the distribution's librdkafka, works with Ottla."""
 
 import json
 import subprocess

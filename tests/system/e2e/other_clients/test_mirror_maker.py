@@ -1,4 +1,4 @@
-"""MirrorMaker 2 works with Ottla."""
+"""Tests that MirrorMaker 2 works with Ottla."""
 
 import subprocess
 import time

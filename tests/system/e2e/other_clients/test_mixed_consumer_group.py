@@ -1,4 +1,4 @@
-"""Consumers of Java and librdkafka are members of one consumer group (KIP-848)."""
+"""Tests for a consumer group with both Java and librdkafka members (KIP-848)."""
 
 import subprocess
 from collections.abc import Iterator
@@ -75,7 +75,7 @@ def committed_offsets(consumer: Consumer, partitions: set[int]) -> list[int]:
 
 
 @pytest.mark.slow
-def test_both_share_a_topic_and_librdkafka_continues_where_the_killed_java_consumer_stopped(
+def test_librdkafka_shares_a_topic_with_a_java_consumer_and_takes_over_when_it_dies(
     node: Served, java_consumer: subprocess.Popen[str], librdkafka: Consumer
 ) -> None:
     wait_until(lambda: librdkafka.poll(0) is None and has_two_stable_members(node), "both members to join")

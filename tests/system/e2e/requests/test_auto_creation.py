@@ -1,4 +1,4 @@
-"""Automatic creation of topics, and the log message if it fails."""
+"""Tests for automatic topic creation, and for the message that is logged when it fails."""
 
 from pathlib import Path
 
@@ -13,7 +13,7 @@ ERROR = (
 )
 
 
-def test_a_failed_creation_of_the_offsets_topic_is_logged_once(tmp_path: Path) -> None:
+def test_failure_to_create_the_offsets_topic_is_logged_once(tmp_path: Path) -> None:
     with ottla_node(tmp_path, overrides=["offsets.topic.replication.factor=3"]) as node:
         consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "g"})
         consumer.subscribe(["t"])

@@ -1,4 +1,5 @@
-"""Requests that arrive together on several connections are appended together. Clients see no difference."""
+"""Tests that concurrent requests from several connections are appended together, with no visible effect on
+clients."""
 
 import signal
 from collections.abc import Iterator
@@ -100,7 +101,7 @@ def test_each_response_has_the_offset_of_its_own_record(node: Served, kafka: Kaf
     assert [records[offset] for ((_, offset),) in results] == values
 
 
-def test_requests_of_one_connection_keep_their_order(node: Served, kafka: Kafka) -> None:
+def test_requests_on_one_connection_stay_in_order(node: Served, kafka: Kafka) -> None:
     producers = Producers(node, [kafka.topic()] * PRODUCERS, ALL)
     numbered = [[a_batch(b"", producer, sequence) for producer in range(PRODUCERS)] for sequence in range(4)]
     producers.produce_one_by_one(numbered[0])
@@ -128,7 +129,7 @@ def test_rejected_and_duplicate_batches_do_not_affect_other_producers(node: Serv
     assert len(stored(kafka, topic, 2 * PRODUCERS - 3)) == 2 * PRODUCERS - 3
 
 
-def test_producers_of_different_topics_get_independent_offsets(node: Served, kafka: Kafka) -> None:
+def test_producers_to_different_topics_get_independent_offsets(node: Served, kafka: Kafka) -> None:
     producers = Producers(node, [kafka.topic() for _ in range(PRODUCERS)], LEADER)
     producers.produce_one_by_one([a_batch(b"first")] * PRODUCERS)
     results = producers.produce_together([a_batch(b"second")] * PRODUCERS)

@@ -1,4 +1,4 @@
-"""Consumers fetch from the closest replica (KIP-392)."""
+"""Tests for fetching from the closest replica (KIP-392)."""
 
 import signal
 import subprocess
@@ -40,7 +40,7 @@ def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.needs("kafka")
-def test_a_consumer_in_java_gets_new_records_from_a_follower_at_once(tmp_path: Path) -> None:
+def test_a_java_consumer_receives_new_records_from_a_follower_immediately(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2, properties=PROPERTIES) as cluster:
         orders = Replicated(cluster.bootstrap)
         orders.create(replicas=[1, 2])

@@ -1,4 +1,4 @@
-"""Pipelined produce requests are appended together, without any effect on responses and records."""
+"""Tests that pipelined produce requests are appended together without affecting responses or records."""
 
 import time
 

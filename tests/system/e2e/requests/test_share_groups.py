@@ -1,4 +1,4 @@
-"""Share groups on a node."""
+"""Tests for share groups on a running node."""
 
 import asyncio
 import time
@@ -38,7 +38,7 @@ from tests.system.differential.recorder import Connection, Recorder
 _SHARE = 2
 
 
-def test_the_topic_of_the_share_coordinator_has_its_configured_properties(tmp_path: Path) -> None:
+def test_the_share_coordinator_topic_uses_the_configured_properties(tmp_path: Path) -> None:
     keys = (
         "share.coordinator.state.topic.num.partitions=2",
         "share.coordinator.state.topic.segment.bytes=2000000",
@@ -89,7 +89,7 @@ def fetch_and_disconnect(port: int, topic: str) -> None:
     connection.close()
 
 
-def test_records_of_a_consumer_that_dies_go_to_another(bootstrap: str) -> None:
+def test_records_held_by_a_dead_consumer_are_redelivered_to_another(bootstrap: str) -> None:
     async def work() -> None:
         await write(bootstrap, "tasks", ["a"])
         async with ShareConsumer("tasks", group_id="tasks", bootstrap_servers=bootstrap) as consumer:
@@ -105,7 +105,7 @@ def test_records_of_a_consumer_that_dies_go_to_another(bootstrap: str) -> None:
 
 
 @pytest.mark.needs("kafka")
-def test_consumers_in_java_and_python_share_a_partition(bootstrap: str) -> None:
+def test_java_and_python_consumers_share_a_partition(bootstrap: str) -> None:
     values = {f"v{number}" for number in range(200)}
     seen: list[str] = []
 
@@ -211,7 +211,7 @@ def test_rejected_records_go_to_a_dead_letter_queue(with_dead_letters: str) -> N
     asyncio.run(work())
 
 
-def test_consumers_go_on_when_a_broker_dies(tmp_path: Path) -> None:
+def test_consumers_continue_when_a_broker_dies(tmp_path: Path) -> None:
     """The broker leads partitions, their delivery states and perhaps the group."""
     values = [str(number).encode() for number in range(300)]
     seen: set[bytes | None] = set()
@@ -240,7 +240,7 @@ def test_consumers_go_on_when_a_broker_dies(tmp_path: Path) -> None:
         asyncio.run(work(cluster))
 
 
-def test_an_administrator_sees_moves_and_deletes_the_offsets_of_a_group(bootstrap: str) -> None:
+def test_an_admin_can_list_reset_and_delete_group_offsets(bootstrap: str) -> None:
     recorder = Recorder(int(bootstrap.partition(":")[2]))
 
     def offset_and_lag() -> list[tuple[int, int]]:

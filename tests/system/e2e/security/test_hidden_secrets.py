@@ -1,4 +1,5 @@
-"""Secrets never appear in logs, responses and the output of tools. Configured ones contain `canary`."""
+"""Tests that secrets never appear in logs, responses or tool output. Every configured secret contains
+`canary`."""
 
 import subprocess
 from base64 import b64encode
@@ -93,7 +94,7 @@ def admin_of(node: OttlaNode, **login: Any) -> Admin:
     return Admin(bootstrap_servers=node.bootstrap, security_protocol="SASL_PLAINTEXT", **login)
 
 
-def test_responses_have_no_values_of_secret_configurations(node: OttlaNode) -> None:
+def test_responses_omit_secret_config_values(node: OttlaNode) -> None:
     connection = logged_in(node)
     resource = DescribeConfigsResource(resource_type=BROKER, resource_name="1")
     request = DescribeConfigsRequest(resources=[resource], include_synonyms=True, include_documentation=True)
@@ -133,7 +134,7 @@ def test_tools_do_not_print_passwords(node: OttlaNode, tmp_path: Path) -> None:
     assert [text for text in outputs if "canary" in text] == []
 
 
-def test_the_log_has_no_passwords_at_any_level(node: OttlaNode) -> None:
+def test_passwords_are_not_logged_at_any_level(node: OttlaNode) -> None:
     connection = logged_in(node)
     connection.send("metadata", 1, MetadataRequest())
     connection.receive("metadata", 1)
@@ -149,7 +150,7 @@ def test_the_log_has_no_passwords_at_any_level(node: OttlaNode) -> None:
     assert [line for line in logs.splitlines() if "canary" in line] == []
 
 
-def test_logs_and_errors_have_no_access_tokens(node: OttlaNode) -> None:
+def test_access_tokens_never_appear_in_logs_or_errors(node: OttlaNode) -> None:
     valid, expired = PROVIDER.new_token(), PROVIDER.new_token(exp=1)
     with admin_of(node, sasl_mechanism="OAUTHBEARER", sasl_oauth_token=valid) as admin:
         admin.list_topics()
@@ -160,7 +161,7 @@ def test_logs_and_errors_have_no_access_tokens(node: OttlaNode) -> None:
         assert signature not in logs_of(node) + str(refused.value)
 
 
-def test_the_log_has_no_secrets_of_delegation_tokens(node: OttlaNode) -> None:
+def test_delegation_token_secrets_are_not_logged(node: OttlaNode) -> None:
     with admin_of(node, sasl_mechanism="PLAIN", sasl_username="ana", sasl_password="canary-ana") as owner:
         token = owner.create_delegation_token()
         wait_until(owner.describe_delegation_tokens)

@@ -1,4 +1,4 @@
-"""Users who have logged in may do what ACLs allow."""
+"""Tests that authenticated users can do only what their ACLs allow."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -92,7 +92,7 @@ def test_a_user_may_write_but_not_read(node: OttlaNode) -> None:
     assert error.code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
 
 
-def test_the_controller_checks_the_permissions_of_the_user_and_not_of_the_broker(node: OttlaNode) -> None:
+def test_the_controller_authorizes_the_user_rather_than_the_forwarding_broker(node: OttlaNode) -> None:
     admin = AdminClient(_settings(node, "ana", "secret"))
     with pytest.raises(KafkaException) as refusal:
         admin.create_topics([NewTopic("new", 1, 1)])["new"].result(TIMEOUT_S)

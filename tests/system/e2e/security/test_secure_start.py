@@ -1,4 +1,4 @@
-"""`ottla start --secure` encrypts all connections and requires a login."""
+"""Tests that `ottla start --secure` encrypts all connections and requires authentication."""
 
 import stat
 from collections.abc import Iterator
@@ -36,11 +36,11 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureNode]:
         running.kill()
 
 
-def test_tools_log_in_with_the_configuration_for_clients(node: SecureNode) -> None:
+def test_tools_log_in_with_the_client_configuration(node: SecureNode) -> None:
     assert node.run("kafka-topics", "--create", "--topic", "orders").out == "Created topic orders.\n"
 
 
-def test_one_variable_is_enough_for_ottlas_commands(
+def test_one_variable_is_enough_to_configure_ottla_commands(
     node: SecureNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("OTTLA_COMMAND_CONFIG", f"{node.directory}/data/client.properties")
@@ -50,7 +50,7 @@ def test_one_variable_is_enough_for_ottlas_commands(
     assert "ignores" not in capsys.readouterr().err
 
 
-def test_clients_without_encryption_are_refused(node: SecureNode) -> None:
+def test_unencrypted_clients_are_rejected(node: SecureNode) -> None:
     connection = Connection(node.port)
     connection.send_raw(bytes(100))  # begins with a frame of 0 bytes
     with pytest.raises(ConnectionClosed):

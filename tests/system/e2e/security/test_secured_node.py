@@ -1,4 +1,4 @@
-"""A node on which every listener requires a login."""
+"""Tests for a node on which every listener requires authentication."""
 
 import json
 import time
@@ -80,7 +80,7 @@ def log_in(connection: Connection, message: bytes = ANA) -> Any:
     return ask(connection, "sasl_authenticate", SaslAuthenticateRequest(auth_bytes=message))
 
 
-def test_a_node_needs_no_open_listener(node: OttlaNode) -> None:
+def test_a_node_works_without_an_unauthenticated_listener(node: OttlaNode) -> None:
     settings = {
         "bootstrap.servers": node.bootstrap,
         "security.protocol": "SASL_PLAINTEXT",
@@ -99,7 +99,7 @@ def test_a_node_needs_no_open_listener(node: OttlaNode) -> None:
     assert message.value() == b"value"
 
 
-def test_before_its_login_a_client_can_only_ask_for_versions(connection: Connection) -> None:
+def test_an_unauthenticated_client_can_only_request_api_versions(connection: Connection) -> None:
     assert ask(connection, "api_versions", ApiVersionsRequest()).api_keys
     with pytest.raises(ConnectionClosed):
         ask(connection, "metadata", MetadataRequest())
@@ -110,7 +110,7 @@ def test_a_client_logs_in(connection: Connection) -> None:
     assert ask(connection, "metadata", MetadataRequest()).brokers
 
 
-def test_a_failed_login_is_answered_after_a_pause(connection: Connection) -> None:
+def test_the_response_to_a_failed_login_is_delayed(connection: Connection) -> None:
     start_s = time.monotonic()
     response = log_in(connection, b"\0ana\0wrong")
     assert response.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
@@ -120,12 +120,12 @@ def test_a_failed_login_is_answered_after_a_pause(connection: Connection) -> Non
         connection.receive_frame()
 
 
-def test_a_client_that_is_not_logged_in_can_not_send_large_requests(connection: Connection) -> None:
+def test_an_unauthenticated_client_cannot_send_large_requests(connection: Connection) -> None:
     with pytest.raises(ConnectionClosed):
         log_in(connection, bytes(2_000))
 
 
-def test_a_client_that_is_logged_in_can_send_large_requests(connection: Connection) -> None:
+def test_an_authenticated_client_can_send_large_requests(connection: Connection) -> None:
     log_in(connection)
     connection.send("metadata", 1, MetadataRequest(), *[MetadataRequest()] * 100)
     assert connection.receive("metadata", 1).brokers
@@ -138,14 +138,14 @@ def test_an_unknown_mechanism_is_answered_with_the_enabled_ones(connection: Conn
         connection.receive_frame()
 
 
-def test_older_clients_send_the_messages_of_the_mechanism_without_a_header(connection: Connection) -> None:
+def test_older_clients_send_sasl_messages_without_a_header(connection: Connection) -> None:
     ask(connection, "sasl_handshake", SaslHandshakeRequest(mechanism="PLAIN"), version=0)
     connection.send_raw(len(ANA).to_bytes(4, "big") + ANA)
     assert connection.receive_frame() == b""
     assert ask(connection, "metadata", MetadataRequest()).brokers
 
 
-def test_a_second_login_is_refused_if_the_session_has_no_limit(connection: Connection) -> None:
+def test_reauthentication_is_rejected_if_the_session_never_expires(connection: Connection) -> None:
     log_in(connection)
     again = ask(connection, "sasl_handshake", SaslHandshakeRequest(mechanism="PLAIN"))
     assert again.error_code == ErrorCode.ILLEGAL_SASL_STATE
@@ -166,12 +166,12 @@ def expired(node: OttlaNode) -> Iterator[Connection]:
     opened.close()
 
 
-def test_a_client_keeps_its_connection_if_it_logs_in_again(expired: Connection) -> None:
+def test_a_client_keeps_its_connection_if_it_reauthenticates(expired: Connection) -> None:
     log_in(expired)
     assert ask(expired, "metadata", MetadataRequest()).brokers
 
 
-def test_a_client_is_disconnected_if_it_does_not_log_in_again(expired: Connection) -> None:
+def test_a_client_is_disconnected_if_it_does_not_reauthenticate(expired: Connection) -> None:
     with pytest.raises(ConnectionClosed):
         ask(expired, "metadata", MetadataRequest())
 

@@ -1,4 +1,4 @@
-"""The steps in docs/operations/security.md secure a cluster while a client writes."""
+"""Tests that the steps in docs/operations/security.md secure a cluster while a client writes."""
 
 import re
 import subprocess

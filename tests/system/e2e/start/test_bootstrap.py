@@ -1,4 +1,4 @@
-"""`make start` works with any Python: it uses a tested version, or downloads one."""
+"""Tests that `make start` works with any Python, by using a tested version or downloading one."""
 
 import json
 import os
@@ -97,11 +97,11 @@ def machine(tmp_path: Path) -> Machine:
     return Machine(tmp_path)
 
 
-def test_make_prefers_the_version_of_the_image() -> None:
+def test_make_prefers_the_python_version_used_by_the_image() -> None:
     assert f"ARG BASE=python:{TESTED.split()[0]}-" in (ROOT / "Dockerfile").read_text()
 
 
-def test_make_accepts_the_versions_that_the_package_names() -> None:
+def test_make_accepts_the_python_versions_that_the_package_declares() -> None:
     assert re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text()) == sorted(TESTED.split())
 
 
@@ -109,7 +109,7 @@ def test_without_any_python_make_says_what_to_install(machine: Machine) -> None:
     assert "sudo apt install python3-venv" in machine.start(until="Error 1")
 
 
-def test_a_working_environment_needs_no_python_on_the_path(machine: Machine) -> None:
+def test_a_working_environment_does_not_need_python_on_the_path(machine: Machine) -> None:
     machine.start(f"PYTHON={sys.executable}")
     assert "Installing" not in machine.start()
 
@@ -125,7 +125,9 @@ def test_an_installed_tested_version_replaces_a_failed_environment(machine: Mach
 
 @with_each_untested_python
 @pytest.mark.needs(_IMAGE_PYTHON)
-def test_without_a_tested_version_one_is_downloaded_into_the_checkout(machine: Machine, python: str) -> None:
+def test_a_tested_python_is_downloaded_into_the_checkout_if_none_is_installed(
+    machine: Machine, python: str
+) -> None:
     machine.install(python)
     machine.offer_download()
     assert "uv downloads Python" in machine.start()
@@ -134,7 +136,7 @@ def test_without_a_tested_version_one_is_downloaded_into_the_checkout(machine: M
 
 
 @with_each_untested_python
-def test_after_a_failed_download_three_lines_say_what_to_install(machine: Machine, python: str) -> None:
+def test_a_failed_download_prints_three_lines_on_what_to_install(machine: Machine, python: str) -> None:
     machine.install(python)
     *_, cause, remedy, next_step, _ = machine.start(until="Error 1").splitlines()
     assert "could not be downloaded" in cause
@@ -144,7 +146,7 @@ def test_after_a_failed_download_three_lines_say_what_to_install(machine: Machin
 
 @pytest.mark.slow
 @pytest.mark.needs("python3.15")
-def test_an_untested_python_is_used_if_the_user_names_it(machine: Machine) -> None:
+def test_an_untested_python_is_used_if_explicitly_requested(machine: Machine) -> None:
     machine.install(sys.executable)
     machine.start(f"PYTHON={ask('python3.15', 'executable')}", "PIP_NO_INDEX=1", until="Error 1")
     assert (machine.checkout / ".venv/bin/python3.15").exists()

@@ -1,4 +1,4 @@
-"""`ottla start --nodes` starts a local cluster."""
+"""Tests for starting a local cluster with `ottla start --nodes`."""
 
 import os
 import shutil
@@ -53,13 +53,13 @@ def test_a_cluster_restarts_only_with_the_same_number_of_nodes(tmp_path: Path) -
     assert "Start it with --nodes 2" in refused(["cluster", "--nodes", "3"], tmp_path)
 
 
-def test_a_single_node_rejects_the_directory_of_a_cluster(tmp_path: Path) -> None:
+def test_a_single_node_rejects_a_cluster_directory(tmp_path: Path) -> None:
     (tmp_path / "data/node-1").mkdir(parents=True)
     (tmp_path / "data/node-1/server.properties").touch()
     assert "data holds a cluster. Start it with --nodes" in refused(["--port", "0"], tmp_path)
 
 
-def test_a_cluster_rejects_the_directory_of_a_single_node(tmp_path: Path) -> None:
+def test_a_cluster_rejects_a_single_node_directory(tmp_path: Path) -> None:
     (tmp_path / "data").mkdir()
     (tmp_path / "data/meta.properties").touch()
     assert "data holds the data of a single node." in refused(["--nodes", "3", "--port", "0"], tmp_path)
@@ -70,7 +70,7 @@ def test_three_nodes_accept_a_write_only_with_two_replicas_in_sync(tmp_path: Pat
 
 
 @pytest.mark.parametrize("lost", [0, 2])
-def test_a_node_whose_folder_was_lost_is_created_again(tmp_path: Path, lost: int) -> None:
+def test_a_node_whose_directory_was_lost_is_recreated(tmp_path: Path, lost: int) -> None:
     before = local_nodes(tmp_path, 3, 0, [])
     prepare(before)
     shutil.rmtree(before[lost].directory)
@@ -98,7 +98,7 @@ def _stopped_cluster(directory: Path, kraft_version: int) -> list[LocalNode]:
     return nodes
 
 
-def test_a_static_quorum_gets_other_ports_if_one_is_taken(tmp_path: Path) -> None:
+def test_a_static_quorum_picks_new_ports_if_one_is_taken(tmp_path: Path) -> None:
     address = _controller_address(_stopped_cluster(tmp_path, 0)[0])
     with socket.create_server(address):
         assert address not in map(_controller_address, local_nodes(tmp_path, 3, 0, []))

@@ -1,4 +1,4 @@
-"""`make` installs the environment, or says what is missing."""
+"""Tests that `make` installs the environment or says what is missing."""
 
 import os
 import subprocess
@@ -40,20 +40,20 @@ def make(clone: Path, target: str = ".venv/run", python: str = sys.executable) -
     ).stdout
 
 
-def test_an_interrupted_installation_is_repaired_by_the_next(clone: Path) -> None:
+def test_an_interrupted_installation_is_repaired_on_the_next_run(clone: Path) -> None:
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", ".venv"], cwd=clone, check=True)
     make(clone)
     assert (clone / ".venv/run").exists()
 
 
-def test_two_commands_at_the_same_time_install_once(clone: Path) -> None:
+def test_two_concurrent_commands_install_only_once(clone: Path) -> None:
     with ThreadPoolExecutor() as pool:
         output = "".join(pool.map(make, [clone, clone]))
     assert output.count(_INSTALLING) == 1
     assert "Error" not in output
 
 
-def test_an_environment_of_another_python_is_replaced(clone: Path) -> None:
+def test_an_environment_built_with_another_python_is_replaced(clone: Path) -> None:
     make(clone)
     (clone / ".venv/bin/python").unlink()
     (clone / ".venv/bin/python").symlink_to("/bin/false")
@@ -62,7 +62,7 @@ def test_an_environment_of_another_python_is_replaced(clone: Path) -> None:
 
 
 @pytest.mark.parametrize("directory", [".venv", "elsewhere"])
-def test_an_environment_of_the_user_is_never_emptied(clone: Path, directory: str) -> None:
+def test_a_user_managed_environment_is_never_emptied(clone: Path, directory: str) -> None:
     package = clone / directory / "lib/python3.10/site-packages/ward-1.dist-info"
     package.mkdir(parents=True)
     if directory != ".venv":
@@ -71,12 +71,12 @@ def test_an_environment_of_the_user_is_never_emptied(clone: Path, directory: str
     assert package.exists()
 
 
-def test_the_installation_needs_no_writable_cache(clone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_installation_does_not_need_a_writable_cache(clone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", f"{os.devnull}/cache")
     assert "Error" not in make(clone)
 
 
-def test_a_failed_installation_shows_its_cause_and_is_tried_again(clone: Path) -> None:
+def test_a_failed_installation_shows_its_cause_and_is_retried(clone: Path) -> None:
     (clone / "pyproject.toml").write_text(_PROJECT.format(package="not a requirement"))
     for _ in range(2):
         assert "not a requirement" in make(clone)
@@ -102,11 +102,11 @@ def test_packages_come_from_the_mirror_that_is_configured_for_pip(
 
 
 @pytest.mark.parametrize("target", ["start", "test", "hospital"])
-def test_a_named_python_that_is_missing_is_not_replaced_by_another(clone: Path, target: str) -> None:
+def test_make_does_not_fall_back_if_the_requested_python_is_missing(clone: Path, target: str) -> None:
     assert "PYTHON=python2.1 is missing" in make(clone, target, python="python2.1")
 
 
 @pytest.mark.parametrize("release", [LATEST, PREVIOUS, OLDEST])
-def test_make_downloads_each_release_of_apache_kafka_that_tests_use(clone: Path, release: str) -> None:
+def test_make_downloads_every_kafka_release_that_the_tests_use(clone: Path, release: str) -> None:
     commands = subprocess.check_output(["make", "--dry-run", "nightly"], cwd=clone, text=True)
     assert f"-Dkafka.version={release} " in commands

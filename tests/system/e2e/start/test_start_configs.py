@@ -1,4 +1,4 @@
-"""Configurations of topics, logs and groups take effect on a running node."""
+"""Tests that topic, log and group settings take effect on a running node."""
 
 import time
 from itertools import count
@@ -102,7 +102,7 @@ def test_log_flush_interval_ms_flushes_logs_periodically(tmp_path: Path) -> None
         )
 
 
-def test_log_dirs_contain_partitions_and_metadata_log_dir_the_metadata_log(tmp_path: Path) -> None:
+def test_partitions_go_in_log_dirs_and_the_metadata_log_goes_in_metadata_log_dir(tmp_path: Path) -> None:
     directories = f"{tmp_path / 'one'},{tmp_path / 'two'}"
     keys = (f"log.dirs={directories}", f"metadata.log.dir={tmp_path / 'meta'}")
     with serving(tmp_path, *keys) as node:
@@ -112,7 +112,7 @@ def test_log_dirs_contain_partitions_and_metadata_log_dir_the_metadata_log(tmp_p
         assert (tmp_path / "meta/__cluster_metadata-0").is_dir()
 
 
-def test_the_offsets_topic_has_its_configured_properties(tmp_path: Path) -> None:
+def test_the_offsets_topic_uses_the_configured_properties(tmp_path: Path) -> None:
     keys = ("offsets.topic.num.partitions=2", "offsets.topic.segment.bytes=2000000")
     with serving(tmp_path, *keys) as node:
         wait_until(
@@ -131,7 +131,7 @@ def test_the_offsets_topic_needs_as_many_brokers_as_replicas(tmp_path: Path) -> 
             assert response.error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
 
 
-def test_session_timeouts_of_classic_groups_have_a_minimum_and_a_maximum(tmp_path: Path) -> None:
+def test_classic_group_session_timeouts_must_be_within_the_configured_bounds(tmp_path: Path) -> None:
     keys = ("group.min.session.timeout.ms=5000", "group.max.session.timeout.ms=7000")
     with serving(tmp_path, *keys) as node:
         wait_until(
@@ -161,7 +161,7 @@ def test_altered_topic_configurations_apply_immediately(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("broker", ["1", ""])
-def test_altered_broker_configurations_apply_immediately_to_topics_without_overrides(
+def test_altered_broker_configs_apply_immediately_to_topics_without_overrides(
     tmp_path: Path, broker: str
 ) -> None:
     with serving(tmp_path) as node:
@@ -201,7 +201,7 @@ def _fill_a_compacted_topic(node: Served) -> None:
         node.produce("t", timestamp=timestamp)
 
 
-def test_producer_id_expiration_ms_expires_the_state_of_idle_producers(tmp_path: Path) -> None:
+def test_producer_id_expiration_ms_expires_idle_producer_state(tmp_path: Path) -> None:
     keys = ("producer.id.expiration.ms=2000", "producer.id.expiration.check.interval.ms=50")
     with serving(tmp_path, *keys) as node:
         node.create("t")

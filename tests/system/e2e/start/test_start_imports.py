@@ -1,4 +1,4 @@
-"""Imports and duration of a start, up to the first acknowledged record."""
+"""Tests for imports and elapsed time from startup to the first acknowledged record."""
 
 import os
 import re
@@ -153,7 +153,7 @@ def port(tmp_path: Path) -> int:
     return port
 
 
-def test_a_start_imports_only_modules_that_the_first_record_needs(tmp_path: Path, port: int) -> None:
+def test_startup_imports_only_the_modules_needed_for_the_first_record(tmp_path: Path, port: int) -> None:
     with node(tmp_path, port, "-v"):
         produce(port)
         output = (tmp_path / "imports").read_text()

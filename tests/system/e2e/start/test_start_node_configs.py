@@ -1,4 +1,4 @@
-"""Configurations of listeners, connections and nodes take effect on a running node."""
+"""Tests that listener, connection and node settings take effect on a running node."""
 
 import signal
 import socket
@@ -23,7 +23,7 @@ _SOON_S = 15
 """Shorter than the defaults of the intervals under test, so that an ignored configuration fails."""
 
 
-def test_clients_receive_the_rack_of_a_broker(tmp_path: Path) -> None:
+def test_clients_receive_the_broker_rack(tmp_path: Path) -> None:
     with serving(tmp_path, "broker.rack=east") as node:
         assert node.metadata("t").brokers[0].rack == "east"
 
@@ -79,7 +79,7 @@ def test_socket_request_max_bytes_limits_the_size_of_a_request(tmp_path: Path) -
             node.produce("t", 5_000)
 
 
-def test_max_request_partition_size_limit_limits_the_partitions_of_a_response(tmp_path: Path) -> None:
+def test_max_request_partition_size_limit_caps_the_partitions_in_a_response(tmp_path: Path) -> None:
     with serving(tmp_path, "max.request.partition.size.limit=2") as node:
         node.create("t", partitions=3)
         response = node.ask(DescribeTopicPartitionsRequest(topics=[TopicRequest(name="t")]), 0)
@@ -116,7 +116,7 @@ def test_clients_receive_the_advertised_listeners(tmp_path: Path) -> None:
         assert (broker.host, broker.port) == ("kafka.example", 7)
 
 
-def test_socket_listen_backlog_size_limits_the_connections_not_yet_accepted(tmp_path: Path) -> None:
+def test_socket_listen_backlog_size_limits_pending_connections(tmp_path: Path) -> None:
     with serving(tmp_path, "socket.listen.backlog.size=1") as node, ExitStack() as connections:
         node.process.send_signal(signal.SIGSTOP)
         try:

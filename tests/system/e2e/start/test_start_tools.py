@@ -1,4 +1,4 @@
-"""kafka-server-start, kafka-server-stop and kafka-storage work like Kafka's."""
+"""Tests that kafka-server-start, kafka-server-stop and kafka-storage behave like Kafka's."""
 
 import os
 import subprocess
@@ -109,9 +109,7 @@ def test_a_node_without_a_file_has_no_properties() -> None:
     ],
     ids=" ".join,
 )
-def test_kafka_storage_prints_the_same_as_the_tool_of_apache_kafka(
-    tmp_path: Path, arguments: list[str]
-) -> None:
+def test_kafka_storage_output_matches_apache_kafka(tmp_path: Path, arguments: list[str]) -> None:
     ours = script("kafka-storage.sh", *arguments, directory=tmp_path)
     expected = run_tool("kafka.tools.StorageTool", *arguments)
     assert (ours.returncode, ours.stdout) == (expected.returncode, expected.stdout)
@@ -119,7 +117,7 @@ def test_kafka_storage_prints_the_same_as_the_tool_of_apache_kafka(
 
 
 @pytest.mark.needs("kafka")
-def test_kafka_storage_prints_the_same_for_a_formatted_directory(tmp_path: Path) -> None:
+def test_kafka_storage_output_matches_apache_kafka_on_a_formatted_directory(tmp_path: Path) -> None:
     path = formatted(tmp_path)
     for arguments in (["info", "-c", str(path)], ["format", "-s", "-t", CLUSTER_ID, "-c", str(path)]):
         ours = script("kafka-storage.sh", *arguments, directory=tmp_path)

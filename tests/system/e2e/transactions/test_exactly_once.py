@@ -1,4 +1,4 @@
-"""Groups of different clients copy records from topic to topic, while members and brokers fail."""
+"""Tests in which groups of different clients copy records between topics while members and brokers fail."""
 
 import signal
 import subprocess

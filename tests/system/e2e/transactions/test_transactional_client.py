@@ -1,4 +1,4 @@
-"""Ottla's transactional producer works with transaction versions 0 and 2."""
+"""Tests for Ottla's transactional producer with transaction versions 0 and 2."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
@@ -55,7 +55,7 @@ def test_committed_records_are_read_and_aborted_ones_are_not(node: Served) -> No
     assert read(node, "kept", 6) == [b"1", b"2", b"4", b"5"]
 
 
-def test_without_verification_partitions_still_become_part_of_their_transaction(tmp_path: Path) -> None:
+def test_partitions_still_join_the_transaction_when_verification_is_disabled(tmp_path: Path) -> None:
     with serving(tmp_path, "transaction.partition.verification.enable=false") as node:
         assert node.create("unverified") is ErrorCode.NONE
 

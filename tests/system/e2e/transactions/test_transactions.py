@@ -1,4 +1,4 @@
-"""Transactions with librdkafka."""
+"""Tests for transactions with librdkafka."""
 
 import asyncio
 from collections.abc import Iterator
@@ -64,7 +64,7 @@ def read(node: Served, topic: str, count: int, isolation: str = "read_committed"
     return sorted(values, key=lambda value: value or b"")
 
 
-def test_all_records_of_a_transaction_become_visible_together(node: Served) -> None:
+def test_all_records_in_a_transaction_become_visible_together(node: Served) -> None:
     assert node.create("results", 2) is ErrorCode.NONE
     producer = _producer(node, "laboratory")
     producer.begin_transaction()
@@ -125,7 +125,7 @@ def test_a_new_producer_fences_the_old_one(node: Served) -> None:
     assert read(node, "fenced", 2) == [b"new"]
 
 
-def test_the_transaction_topic_has_its_configured_properties(tmp_path: Path) -> None:
+def test_the_transaction_topic_uses_the_configured_properties(tmp_path: Path) -> None:
     keys = ("transaction.state.log.num.partitions=2", "transaction.state.log.segment.bytes=2000000")
     with serving(tmp_path, *keys) as node:
         request = FindCoordinatorRequest(key="x", key_type=1)
@@ -136,7 +136,7 @@ def test_the_transaction_topic_has_its_configured_properties(tmp_path: Path) -> 
         assert configs["min.insync.replicas"] == "1"
 
 
-def test_transaction_max_timeout_ms_limits_the_timeout_of_transactions(tmp_path: Path) -> None:
+def test_transaction_max_timeout_ms_limits_the_transaction_timeout(tmp_path: Path) -> None:
     with serving(tmp_path, "transaction.max.timeout.ms=5000") as node:
         request = InitProducerIdRequest(transactional_id="x", transaction_timeout_ms=5_001)
         assert node.ask(request, 4).error_code == ErrorCode.INVALID_TRANSACTION_TIMEOUT
@@ -151,7 +151,7 @@ def test_without_verification_any_transactional_batch_is_appended(tmp_path: Path
         assert (error == ErrorCode.NONE) is not verifies
 
 
-def test_a_refused_transactional_batch_with_acks_0_closes_only_its_connection(node: Served) -> None:
+def test_a_rejected_transactional_batch_with_acks_0_closes_only_its_connection(node: Served) -> None:
     assert node.create("unacknowledged", 1) is ErrorCode.NONE
     request = _produce_request("unacknowledged", "unknown", producer_id=5, epoch=0, sequence=0)
     request.acks = 0
@@ -173,7 +173,7 @@ def test_batches_keep_their_order_while_a_transaction_starts(node: Served) -> No
     assert read(node, "ordered", len(sent)) == sent
 
 
-def test_a_record_that_arrives_after_its_transaction_is_refused(node: Served) -> None:
+def test_a_record_that_arrives_after_its_transaction_ends_is_rejected(node: Served) -> None:
     """The fast path for repeated requests also checks the transaction."""
     assert node.create("late", 1) is ErrorCode.NONE
     _producer(node, "late")  # creates the transactional id

@@ -1,4 +1,4 @@
-"""kafka-transactions.sh lists and terminates an open transaction."""
+"""Tests for listing and terminating an open transaction with kafka-transactions.sh."""
 
 from collections.abc import Iterator
 

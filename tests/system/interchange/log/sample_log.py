@@ -1,4 +1,4 @@
-"""Write a log with Ottla that has all codecs, idempotent producers, transactions and several segments."""
+"""Use Ottla to write a log with every codec, idempotent producers, transactions and several segments."""
 
 from pathlib import Path
 from typing import Any

@@ -1,4 +1,4 @@
-"""Apache Kafka opens, reads and dumps logs that Ottla wrote."""
+"""Tests that Apache Kafka opens, reads and dumps logs that Ottla wrote."""
 
 from pathlib import Path
 
@@ -15,7 +15,7 @@ pytestmark = pytest.mark.needs("kafka")
 TIMES = (0, START_MS, START_MS + 11, START_MS + 25, START_MS + 120, START_MS + 203, START_MS + 9_999, -3)
 
 
-def test_kafka_reads_the_same_log_after_a_clean_shutdown_of_ottla(tmp_path: Path, kafka: KafkaLog) -> None:
+def test_kafka_reads_the_same_log_after_ottla_shuts_down_cleanly(tmp_path: Path, kafka: KafkaLog) -> None:
     log = write_sample_log(tmp_path / "orders-0")
     log.close(at())
     kafka.open(tmp_path / "orders-0", clean=True, **SMALL_FOR_KAFKA)
@@ -39,7 +39,7 @@ def test_kafka_recovers_the_same_log_after_ottla_was_killed(tmp_path: Path, kafk
     )
 
 
-def test_kafka_and_ottla_continue_each_others_log(tmp_path: Path, kafka: KafkaLog) -> None:
+def test_kafka_and_ottla_take_turns_appending_to_the_same_log(tmp_path: Path, kafka: KafkaLog) -> None:
     folder = tmp_path / "orders-0"
     write_sample_log(folder).close(at())
     kafka.open(folder, clean=True, **SMALL_FOR_KAFKA)

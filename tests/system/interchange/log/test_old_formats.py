@@ -1,4 +1,5 @@
-"""Logs with messages of magic 0 and 1, which Apache Kafka's classes wrote, work as in Apache Kafka."""
+"""Tests that logs with magic 0 and 1 messages, written by Apache Kafka's classes, behave as they do in Apache
+Kafka."""
 
 import os
 import shutil
@@ -60,7 +61,7 @@ def test_a_read_at_any_offset_returns_the_batch_with_that_offset(folder: Path, k
         assert found.next_offset == min(end for end in ends if end > offset)
 
 
-def test_kafka_reads_an_old_segment_to_which_ottla_has_appended(folder: Path, kafka: KafkaLog) -> None:
+def test_kafka_reads_an_old_segment_that_ottla_appended_to(folder: Path, kafka: KafkaLog) -> None:
     kafka.ask("close")
     log = load_log(folder, clean=True, **SMALL)
     put(log, a_batch(b"new"), epoch=3)
@@ -76,7 +77,7 @@ def test_a_follower_copies_old_messages_unchanged(folder: Path, kafka: KafkaLog)
     assert (follower.log_end_offset, read_all(follower)) == (leader.log_end_offset, read_all(leader))
 
 
-def test_recovery_removes_an_old_message_that_is_damaged(folder: Path, kafka: KafkaLog) -> None:
+def test_recovery_removes_a_corrupt_old_format_message(folder: Path, kafka: KafkaLog) -> None:
     before = kafka.ask("read")
     kafka.ask("forget")
     last = max(folder.glob("*.log"))
@@ -84,7 +85,7 @@ def test_recovery_removes_an_old_message_that_is_damaged(folder: Path, kafka: Ka
     assert read(load_log(folder, clean=False, **SMALL)) == before[:-2]
 
 
-def test_segments_without_timestamps_expire_by_the_time_of_their_file(folder: Path, kafka: KafkaLog) -> None:
+def test_segments_without_timestamps_expire_by_file_modification_time(folder: Path, kafka: KafkaLog) -> None:
     kafka.ask("close")
     log = load_log(folder, clean=True, retention_ms=DAY_MS, **SMALL)
     log.segments.first.file.set_modified(START_MS + DAY_MS)
@@ -135,7 +136,9 @@ def test_a_cluster_replicates_old_segments_and_all_clients_read_them(folder: Pat
         assert [line.removesuffix("null").encode() for line in output.splitlines()] == values
 
 
-def test_dump_log_prints_the_same(folder: Path, kafka: KafkaLog, capsys: pytest.CaptureFixture[str]) -> None:
+def test_dump_log_output_matches_kafka(
+    folder: Path, kafka: KafkaLog, capsys: pytest.CaptureFixture[str]
+) -> None:
     kafka.ask("close")
     files = sorted(folder.glob("*.log"))
     dump_log.run(["--files", ",".join(map(str, files)), "--print-data-log", "--deep-iteration"])

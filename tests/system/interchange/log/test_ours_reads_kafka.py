@@ -1,4 +1,4 @@
-"""Ottla opens and reads logs that Apache Kafka wrote."""
+"""Tests that Ottla opens and reads logs that Apache Kafka wrote."""
 
 import shutil
 from pathlib import Path
@@ -19,7 +19,7 @@ def write_kafka_log(folder: Path, kafka: KafkaLog) -> None:
     kafka.ask("history")
 
 
-def test_ottla_reads_the_same_log_after_a_clean_shutdown_of_kafka(tmp_path: Path, kafka: KafkaLog) -> None:
+def test_ottla_reads_the_same_log_after_kafka_shuts_down_cleanly(tmp_path: Path, kafka: KafkaLog) -> None:
     folder = tmp_path / "orders-0"
     write_kafka_log(folder, kafka)
     description, output = kafka.ask("describe"), kafka.ask("read")

@@ -1,4 +1,5 @@
-"""Logs of Apache Kafka and Ottla return the same results for the same batches, and have equal files."""
+"""Tests that Apache Kafka and Ottla logs return the same results and write identical files for the same
+batches."""
 
 from pathlib import Path
 from random import Random
@@ -98,7 +99,7 @@ def patched(batch: bytearray, **changes: int) -> bytearray:
     return batch
 
 
-def test_plain_batches_get_the_same_results(kafka: KafkaLog, tmp_path: Path) -> None:
+def test_plain_batch_results_match_kafka(kafka: KafkaLog, tmp_path: Path) -> None:
     both = Both(kafka, tmp_path, segment_bytes=2_000, index_interval_bytes=300)
     for codec in Codec:
         for count in (1, 3):
@@ -106,7 +107,7 @@ def test_plain_batches_get_the_same_results(kafka: KafkaLog, tmp_path: Path) -> 
     both.agree_at_the_end()
 
 
-def test_invalid_headers_get_the_same_errors(kafka: KafkaLog, tmp_path: Path) -> None:
+def test_invalid_header_errors_match_kafka(kafka: KafkaLog, tmp_path: Path) -> None:
     both = Both(kafka, tmp_path, max_message_bytes=500)
     for changes in (
         {"base_offset": 5},
@@ -125,7 +126,7 @@ def test_invalid_headers_get_the_same_errors(kafka: KafkaLog, tmp_path: Path) ->
     both.agree_at_the_end()
 
 
-def test_timestamps_get_the_same_results(kafka: KafkaLog, tmp_path: Path) -> None:
+def test_timestamp_handling_matches_kafka(kafka: KafkaLog, tmp_path: Path) -> None:
     both = Both(
         kafka, tmp_path, message_timestamp_after_max_ms=HOUR_MS, message_timestamp_before_max_ms=1_000
     )
@@ -139,7 +140,7 @@ def test_timestamps_get_the_same_results(kafka: KafkaLog, tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize("codec", [Codec.NONE, Codec.LZ4])
-def test_log_append_time_is_set_equally(kafka: KafkaLog, tmp_path: Path, codec: Codec) -> None:
+def test_log_append_time_matches_kafka(kafka: KafkaLog, tmp_path: Path, codec: Codec) -> None:
     both = Both(kafka, tmp_path, message_timestamp_type=LOG_APPEND_TIME)
     both.ms = 700
     both.agree(plain(b"a", b"b", ms=-50, compression=codec))
@@ -150,7 +151,7 @@ def test_log_append_time_is_set_equally(kafka: KafkaLog, tmp_path: Path, codec: 
 
 
 @pytest.mark.parametrize("codec", Codec)
-def test_missing_keys_on_a_compacted_topic_get_the_same_errors(
+def test_missing_key_errors_on_a_compacted_topic_match_kafka(
     kafka: KafkaLog, tmp_path: Path, codec: Codec
 ) -> None:
     both = Both(kafka, tmp_path, cleanup_policy=frozenset({"compact"}))
@@ -162,7 +163,7 @@ def test_missing_keys_on_a_compacted_topic_get_the_same_errors(
 
 
 @pytest.mark.parametrize("kind", ["gzip", "snappy", "lz4", "zstd", "uncompressed"])
-def test_recompressed_batches_are_equal(kafka: KafkaLog, tmp_path: Path, kind: str) -> None:
+def test_recompressed_batches_match_kafka(kafka: KafkaLog, tmp_path: Path, kind: str) -> None:
     both = Both(kafka, tmp_path, compression_type=kind, segment_bytes=1 << 20)
     for codec in Codec:
         both.agree(sequenced(10 * codec, count=10, compression=codec))
@@ -170,7 +171,7 @@ def test_recompressed_batches_are_equal(kafka: KafkaLog, tmp_path: Path, kind: s
     both.agree_at_the_end()
 
 
-def test_sequences_and_epochs_get_the_same_results(kafka: KafkaLog, tmp_path: Path) -> None:
+def test_sequence_and_epoch_handling_matches_kafka(kafka: KafkaLog, tmp_path: Path) -> None:
     both = Both(kafka, tmp_path)
     for sequence, epoch in (
         (5, 0),
@@ -193,7 +194,7 @@ def test_sequences_and_epochs_get_the_same_results(kafka: KafkaLog, tmp_path: Pa
     both.agree_at_the_end()
 
 
-def test_transactions_and_markers_get_the_same_results(kafka: KafkaLog, tmp_path: Path) -> None:
+def test_transaction_and_marker_handling_matches_kafka(kafka: KafkaLog, tmp_path: Path) -> None:
     both = Both(kafka, tmp_path)
 
     def marker(producer: int, epoch: int, coordinator: int, *, committed: bool, version: int) -> str:
@@ -221,7 +222,7 @@ def test_transactions_and_markers_get_the_same_results(kafka: KafkaLog, tmp_path
     both.agree_at_the_end()
 
 
-def test_random_producers_get_the_same_results(kafka: KafkaLog, tmp_path: Path) -> None:
+def test_results_for_random_producers_match_kafka(kafka: KafkaLog, tmp_path: Path) -> None:
     """Append a thousand random batches with sequences, epochs, duplicates, transactions and new segments."""
     random = Random(4)
     both = Both(kafka, tmp_path, segment_bytes=1_500, index_interval_bytes=200)

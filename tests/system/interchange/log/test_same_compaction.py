@@ -1,4 +1,4 @@
-"""Apache Kafka and Ottla keep the same batches and records when they compact the same log."""
+"""Tests that Apache Kafka and Ottla keep the same batches and records when they compact the same log."""
 
 import shutil
 from pathlib import Path
@@ -54,7 +54,7 @@ def _without_segments(lines: list[str]) -> list[str]:
     return [line for line in lines if not line.startswith("segments")]
 
 
-def test_a_log_with_all_kinds_of_batches_is_compacted_equally(tmp_path: Path, kafka: KafkaLog) -> None:
+def test_compaction_matches_kafka_for_all_kinds_of_batches(tmp_path: Path, kafka: KafkaLog) -> None:
     folder = tmp_path / "ours" / "orders-0"
     log = write_sample_log(folder)
     log.roll(at(300))
@@ -66,7 +66,9 @@ def test_a_log_with_all_kinds_of_batches_is_compacted_equally(tmp_path: Path, ka
     compact_both(folder, kafka, 0, 1_000 + 2 * HOUR_MS)
 
 
-def test_kafka_finds_offsets_by_time_after_an_empty_segment_of_ottla(tmp_path: Path, kafka: KafkaLog) -> None:
+def test_kafka_finds_offsets_by_time_after_an_empty_segment_written_by_ottla(
+    tmp_path: Path, kafka: KafkaLog
+) -> None:
     """Apache Kafka uses the modification time of an empty segment as its latest timestamp."""
     folder = tmp_path / "orders-0"
     folder.mkdir()
@@ -81,7 +83,7 @@ def test_kafka_finds_offsets_by_time_after_an_empty_segment_of_ottla(tmp_path: P
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_random_logs_are_compacted_equally(tmp_path: Path, kafka: KafkaLog, seed: int) -> None:
+def test_compaction_matches_kafka_for_random_logs(tmp_path: Path, kafka: KafkaLog, seed: int) -> None:
     """Write random records, tombstones and transactions, and compact before and after the delete horizons."""
     random = Random(seed)
     folder = tmp_path / "ours" / "orders-0"

@@ -1,4 +1,4 @@
-"""Control and check a quorum with controllers of Ottla and Apache Kafka."""
+"""Control and check a quorum of Ottla and Apache Kafka controllers."""
 
 from collections.abc import Collection, Iterator
 

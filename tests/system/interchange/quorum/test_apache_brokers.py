@@ -1,4 +1,4 @@
-"""Brokers of Apache Kafka work with three controllers of Ottla."""
+"""Tests that Apache Kafka brokers work with three Ottla controllers."""
 
 import json
 from collections.abc import Callable, Iterator
@@ -78,7 +78,7 @@ def test_kafka_tools_create_alter_reassign_elect_and_delete(
     check_alive(cluster)
 
 
-def test_a_rolling_restart_loses_no_record(cluster: OurCluster) -> None:
+def test_a_rolling_restart_does_not_lose_records(cluster: OurCluster) -> None:
     orders = Replicated(cluster.bootstrap, "rolled-over")
     orders.create(min_insync_replicas="2")
     with Traffic(orders) as traffic:
@@ -90,7 +90,7 @@ def test_a_rolling_restart_loses_no_record(cluster: OurCluster) -> None:
     check_alive(cluster)
 
 
-def test_killing_leaders_loses_and_duplicates_no_record(cluster: OurCluster) -> None:
+def test_killing_leaders_does_not_lose_or_duplicate_records(cluster: OurCluster) -> None:
     orders = Replicated(cluster.bootstrap, "survivors")
     orders.create(min_insync_replicas="2")
     check_killed_leaders(orders, cluster)

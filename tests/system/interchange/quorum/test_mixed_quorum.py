@@ -1,4 +1,5 @@
-"""Controllers of Ottla and Apache Kafka form one quorum: both can be active, and their logs are equal."""
+"""Tests for a quorum of Ottla and Apache Kafka controllers: either kind can be active, and their logs are
+identical."""
 
 from pathlib import Path
 
@@ -16,13 +17,13 @@ pytestmark = pytest.mark.needs("kafka")
 
 
 @pytest.mark.parametrize("release", [RELEASES[0], RELEASES[-1]])
-def test_controllers_of_both_implementations_become_active(tmp_path: Path, release: str) -> None:
+def test_controllers_from_both_implementations_become_active(tmp_path: Path, release: str) -> None:
     mixed(tmp_path, apache={103}, release=release)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("apache", [{103}, {102, 103}], ids=["one-apache", "two-apache"])
-def test_killing_leaders_loses_no_record_and_stops_no_other_node(tmp_path: Path, apache: set[int]) -> None:
+def test_killing_leaders_does_not_lose_records_or_stop_other_nodes(tmp_path: Path, apache: set[int]) -> None:
     mixed(tmp_path, apache, kills_leaders=True)
 
 

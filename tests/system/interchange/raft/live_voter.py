@@ -1,4 +1,4 @@
-"""Ottla's raft core with real sockets and a log in memory, for quorums with Apache Kafka's controllers."""
+"""Ottla's Raft core with real sockets and an in-memory log, for quorums with Apache Kafka controllers."""
 
 import asyncio
 import time

@@ -1,4 +1,5 @@
-"""Controllers of Ottla and Apache Kafka join each other's dynamic quorums, vote and can be removed."""
+"""Tests that Ottla and Apache Kafka controllers can join each other's dynamic quorums, vote and be
+removed."""
 
 import asyncio
 from pathlib import Path
@@ -20,7 +21,7 @@ from tests.system.interchange.raft.metadata_files import log_batches
 pytestmark = pytest.mark.needs("kafka")
 
 
-def test_a_controller_of_ottla_joins_a_quorum_of_kafka_and_is_removed(tmp_path: Path) -> None:
+def test_an_ottla_controller_joins_a_kafka_quorum_and_is_removed(tmp_path: Path) -> None:
     asyncio.run(asyncio.wait_for(_join(tmp_path), 120))
 
 
@@ -57,7 +58,7 @@ async def _join(directory: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_controller_of_kafka_joins_a_quorum_of_ottla(tmp_path: Path) -> None:
+def test_a_kafka_controller_joins_an_ottla_quorum(tmp_path: Path) -> None:
     asyncio.run(asyncio.wait_for(_be_joined(tmp_path), 120))
 
 

@@ -1,4 +1,5 @@
-"""Ottla reads and writes the same metadata files as Apache Kafka, whose tools can read Ottla's files."""
+"""Tests that Ottla reads and writes the same metadata files as Apache Kafka, and that Kafka's tools can read
+them."""
 
 from pathlib import Path
 
@@ -30,7 +31,7 @@ def stopped_node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPa
     return node
 
 
-def test_batches_of_a_kafka_log_are_rebuilt_byte_for_byte(stopped_node: ApacheKafka) -> None:
+def test_kafka_log_batches_are_rebuilt_byte_for_byte(stopped_node: ApacheKafka) -> None:
     batches = log_batches(stopped_node.data)
     assert len(batches) > 3
     assert batches[0].is_control
@@ -38,7 +39,7 @@ def test_batches_of_a_kafka_log_are_rebuilt_byte_for_byte(stopped_node: ApacheKa
         assert rebuilt(batch) == bytes(batch.data)
 
 
-def test_records_of_kafka_can_be_applied_to_a_metadata_image(stopped_node: ApacheKafka) -> None:
+def test_kafka_records_can_be_applied_to_a_metadata_image(stopped_node: ApacheKafka) -> None:
     image = EMPTY
     for batch in log_batches(stopped_node.data):
         for record in [] if batch.is_control else read_metadata_records(batch):
@@ -47,14 +48,14 @@ def test_records_of_kafka_can_be_applied_to_a_metadata_image(stopped_node: Apach
     assert [broker.id for broker in image.brokers.sorted()] == [1]
 
 
-def test_the_quorum_state_of_kafka_is_rewritten_byte_for_byte(stopped_node: ApacheKafka) -> None:
+def test_the_kafka_quorum_state_is_rewritten_byte_for_byte(stopped_node: ApacheKafka) -> None:
     content = (stopped_node.data / PARTITION / "quorum-state").read_bytes()
     state = decode_quorum_state(content)
     assert state.leader_id == 1
     assert encode_quorum_state(state, 0 if stopped_node.static_voter else 1, [1]) == content
 
 
-def test_checkpoints_of_kafka_are_rebuilt_byte_for_byte(stopped_node: ApacheKafka) -> None:
+def test_kafka_checkpoints_are_rebuilt_byte_for_byte(stopped_node: ApacheKafka) -> None:
     checkpoints = sorted(stopped_node.data.rglob("*.checkpoint"))
     assert stopped_node.data / PARTITION / snapshot_name(BOOTSTRAP_SNAPSHOT) in checkpoints
     for checkpoint in checkpoints:
@@ -74,7 +75,7 @@ def test_voters_are_read_from_a_kafka_log(stopped_node: ApacheKafka) -> None:
     assert history.last_offset >= 0
 
 
-def test_the_kafka_dump_tool_reads_a_log_of_ottla(tmp_path: Path) -> None:
+def test_the_kafka_dump_tool_reads_an_ottla_log(tmp_path: Path) -> None:
     replica = ReplicaInMemory()
     replica.start()
     replica.propose(FeatureLevelRecord(name="metadata.version", feature_level=25))
@@ -92,7 +93,7 @@ def test_the_kafka_dump_tool_reads_a_log_of_ottla(tmp_path: Path) -> None:
     )
 
 
-def test_the_kafka_dump_tool_reads_a_snapshot_of_ottla(tmp_path: Path) -> None:
+def test_the_kafka_dump_tool_reads_an_ottla_snapshot(tmp_path: Path) -> None:
     snapshot = EpochAndOffset(epoch=3, offset=40)
     path = tmp_path / snapshot_name(snapshot)
     level = FeatureLevelRecord(name="metadata.version", feature_level=25)

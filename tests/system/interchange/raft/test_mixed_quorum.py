@@ -1,4 +1,4 @@
-"""A controller of Apache Kafka and a voter of Ottla follow each other, and their logs are equal."""
+"""Tests that an Apache Kafka controller and an Ottla voter can follow each other and keep identical logs."""
 
 import asyncio
 from pathlib import Path

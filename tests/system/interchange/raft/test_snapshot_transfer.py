@@ -1,4 +1,4 @@
-"""Controllers of Apache Kafka and Ottla fetch each other's snapshots."""
+"""Tests that Apache Kafka and Ottla controllers fetch each other's snapshots."""
 
 import asyncio
 from pathlib import Path
@@ -24,7 +24,7 @@ from tests.system.interchange.raft.test_mixed_quorum import controller
 pytestmark = pytest.mark.needs("kafka")
 
 
-def test_an_observer_of_ottla_fetches_a_snapshot_from_kafka(tmp_path: Path) -> None:
+def test_an_ottla_observer_fetches_a_snapshot_from_kafka(tmp_path: Path) -> None:
     asyncio.run(asyncio.wait_for(_observe(tmp_path), 120))
 
 
@@ -56,7 +56,7 @@ def _describe(theirs: ApacheKafka) -> str:
 
 
 @pytest.mark.slow
-def test_a_follower_of_kafka_fetches_ottlas_snapshot(tmp_path: Path) -> None:
+def test_a_kafka_follower_fetches_a_snapshot_from_ottla(tmp_path: Path) -> None:
     asyncio.run(asyncio.wait_for(_lead_with_a_snapshot(tmp_path), 120))
 
 

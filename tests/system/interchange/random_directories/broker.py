@@ -1,4 +1,4 @@
-"""Requests that librdkafka can't send, or not for all partitions at once."""
+"""Requests that librdkafka can't send at all, or can't send for all partitions at once."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any

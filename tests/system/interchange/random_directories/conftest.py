@@ -1,4 +1,4 @@
-"""The seeds, and one JVM for all of them."""
+"""Fixtures for the seeds and the JVM that they share."""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Requests of members of consumer, share and streams groups."""
+"""Requests from consumer, share and streams group members."""
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Random requests of applications and an administrator to one broker. The same seed repeats them."""
+"""Random application and admin requests to one broker. The same seed produces the same requests."""
 
 import time
 from collections.abc import Callable

@@ -1,4 +1,5 @@
-"""All that a broker serves from its directory as one dictionary, and the differences between two of them."""
+"""Collect everything that a broker serves from its directory into a dictionary, and diff two such
+dictionaries."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple

@@ -1,4 +1,5 @@
-"""Apache Kafka and Ottla recover the same from a random directory, no matter which of them wrote it."""
+"""Tests that Apache Kafka and Ottla recover the same data from a random directory, whichever of them wrote
+it."""
 
 from pathlib import Path
 from tempfile import TemporaryDirectory

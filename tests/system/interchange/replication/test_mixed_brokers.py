@@ -1,4 +1,4 @@
-"""Brokers of Ottla and Apache Kafka replicate from each other, with Apache Kafka's controllers."""
+"""Tests that Ottla and Apache Kafka brokers replicate from each other under Apache Kafka controllers."""
 
 from pathlib import Path
 
@@ -18,9 +18,7 @@ SHORT_SESSIONS = {"broker.session.timeout.ms": "3000", "broker.heartbeat.interva
 
 
 @each_release
-def test_brokers_of_both_implementations_lead_and_follow_with_equal_logs(
-    tmp_path: Path, release: str
-) -> None:
+def test_both_implementations_lead_and_follow_with_identical_logs(tmp_path: Path, release: str) -> None:
     with our_cluster(
         tmp_path,
         controllers=1,
@@ -45,7 +43,7 @@ def test_brokers_of_both_implementations_lead_and_follow_with_equal_logs(
 
 @pytest.mark.slow
 @pytest.mark.alone  # its five JVMs starve other tests
-def test_killing_leaders_of_both_implementations_loses_no_record(tmp_path: Path) -> None:
+def test_killing_leaders_of_either_implementation_does_not_lose_records(tmp_path: Path) -> None:
     """Run one broker of Ottla with brokers of Apache Kafka, and kill the leaders of both alternately."""
     apache = {APACHE, ANOTHER, *CONTROLLERS}
     properties = {"initial.broker.registration.timeout.ms": "300000", **SHORT_SESSIONS}

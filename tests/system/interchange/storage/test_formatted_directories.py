@@ -1,4 +1,4 @@
-"""Ottla and Apache Kafka start on directories that the other one has formatted."""
+"""Tests that Ottla and Apache Kafka each start on directories that the other formatted."""
 
 import re
 from pathlib import Path
@@ -74,7 +74,7 @@ def test_ottla_starts_on_a_directory_formatted_by_apache_kafka(
     assert (bootstrap.metadata_version, len(bootstrap.records)) == (level, 6)
 
 
-def test_both_format_commands_print_the_same_and_detect_formatted_directories(tmp_path: Path) -> None:
+def test_both_format_commands_print_the_same_output_and_detect_formatted_directories(tmp_path: Path) -> None:
     ours = ApacheKafka(tmp_path / "ours", static_voter=True)
     theirs = ApacheKafka(tmp_path / "theirs", static_voter=True)
     ours_config, theirs_config = ours.configure(), theirs.configure()

@@ -1,4 +1,5 @@
-"""Transactions are atomic if coordinator and partitions run on different systems and brokers are killed."""
+"""Tests that transactions stay atomic when the coordinator and partitions run on different systems and
+brokers are killed."""
 
 from collections import Counter
 from functools import partial

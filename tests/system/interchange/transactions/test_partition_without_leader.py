@@ -1,4 +1,4 @@
-"""A transaction ends while one of its partitions has no leader. Apache Kafka skips the marker."""
+"""Tests for ending a transaction while one of its partitions has no leader. Apache Kafka skips the marker."""
 
 import asyncio
 from contextlib import nullcontext

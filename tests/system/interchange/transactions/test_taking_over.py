@@ -1,4 +1,4 @@
-"""Apache Kafka and Ottla continue each other's transactions in every state."""
+"""Tests that Apache Kafka and Ottla take over each other's transactions in every state."""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,1 +1,1 @@
-"""Tests and programs that run in Windows' Python, with an installed Ottla and `pytest --noconftest`."""
+"""Tests and programs that run on Windows Python, with an installed Ottla and `pytest --noconftest`."""

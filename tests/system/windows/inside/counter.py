@@ -1,4 +1,4 @@
-"""Counts the records of each key. The variable SETTINGS has the application's settings as JSON."""
+"""Count records per key. The SETTINGS variable holds the application's settings as JSON."""
 
 import json
 import os

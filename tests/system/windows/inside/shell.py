@@ -1,6 +1,6 @@
-"""Runs many `ottla` commands in one process, because each start of Python is slow under Wine.
+"""Run many `ottla` commands in one process, because Python starts slowly under Wine.
 
-Each line of input has the arguments as JSON. The response has the exit code, the output and the errors.
+Each input line holds the arguments as JSON. The response contains the exit code, the output and the errors.
 """
 
 import json

@@ -1,4 +1,4 @@
-"""The clients on Windows. `test_applications.py` starts the broker, and sets the variables."""
+"""Tests for the clients on Windows. `test_applications.py` starts the broker and sets the variables."""
 
 import asyncio
 import os
@@ -54,7 +54,7 @@ def get(path: str) -> bytes:
 
 
 @pytest.mark.parametrize("codec", ["none", "gzip", "snappy", "lz4", "zstd"])
-def test_a_large_record_is_read_as_it_was_written(codec: str, topic: str) -> None:
+def test_a_large_record_survives_a_round_trip(codec: str, topic: str) -> None:
     value = os.urandom(500_000)
     send(topic, value, compression_type=codec)
     assert first_value(topic) == value
@@ -78,7 +78,7 @@ def test_only_a_committed_transaction_is_read(topic: str) -> None:
         (Protobuf, (Duration,), Duration(seconds=7)),
     ],
 )
-def test_a_value_with_a_schema_is_read_as_it_was_written(
+def test_a_value_with_a_schema_survives_a_round_trip(
     serde: Any, arguments: tuple[object, ...], value: object, topic: str
 ) -> None:
     typed = Topic(topic, value=serde(SchemaRegistry(os.environ["REGISTRY"]), *arguments))

@@ -1,4 +1,4 @@
-"""Authentication on Windows. `test_applications.py` starts the broker, and sets the variables."""
+"""Tests for authentication on Windows. `test_applications.py` starts the broker and sets the variables."""
 
 import os
 from pathlib import Path
@@ -17,7 +17,7 @@ def send(**settings: Any) -> None:
 
 
 @pytest.mark.parametrize("suffix", ["pem", "p12", "jks"])
-def test_a_key_store_authenticates(suffix: str) -> None:
+def test_a_client_authenticates_with_a_key_store(suffix: str) -> None:
     send(
         bootstrap_servers=os.environ["TLS"],
         security_protocol="SSL",
@@ -27,7 +27,7 @@ def test_a_key_store_authenticates(suffix: str) -> None:
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"])
-def test_a_sasl_mechanism_authenticates(mechanism: str) -> None:
+def test_a_client_authenticates_with_a_sasl_mechanism(mechanism: str) -> None:
     password = {"sasl_username": "ana", "sasl_password": "secret"}
     login = {"sasl_oauth_token": os.environ["TOKEN"]} if mechanism == "OAUTHBEARER" else password
     send(

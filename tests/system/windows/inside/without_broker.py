@@ -1,4 +1,5 @@
-"""What works on Windows without a broker. GitHub's job `windows` runs this file, and so does Wine."""
+"""Tests for features that work on Windows without a broker. This file runs in GitHub's `windows` job and
+under Wine."""
 
 import math
 import shutil
@@ -66,18 +67,18 @@ def test_a_store_is_deleted_only_after_it_is_closed(tmp_path: Path) -> None:
     assert delete_if_unused(tmp_path / "0_0", math.inf)
 
 
-def test_lmdb_does_not_take_the_size_of_its_map_from_the_disk(tmp_path: Path) -> None:
+def test_lmdb_does_not_preallocate_its_map_size_on_disk(tmp_path: Path) -> None:
     free_bytes = shutil.disk_usage(tmp_path).free
     with closing(DiskState(tmp_path / "0_0", STORES)):
         assert free_bytes - shutil.disk_usage(tmp_path).free < 10**10
 
 
-def test_a_pool_of_processes_is_refused() -> None:
+def test_a_process_pool_is_rejected() -> None:
     with pytest.raises(UnusableSetting, match="start the program several times"):
         App("pool").run(processes=2)
 
 
-def test_a_key_that_is_not_in_a_file_is_loaded(tmp_path: Path) -> None:
+def test_an_inline_private_key_is_loaded(tmp_path: Path) -> None:
     assert run(["certificates", str(tmp_path), "node", "localhost"]) == 0
     pem = (tmp_path / "node.pem").read_text()
     client_context(TlsSettings(keystore_key=pem, keystore_certificate_chain=pem))
@@ -142,7 +143,7 @@ if __name__ == "__main__":
 
 
 @pytest.mark.parametrize("name", OWN_MODULES | TOOL_MODULES)
-def test_a_command_has_its_help_or_is_refused(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_each_command_prints_its_help_or_is_rejected(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     run([name, "--help"])
     output = "".join(capsys.readouterr())
     assert "The Python package" not in output
@@ -150,14 +151,16 @@ def test_a_command_has_its_help_or_is_refused(name: str, capsys: pytest.CaptureF
 
 
 @pytest.mark.parametrize("line", ["start", "server-start a", "run-class kafka.Kafka a", "connect start"])
-def test_a_node_or_worker_is_refused_in_one_line(line: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_starting_a_node_or_worker_fails_with_a_one_line_error(
+    line: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(line.split()) == 1
     [error] = capsys.readouterr().err.splitlines()
     assert error.endswith(REFUSAL)
 
 
 @pytest.mark.parametrize("fixture", ["kafka", "kafka_process"])
-def test_the_test_broker_is_refused(fixture: str, request: pytest.FixtureRequest) -> None:
+def test_the_test_broker_is_rejected(fixture: str, request: pytest.FixtureRequest) -> None:
     with pytest.raises(pytest.fail.Exception, match=f"^The test broker {REFUSAL}$"):
         request.getfixturevalue(fixture)
 
@@ -168,7 +171,7 @@ def test_a_suggested_command_runs_in_the_shell() -> None:
 
 
 @pytest.mark.parametrize("name", ['a"b', "$(exit)", "%PATH%", "a`b", "a\nb"])
-def test_a_suggested_command_has_nothing_that_a_shell_would_interpret(name: str) -> None:
+def test_a_suggested_command_contains_no_shell_metacharacters(name: str) -> None:
     assert name not in portable_command("groups", name)
 
 
