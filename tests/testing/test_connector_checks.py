@@ -71,7 +71,7 @@ def test_a_correct_source_passes(source: type[Source]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("error", "text"), [(1, "so it loses 2"), (-1, "although it has can_resume_exactly")]
+    ("error", "text"), [(1, "so it lost 2"), (-1, "although it sets can_resume_exactly")]
 )
 def test_an_off_by_one_offset_is_detected(error: int, text: str) -> None:
     with pytest.raises(AssertionError, match=text):
@@ -79,7 +79,7 @@ def test_an_off_by_one_offset_is_detected(error: int, text: str) -> None:
 
 
 def test_acknowledging_before_the_record_is_durable_is_detected() -> None:
-    with pytest.raises(AssertionError, match="so it loses 1"):
+    with pytest.raises(AssertionError, match="so it lost 1"):
         check_source(Subscriber, lambda: filled(acknowledges_early=True), [1, 2, 3])
 
 
@@ -125,7 +125,7 @@ def test_a_sink_that_does_not_flush_is_detected() -> None:
 
 
 def test_incorrect_stored_offsets_are_detected() -> None:
-    with pytest.raises(AssertionError, match="although the sink has `stored_offsets`"):
+    with pytest.raises(AssertionError, match="although the sink overrides `stored_offsets`"):
         check_sink(Forgetful, filled, ["a", "b"], lambda: TARGET)
 
 
@@ -155,7 +155,7 @@ def test_a_sink_that_saves_only_on_close_is_detected() -> None:
         return [each for each in TARGET if " " not in each]
 
     check_sink(SavingAtClose, filled, ["a", "b"], target, kill=False)
-    with pytest.raises(AssertionError, match="although the sink has `stored_offsets`"):
+    with pytest.raises(AssertionError, match="although the sink overrides `stored_offsets`"):
         check_sink(SavingAtClose, filled, ["a", "b"], target)
 
 

@@ -66,7 +66,7 @@ def test_a_read_error_names_the_missing_topic(kafka: Kafka) -> None:
 @pytest.mark.parametrize(("value", "key"), [("text", None), (1, None), ([b"a"], None), (b"a", "key")])
 def test_only_bytes_can_be_produced(kafka: Kafka, kafka_topic: str, value: Any, key: Any) -> None:
     with pytest.raises(
-        TypeError, match=r"Keys and values are bytes, like b'text' or 'text'\.encode\(\), not"
+        TypeError, match=r"Keys and values must be bytes, like b'text' or 'text'\.encode\(\), not"
     ):
         kafka.produce(kafka_topic, value, key=key)
 

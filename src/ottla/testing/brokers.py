@@ -117,7 +117,7 @@ def broker_process(**config: Setting) -> Iterator[Kafka]:
             host, _, port = ready.result().rpartition(":")
             yield Kafka(host, int(port), loop)
             if process.poll() is not None:
-                raise RuntimeError(f"The broker has exited with code {process.returncode}.")
+                raise RuntimeError(f"The broker exited with code {process.returncode}.")
         finally:
             loop.close()
             process.terminate()

@@ -230,7 +230,9 @@ async def _encoded(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[
     if isinstance(topic, str):
         for field in (key, value):
             if not isinstance(field, bytes | None):
-                raise TypeError(f"Keys and values are bytes, like b'text' or 'text'.encode(), not {field!r}.")
+                raise TypeError(
+                    f"Keys and values must be bytes, like b'text' or 'text'.encode(), not {field!r}."
+                )
         return value, key
 
     await topic.register()

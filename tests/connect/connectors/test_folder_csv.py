@@ -84,7 +84,7 @@ def test_the_error_for_an_overlong_skipped_line_names_the_limit(tmp_path: Path) 
     [
         ({"csv.first.row.as.header": "false"}, "csv.columns is required"),
         ({"csv.columns": "patient,bed"}, "csv.first.row.as.header=false"),
-        (NO_HEADER | {"csv.columns": "bed,bed"}, "different"),
+        (NO_HEADER | {"csv.columns": "bed,bed"}, "unique"),
         (NO_HEADER | {"csv.columns": "bed,,ward"}, "empty"),
         ({"csv.null.field.indicator": "EMPTY_QUOTES"}, "NEITHER, BOTH"),
         ({"csv.skip.lines": "-1"}, "at least 0"),

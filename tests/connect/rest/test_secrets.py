@@ -165,7 +165,7 @@ def test_an_undeclared_setting_is_preserved_until_the_plugin_changes() -> None:
     secrets = Secrets(STORED | {"file": "tiger"}, PLUGINS)
     given = secrets.redacted() | {"host": "new.example", "pin": "new"}
     assert secrets.restore(given)["file"] == "tiger"
-    with pytest.raises(ConfigException, match="file must be given again"):
+    with pytest.raises(ConfigException, match="file must be provided again"):
         secrets.restore(given | {"connector.class": "FileStreamSource"})
 
 
@@ -191,7 +191,7 @@ def test_a_salt_in_a_setting_name_is_treated_as_a_secret() -> None:
     secrets = Secrets(stored, PLUGINS)
     assert "pepper" not in repr([secrets.redacted(), secrets.redact_task(stored), secrets.scrub(str(stored))])
     assert secrets.restore(secrets.redacted()) == stored
-    with pytest.raises(ConfigException, match=r"given again(?!.*pepper)"):
+    with pytest.raises(ConfigException, match=r"provided again(?!.*pepper)"):
         secrets.restore(dict.fromkeys(secrets.redacted(), "other"))
     patch = dict.fromkeys(stored, "other")
     assert secrets.restore(secrets.redacted() | patch) == patch

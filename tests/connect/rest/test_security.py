@@ -34,7 +34,7 @@ def login_of(properties: dict[str, str]) -> object:
         pytest.param(KERBEROS, "The cluster requires authentication", marks=pytest.mark.needs("gssapi")),
         ({"listeners": "localhost:8083"}, "must have the form http://HOST:PORT"),
         ({"listeners": ""}, "Specify an address"),
-        ({"rest.extension.classes": "com.example.Guard"}, "The only extension is"),
+        ({"rest.extension.classes": "com.example.Guard"}, "The only supported extension is"),
         ({"rest.extension.classes": BASIC_AUTH}, "needs a JAAS file"),
         ({"rest.password.file": "/no/such/file"}, "can't be read"),
     ],

@@ -50,7 +50,7 @@ def test_two_workers_cannot_share_a_file(tmp_path: Path) -> None:
         async with OffsetStore(FileLog(tmp_path / "offsets")).reading():
             await store_and_load(tmp_path / "offsets")
 
-    with pytest.raises(ConnectError, match="Another worker uses"):
+    with pytest.raises(ConnectError, match="Another worker is using"):
         asyncio.run(story())
 
 

@@ -63,14 +63,14 @@ def test_a_policy_allows_only_its_listed_settings(policy: str, allowed: list[str
     ],
 )
 def test_a_connector_that_changes_the_connection_needs_its_own_credentials(overrides: dict[str, str]) -> None:
-    with pytest.raises(ConfigException, match="can't use the login of the worker"):
+    with pytest.raises(ConfigException, match="can't use the worker's credentials"):
         admin(overrides, LOGIN)
     assert "secret" not in str(admin({**overrides, "sasl.jaas.config": OWN_LOGIN}, LOGIN))
 
 
 def test_a_connector_cannot_use_the_worker_kerberos_ticket_elsewhere() -> None:
     jaas = "Krb5LoginModule required useTicketCache=true;"
-    with pytest.raises(ConfigException, match="can't use the login of the worker"):
+    with pytest.raises(ConfigException, match="can't use the worker's credentials"):
         admin({"bootstrap.servers": "thief:1", "security.protocol": "SASL_SSL", "sasl.jaas.config": jaas})
 
 

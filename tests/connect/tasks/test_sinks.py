@@ -107,7 +107,7 @@ async def test_an_invalid_record_fails_the_task_and_the_commit_stops_before_it(
     kafka.produce(kafka_topic, b"a", value, b"c")
     with pytest.raises(ConnectError) as caught:
         await runner(kafka.bootstrap, Choosy(), keys_of(kafka_topic)).run()
-    assert f"The record at offset 1 of topic {kafka_topic}, partition 0, has failed in {stage}" in str(
+    assert f"The record at offset 1 of topic {kafka_topic}, partition 0, failed in {stage}" in str(
         caught.value
     )
     assert value.decode() not in str(caught.value)
@@ -179,7 +179,7 @@ async def test_a_record_is_not_committed_if_its_dead_letter_is_rejected(
         **TOLERANT,
         "errors.deadletterqueue.topic.name": kafka.topic(cleanup_policy="compact"),
     }
-    with pytest.raises(ConnectError, match="refuses its dead letter"):
+    with pytest.raises(ConnectError, match="rejected its dead letter"):
         await runner(kafka.bootstrap, Collector(), keys).run()
     assert await committed(kafka, kafka_topic) is None
 

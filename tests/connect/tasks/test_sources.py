@@ -175,8 +175,9 @@ async def test_an_invalid_record_fails_the_task_with_its_offset_stage_and_fix(
     with pytest.raises(ConnectError) as caught:
         await delivery.runner(Lines().of(kafka_topic, ["a", "wrong secret", "c"])).run()
     assert str(caught.value).startswith(
-        'The record at offset {"line":2} of source partition {"file":"a"} has failed in VALUE_CONVERTER '
-        "(task_plugins.Text): It is no text. Check that value.converter fits the values. To continue"
+        'The record at offset {"line":2} of source partition {"file":"a"} failed in VALUE_CONVERTER '
+        "(task_plugins.Text): It is no text. Check that value.converter matches the format of the values. "
+        "To continue"
     )
     expected = ([], None) if delivery.is_exact else (["a"], 1)
     assert (await values(kafka, kafka_topic), await delivery.line()) == expected
@@ -421,7 +422,7 @@ async def test_a_task_fails_instead_of_waiting_for_a_partition_that_is_gone(
         await admin.delete_topics([topic])
         await admin.create_topic(topic, 1, 1)
     source.records.append(line(topic, "b", 2).replace(partition=1))
-    with pytest.raises(ConnectError, match="created again with fewer partitions"):
+    with pytest.raises(ConnectError, match="recreated with fewer partitions"):
         await run
 
 

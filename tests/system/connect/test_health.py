@@ -28,7 +28,7 @@ def test_a_worker_is_healthy_while_its_topics_exist(tmp_path: Path, kafka: Kafka
             worker.expect(lambda: run(["health"]), equals=0)
             admin.delete_topics([topic])
             worker.expect(lambda: run(["health"]), equals=1)
-            assert f"The topic {topic} does not exist. Create it again" in worker.log
+            assert f"The topic {topic} does not exist. Recreate it" in worker.log
             admin.create_topic(topic, 2, 1, configs={"cleanup.policy": "compact"})
 
 

@@ -68,8 +68,8 @@ def test_a_worker_starts_tasks_even_when_its_output_is_full(kafka: Kafka, tmp_pa
     [
         ("raises", "ValueError (ill.py, line"),
         ("exits", "SystemExit"),
-        ("vanishes", "exit code 3"),
-        ("forks", "exit code 4"),
+        ("vanishes", "exited with code 3"),
+        ("forks", "exited with code 4"),
         ("crashes", "signal 11"),
         ("leaks", "more memory than task.memory.max.bytes"),
     ],

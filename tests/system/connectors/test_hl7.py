@@ -136,6 +136,7 @@ def test_a_slow_channel_is_not_stuck_and_neither_duplicates_messages_nor_leaks_n
     assert received == list(range(50))
     assert "Quixote" not in shown
     assert "is stuck" not in shown
+    assert "has been stuck" not in shown
 
 
 @pytest.mark.parametrize("exactly_once", ["disabled", pytest.param("enabled", marks=pytest.mark.slow)])

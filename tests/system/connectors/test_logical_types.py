@@ -160,7 +160,7 @@ def test_records_are_partitioned_by_day_and_a_time_without_a_date_is_invalid(
             row.write(S3SinkConnector, config)
             assert list(tmp_path.glob(f"{name}/topics/test/year=2026/month=03/day=01/*")), name
         elif isinstance(meaning, time | timedelta) or name == "time_year":
-            with pytest.raises(DataError, match=f"The field {name} must have a date"):
+            with pytest.raises(DataError, match=f"The field {name} must contain a date"):
                 row.write(S3SinkConnector, config)
 
 

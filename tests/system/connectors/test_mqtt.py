@@ -182,7 +182,7 @@ def test_the_source_resubscribes_when_the_server_loses_the_session(
         with Device(server.port) as device:
             device.publish(name, [b"72"])
         assert values(source, 1) == [b"72"]
-    assert f"has lost the session {name}" in caplog.text
+    assert f"lost the session {name}" in caplog.text
 
 
 @VERSIONS
@@ -247,8 +247,8 @@ def test_messages_are_delivered_with_tls_and_authentication(secured: Keys, name:
         ({"mqtt.password": "wrong"}, "Check mqtt.username and mqtt.password"),
         ({"mqtt.password": "wrong", "mqtt.version": "5"}, "Check mqtt.username and mqtt.password"),
         ({"mqtt.ssl.trust.store.path": ""}, "certificate that is not trusted"),
-        ({"mqtt.version": "5"}, "Check the permissions"),
-        ({"mqtt.version": "5", "mqtt.qos": 2}, "Check the permissions"),
+        ({"mqtt.version": "5"}, "Check the user's permissions"),
+        ({"mqtt.version": "5", "mqtt.qos": 2}, "Check the user's permissions"),
     ],
 )
 def test_a_rejection_says_what_to_check(secured: Keys, keys: Keys, advice: str) -> None:

@@ -94,7 +94,7 @@ def test_a_role_is_assumed_through_the_proxy_and_renewed_before_it_expires(
     with WebServer(answer) as proxy:
         keys = {"s3.bucket.name": "b", "store.url": "http://s3.invalid", "s3.proxy.url": proxy.url}
         keys |= role_at("http://sts.invalid") | {"aws.sts.role.external.id": "ward-7"}
-        with pytest.raises(ConnectError, match="refuses to write"):
+        with pytest.raises(ConnectError, match="rejected a request to write"):
             SinkDriver(S3SinkConnector, keys, timeout_ms=60_000)
     assert "Credential=worker/" in proxy.calls[0].headers["Authorization"]
     assert b"ExternalId=ward-7" in proxy.calls[0].body

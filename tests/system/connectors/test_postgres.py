@@ -193,7 +193,7 @@ def test_patterns_that_match_no_column_are_logged(
     with streaming(
         database, column_mask_with_2_chars="public.beds.bpm", column_exclude_list="public.later.a"
     ):
-        assert "match no SCHEMA.TABLE.COLUMN of a captured table: public.later.a\n" in caplog.text
+        assert "don't match any SCHEMA.TABLE.COLUMN in a captured table: public.later.a\n" in caplog.text
 
 
 @pytest.mark.parametrize("pattern", ["bpm", "beds.bpm", "db.public.beds.bpm"])
@@ -443,7 +443,7 @@ def test_a_gap_in_the_changes_fails_the_task(database: Database, is_created_agai
         database.execute("delete from beds")
         if is_created_again:
             database.execute("select pg_create_logical_replication_slot(%s, 'pgoutput')", database.name)
-        advice = "keep the slot" if is_created_again else "To start anew"
+        advice = "keep the slot" if is_created_again else "To start over"
         with pytest.raises(ConnectError, match=rf"{advice}.* sinks have no lag, and empty"):
             source.read(1)
 
@@ -557,7 +557,7 @@ def test_a_dropped_publication_counts_as_a_gap(database: Database) -> None:
     with streaming(database) as source:
         source.restart()
         database.execute("drop publication dbz_publication")
-        with pytest.raises(ConnectError, match=r"publication .* To start anew"):
+        with pytest.raises(ConnectError, match=r"publication .* To start over"):
             source.read()
 
 
@@ -578,7 +578,7 @@ def test_a_table_with_a_deferrable_key_is_logged(
 ) -> None:
     database.execute("create table beds (id int primary key deferrable)")
     with streaming(database):
-        assert "refuses updates and deletes" in caplog.text
+        assert "rejects updates and deletes" in caplog.text
 
 
 def test_a_snapshot_of_a_newly_added_table_resumes_without_affecting_other_tables(database: Database) -> None:

@@ -197,7 +197,7 @@ def test_the_status_shows_a_snapshot_while_it_runs(database: Database) -> None:
     database.execute("analyze t")
     with capture(database, max_batch_size=3) as source:
         source.read(1)
-        assert source.activity == "A snapshot reads table 1 of 1, public.t: 2 of about 5 rows so far."
+        assert source.activity == "A snapshot is reading table 1 of 1, public.t: 2 of about 5 rows so far."
         source.read()
         assert source.activity is None
 

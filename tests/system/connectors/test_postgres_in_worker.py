@@ -138,7 +138,9 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
     worker.expect(lambda: "new column dose" in worker.tasks("orders")[0].get("trace", ""))
     with urlopen(f"{worker.url}/metrics") as metrics:
         assert re.search(r'task_warning{.*warning=".*public.orders.*} 1', metrics.read().decode())
-    assert "captures no table public.order." in ottla("snapshot", "orders", "public.order", "--yes")
+    assert "does not capture a table named public.order." in ottla(
+        "snapshot", "orders", "public.order", "--yes"
+    )
     assert "warnings will clear" in ottla("dismiss", "orders")
     worker.expect(
         lambda: [(task["state"], task.get("trace")) for task in worker.tasks("orders")],

@@ -60,7 +60,7 @@ def test_an_admin_managed_publication_triggers_a_warning_and_is_not_modified(
     database.execute(f"{table}; create publication dbz_publication")
     with streaming(database, **keys) as source:
         assert database.execute("select from pg_publication_tables") == []
-        assert "public.beds is not captured, because the publication lacks it" in (source.warning or "")
+        assert "public.beds is not captured, because it is not in the publication" in (source.warning or "")
 
 
 @pytest.mark.parametrize("content", ["all tables", "tables in schema public", "table beds", "table beds_1"])
@@ -144,7 +144,7 @@ def test_the_status_lists_each_included_name_that_matches_nothing(
 ) -> None:
     database.execute(BEDS)
     with streaming(database, **{key: f"beds,{valid},public.bed"}) as source:
-        assert f"{key} match no table: beds, public.bed." in (source.warning or "")
+        assert f"{key} don't match any table: beds, public.bed." in (source.warning or "")
 
 
 @pytest.mark.parametrize(
@@ -154,4 +154,4 @@ def test_an_exclusion_that_matches_nothing_is_only_logged(
     database: Database, caplog: pytest.LogCaptureFixture, key: str, valid: str
 ) -> None:
     with streaming(database, **{key: f"{valid},.*_tmp"}) as source:
-        assert (f"{key} match no table: .*_tmp." in caplog.text, source.warning) == (True, None)
+        assert (f"{key} don't match any table: .*_tmp." in caplog.text, source.warning) == (True, None)

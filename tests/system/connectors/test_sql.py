@@ -133,7 +133,10 @@ def test_the_source_continues_after_a_lost_connection(database: Database) -> Non
 def test_a_query_cannot_write(database: Database) -> None:
     database.execute(RESULTS)
     keys = {"query": "select setval('results_id_seq', 9) id", "topic_prefix": "t"}
-    with source_of(database, "bulk", **keys) as source, pytest.raises(ConnectError, match="must not write"):
+    with (
+        source_of(database, "bulk", **keys) as source,
+        pytest.raises(ConnectError, match="must be read-only"),
+    ):
         source.read()
     assert database.execute("select nextval('results_id_seq')") == [(1,)]
 
@@ -336,7 +339,7 @@ def test_a_restarted_sequence_fails_the_source(database: Database) -> None:
         assert ids(source) == []
         source.restart()
         database.execute(f"truncate results restart identity; {OLD}")
-        with pytest.raises(ConnectError, match="have restarted"):
+        with pytest.raises(ConnectError, match="ids restarted"):
             source.read()
 
 

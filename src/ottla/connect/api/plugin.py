@@ -9,7 +9,7 @@ from ottla.config.settings import Configurable, definitions
 _COMMON_RULES: Final[KeyRules] = {
     **ignored(f"{start}*" for start in COMMENTS),
     **ignored(["confluent.*"]),  # the licence settings, including the licence topic's clients
-    **refused("Use the plugin's own settings for TLS: docs/connect/settings.md.", "*ssl*", "*tls*"),
+    **refused("Use the plugin's own TLS settings. See docs/connect/settings.md.", "*ssl*", "*tls*"),
     **refused("To hide a field, use the transformation MaskField or ReplaceField.", "*mask*", "*encrypt*"),
     **refused("Fields can't be encrypted. Hide them with the transformation MaskField.", "csfle.enabled"),
     **ignored(["csfle.enabled=false"]),

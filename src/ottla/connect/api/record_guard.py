@@ -65,7 +65,7 @@ def check_positions(*positions: Position | None) -> None:
                 raise ConnectError(f"{POSITIONS} The field {name} is not a finite number.")
             if isinstance(value, str) and (length := length + len(value)) > _POSITIONS_LENGTH_MAX:
                 raise ConnectError(
-                    f"A source offset with its partition has more than {_POSITIONS_LENGTH_MAX} characters."
+                    f"A source offset and its partition together exceed {_POSITIONS_LENGTH_MAX} characters."
                 )
 
 

@@ -27,7 +27,7 @@ class WorkerConfig(ServiceConfig):
     other_keys = (
         prefixed(CLIENT_RULES, "producer.", "consumer.", "admin.")
         | prefixed(TLS_RULES, "listeners.https.", "admin.listeners.https.")
-        | {"response.http.headers.config": "Let a proxy in front of the worker add the headers."}
+        | {"response.http.headers.config": "Add the headers with a proxy in front of the worker."}
     )
 
     settings_files: list[Path] = field(init=False, default_factory=list)
@@ -157,7 +157,9 @@ class WorkerConfig(ServiceConfig):
         for definition in definitions(type(plugin)):
             if isinstance(path := getattr(plugin, definition.attribute), Path) and not self.allows(path):
                 raise invalid(
-                    definition.key, path, "The worker does not allow it. Add its directory to allowed.paths"
+                    definition.key,
+                    path,
+                    "The worker does not allow this path. Add its directory to allowed.paths",
                 )
 
     def resolve(self, connector: Mapping[str, str]) -> dict[str, str]:

@@ -27,7 +27,7 @@ def proxy_url(prefix: str, address: str | None, user: str | None, password: Secr
     match = re.fullmatch(r"(https?://)?((?:[\w.-]+|\[[0-9a-fA-F:]+\])(?::\d{1,5})?)/?", address, re.ASCII)
     if match is None:
         raise ConfigException(
-            f"The settings {prefix}.* must name one host and one port, without credentials."
+            f"The {prefix}.* settings must specify one host and one port, without credentials."
         )
 
     credentials = (

@@ -208,8 +208,8 @@ class GroupMember:
             await asyncio.sleep((self._session_ends_ms + 1 - now_ms()) / 1000)
             if self._worker.plan is not None and self._session_ends_ms <= now_ms():
                 _log.warning(
-                    "The group's coordinator can't be reached. The tasks stop until it is back, "
-                    "except for sources that would lose records."
+                    "The group's coordinator can't be reached. Tasks will be stopped until it is available "
+                    "again, except for sources that would lose records."
                 )
                 self._rebalancing.give_up()
 
@@ -217,7 +217,7 @@ class GroupMember:
         self._session_ends_ms = max(self._session_ends_ms, sent_ms + self._config.session_timeout_ms)
 
     def _on_removed(self) -> None:
-        _log.warning("The group %s has removed this worker. Rejoining.", self._config.group_id)
+        _log.warning("This worker was removed from the group %s. Rejoining.", self._config.group_id)
         self._member_id = ""
         self._rebalancing.give_up()
 

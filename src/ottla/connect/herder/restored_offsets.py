@@ -33,7 +33,7 @@ async def confirm_offsets(worker: WorkerConfig, properties: Mapping[str, str]) -
     if not isinstance(sink, Sink) or type(sink).stored_offsets is Sink.stored_offsets:
         return []
     if not isinstance(sink, ConfirmingSink):
-        raise ConnectError("This sink has its own way to store offsets. Confirm them in its target.")
+        raise ConnectError("This sink stores offsets in its own way. Confirm them in its target.")
     assert isinstance(config, SinkConfig), "the connector is a sink"
     async with Admin(**admin_settings(configured, worker)) as admin:
         cluster = cluster_of(admin)

@@ -63,7 +63,7 @@ class SupervisedTask:
             return None
 
         timeout_ms = self._worker.config.task_stuck_timeout_ms
-        stuck = f"The task is stuck for more than {timeout_ms / 1000:g} s"
+        stuck = f"The task has been stuck for more than {timeout_ms / 1000:g} s"
         if now_ms() - self._reported_ms > timeout_ms + _CHECK_S * 1000:
             return (
                 f"{stuck}: its event loop is blocked. Call blocking code in a plain method, without `async`."
@@ -73,7 +73,9 @@ class SupervisedTask:
             is_postponed = any(record.error_class == Postponed.__name__ for record in self.waiting_records)
             cause = self.progress.last_error if is_postponed else self.progress.waiting_reason
             return f"The task is stalled: {health.reason} {cause or ''}".rstrip()
-        return f"{stuck}: it waits for {self.progress.step}." if self._step_s * 1000 > timeout_ms else None
+        return (
+            f"{stuck}: it is waiting for {self.progress.step}." if self._step_s * 1000 > timeout_ms else None
+        )
 
     @property
     def _has_run_long(self) -> bool:
@@ -144,8 +146,8 @@ class SupervisedTask:
             self._has_failed = True
             failures = 1 if self._has_run_long else failures + 1
             pause_s = self._worker.backoff_s(failures)
-            again = "" if pause_s is None else f" and starts again in {pause_s:.0f} s"
-            _log.error("Task %s has failed%s: %s", self._id, again, failure)
+            again = "" if pause_s is None else f" and will restart in {pause_s:.0f} s"
+            _log.error("Task %s failed%s: %s", self._id, again, failure)
             self.last_failure = failure
             self._set(State.FAILED, failure)
             await self._worker.changes.until(is_outdated, pause_s)
@@ -213,10 +215,13 @@ class SupervisedTask:
             _log.warning("Task %s: %s", self._id, trace)
 
         if trace is None and self.waiting_records:
-            trace = f"Other keys go on, but {self.waiting_records[0]} {self.progress.waiting_reason or ''}"
+            trace = (
+                f"Other keys are still being processed, but {self.waiting_records[0]} "
+                f"{self.progress.waiting_reason or ''}"
+            )
             trace = trace.rstrip()
         if trace is None and self.progress.is_started and self.progress.outage:
-            trace = f"The task waits for {self.progress.outage}, which is tried again."
+            trace = f"The task is waiting for {self.progress.outage} and will retry."
         if self.progress.activity:
             trace = f"{trace or ''}\n{ACTIVITY}{self.progress.activity}".lstrip()
 
@@ -228,7 +233,7 @@ class SupervisedTask:
     def _show_slow_start(self) -> None:
         state = State.UNASSIGNED if self.status is None else self.status.state
         if state is not State.FAILED:
-            step = f": it waits for {self.progress.step}" if self.progress.step else ""
+            step = f": it is waiting for {self.progress.step}" if self.progress.step else ""
             shown = state if state is State.RESTARTING else State.UNASSIGNED
             self._set(shown, f"The task has not started yet{step}.")
 

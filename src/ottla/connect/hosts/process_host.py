@@ -110,10 +110,10 @@ class ProcessHost:
     def _cause_of(self, exit_code: int | None) -> str:
         if exit_code == TOO_MUCH_MEMORY:
             limit = self._config.task_memory_max_bytes
-            return f"The process has used more memory than task.memory.max.bytes={limit}."
+            return f"The process used more memory than task.memory.max.bytes={limit}."
         if exit_code is not None and exit_code < 0:
-            return f"The process was ended by signal {-exit_code} ({signal.strsignal(-exit_code)})."
-        return f"The process has ended with exit code {exit_code}."
+            return f"The process was killed by signal {-exit_code} ({signal.strsignal(-exit_code)})."
+        return f"The process exited with code {exit_code}."
 
 
 def _not_started(error: Exception) -> ConnectError:

@@ -24,7 +24,7 @@ def _on_thread_error(progress: TaskProgress, arguments: threading.ExceptHookArgs
     if error is None or isinstance(error, SystemExit | TaskStopped):
         return
     reason = f" {error}" if isinstance(error, ConnectError) else ""
-    warning = f"A thread of the connector has failed: {describe_error(error)}.{reason}"
+    warning = f"A connector thread failed: {describe_error(error)}.{reason}"
     progress.thread_warning = warning
     _log.warning("%s", warning)
 
@@ -35,4 +35,4 @@ def _on_loop_error(_loop: asyncio.AbstractEventLoop, context: dict[str, Any]) ->
     if error is None:
         _log.warning("%s", context["message"])
     elif not isinstance(error, TaskStopped | asyncio.CancelledError):
-        _log.warning("A callback in the event loop has failed: %s", explain(error))
+        _log.warning("An event loop callback failed: %s", explain(error))

@@ -19,7 +19,7 @@ _TARGETS: Final = {
     "PAUSED": TargetState.PAUSED,
     "STOPPED": TargetState.STOPPED,
 }
-_CREATION: Final = 'The body must be {"name": "...", "config": {...}}, and may have "initial_state".'
+_CREATION: Final = 'The body must be {"name": "...", "config": {...}}, and may include "initial_state".'
 
 
 async def list_connectors(context: Context, request: Request) -> Response:

@@ -55,7 +55,7 @@ async def find_problem(context: Context) -> str | None:
     except TopicLost as error:  # the endpoint is unauthenticated, so only name the topic in the log
         _log.error("The worker is unhealthy: %s", error)
     except (TimeoutError, KafkaError):
-        _log.debug("The worker has no group, or no broker responds.")
+        _log.debug("The worker has not joined a group, or no broker is responding.")
     else:
         return None
 

@@ -74,7 +74,7 @@ def _task_counts(context: Context) -> Iterator[Family]:
     for state in ("total", "running", "paused", "failed", "unassigned", "destroyed", "restarting"):
         yield gauge(
             f"kafka_connect_worker_connector_{state}_task_count",
-            "Tasks of the connector on this worker.",
+            "The connector's tasks on this worker.",
             [({"connector": connector}, by_state[state]) for connector, by_state in counts.items()],
         )
 
@@ -111,7 +111,7 @@ def _certificates(context: Context) -> Family:
         for task, supervised in context.herder.supervisor.tasks.items()
         for subject, expiry_s in supervised.progress.certificate_expiries.items()
     ]
-    text = "When the certificate of a listener, or of an authority that signed it, expires."
+    text = "When a listener's certificate, or the CA certificate that signed it, expires."
     return gauge("ottla_certificate_expiry_timestamp_seconds", text, expiries)
 
 
@@ -148,7 +148,7 @@ def _tasks(context: Context) -> Iterator[Family]:
     yield gauge("kafka_connect_connector_task_status", "Always 1. The label is the state.", states)
     yield counter(
         "kafka_connect_source_task_source_record_write_total",
-        "Records of a source that Kafka has acknowledged.",
+        "Source records that Kafka has acknowledged.",
         records["source"],
     )
     yield counter(
@@ -163,8 +163,10 @@ def _tasks(context: Context) -> Iterator[Family]:
         "kafka_connect_task_error_total_record_failures", "Failed records that were tolerated.", skipped
     )
     yield counter("ottla_connect_source_task_duplicates_total", "Duplicates that were dropped.", duplicates)
-    yield gauge("ottla_connect_task_outage", "1 while the task repeats a call after Retry.", outages)
+    yield gauge(
+        "ottla_connect_task_outage", "1 while the task is retrying a call that raised Retry.", outages
+    )
     yield gauge("ottla_connect_task_warning", "1 while a running task needs an operator.", warnings)
-    yield gauge("ottla_connect_task_stalled", "1 while the task has work, and makes no progress.", stalls)
+    yield gauge("ottla_connect_task_stalled", "1 while the task has work but is not making progress.", stalls)
     yield gauge("ottla_connect_task_waiting_since_seconds", "When a waiting record was first tried.", waits)
-    yield gauge("ottla_connect_sink_task_lag", "Records that wait for a sink.", lags)
+    yield gauge("ottla_connect_sink_task_lag", "Records waiting to be written by a sink.", lags)

@@ -46,7 +46,7 @@ def advertised_url(config: WorkerConfig, listeners: list[Listener]) -> str:
     scheme = config.rest_advertised_listener
     candidates = [listener for listener in listeners if scheme in (None, listener.scheme)]
     if not candidates and not config.rest_behind_proxy:
-        raise invalid("rest.advertised.listener", scheme, "No listener has this protocol")
+        raise invalid("rest.advertised.listener", scheme, "No listener uses this protocol")
 
     listener = min(candidates or listeners, key=lambda listener: listener.is_local)
     host = config.rest_advertised_host_name or (socket.getfqdn() if listener.is_wildcard else listener.host)
@@ -62,7 +62,7 @@ def other_workers(config: WorkerConfig, service: Service) -> HttpClient:
 def _password_file(config: WorkerConfig) -> Path | None:
     for name in config.rest_extension_classes:
         if name != _BASIC_AUTH:
-            raise invalid("rest.extension.classes", name, f"The only extension is {_BASIC_AUTH}")
+            raise invalid("rest.extension.classes", name, f"The only supported extension is {_BASIC_AUTH}")
     if config.rest_password_file is not None or not config.rest_extension_classes:
         return config.rest_password_file
 

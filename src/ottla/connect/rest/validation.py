@@ -169,7 +169,9 @@ class _Validation:
                 entry.value = key.definition.parse(text)
                 if isinstance(entry.value, Path) and not self._worker.allows(entry.value):
                     raise invalid(
-                        key.name, text, "The worker does not allow it. Add its directory to allowed.paths"
+                        key.name,
+                        text,
+                        "The worker does not allow this path. Add its directory to allowed.paths",
                     )
             except ConfigException as error:
                 entry.value = text
@@ -189,9 +191,9 @@ class _Validation:
             text = "String may not contain control sequences but had the following ASCII chars: "
             self._refuse("name", str(invalid("name", name, text + ", ".join(codes))))
         elif name in (".", ".."):
-            self._refuse("name", str(invalid("name", name, "A URL can't have this name")))
+            self._refuse("name", str(invalid("name", name, "This name can't be used in a URL")))
         elif name is not None and name != self._properties["name"]:  # it would reuse `name`'s offsets
-            self._refuse("name", "The name may not begin or end with a space.")
+            self._refuse("name", "The name must not start or end with a space.")
 
     def _check_chain(self, name: str, kind: Callable[..., Plugin]) -> None:
         """Check `transforms` or `predicates`, including the settings for each alias."""

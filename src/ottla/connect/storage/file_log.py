@@ -53,7 +53,7 @@ class FileLog:
         self._path.parent.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
         with self._path.with_name(f"{self._path.name}.lock").open("w") as lock:
             if not try_lock(lock):
-                text = f"Another worker uses {self._path}. Choose another offset.storage.file.filename."
+                text = f"Another worker is using {self._path}. Choose another offset.storage.file.filename."
                 raise ConnectError(text)
 
             try:
@@ -79,11 +79,11 @@ class FileLog:
 
         if self._values and is_foreign(before, cluster_id):
             raise ConnectError(
-                f"{self._path} was not written with the cluster {cluster_id}, which may lack records that "
-                "the file counts as sent, as after a restore from a backup. Delete the file to read all "
-                f"sources again, or write that id into {note} to keep the offsets. "
-                "CDC can't repeat old deletes. So first let its sinks catch up without it, and "
-                "empty their copies of the tables."
+                f"{self._path} was not written for the cluster {cluster_id}, which may be missing records "
+                "that the file counts as sent, for example after a restore from a backup. Delete the file "
+                f"to read all sources again, or write that id into {note} to keep the offsets. CDC can't "
+                "resend old deletes, so first let its sinks catch up without it, and empty their copies of "
+                "the tables."
             )
         note.write_text(cluster_id)
 

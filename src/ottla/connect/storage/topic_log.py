@@ -17,7 +17,7 @@ from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 
 _CLOSE_S: Final = 1
 _AFTER_DELETION: Final = "Save the connectors with GET /connectors?expand=info, and restart all workers."
-_CREATE_AGAIN: Final = "Create it again with cleanup.policy=compact."
+_CREATE_AGAIN: Final = "Recreate it with cleanup.policy=compact."
 
 
 class TopicLost(KafkaError):
@@ -103,7 +103,7 @@ class TopicLog:
 
         self._topic_id = self._topic_id or described.id
         if self._topic.needs_one_partition and described.id != self._topic_id:
-            raise TopicLost(f"The topic {name} was deleted, and created again. {_AFTER_DELETION}")
+            raise TopicLost(f"The topic {name} was deleted and recreated. {_AFTER_DELETION}")
         return len(described.partitions)
 
     async def _ensure_topic(self) -> None:

@@ -164,6 +164,6 @@ class BaseRunner(ABC):
                 yield
         except Exception as error:  # noqa: BLE001  # `run` re-raises it later
             if timeout.expired():
-                self._steps.survive(f"{what} takes longer than task.shutdown.graceful.timeout.ms allows.")
+                self._steps.survive(f"{what} took longer than task.shutdown.graceful.timeout.ms allows.")
             else:
                 self._fail(error)

@@ -86,7 +86,7 @@ def check_settings(client: str, create: Callable[..., Client], settings: Mapping
         return create(**settings)
     except (TypeError, ValueError, OSError) as error:
         raise ConfigException(
-            f"The settings {client}.* or {client}.override.* are invalid: {error}"
+            f"The {client}.* or {client}.override.* settings are invalid: {error}"
         ) from None
 
 
@@ -166,8 +166,8 @@ def _check_own_login(client: str, properties: Mapping[str, str]) -> None:
 
     if not has_login:
         raise ConfigException(
-            f"The connector changes the address or the security of its {client}, so it can't use the login "
-            f"of the worker. Set {client}.override.sasl.jaas.config, for Kerberos with a keyTab."
+            f"The connector overrides its {client}'s address or security settings, so it can't use the "
+            f"worker's credentials. Set {client}.override.sasl.jaas.config (with a keyTab for Kerberos)."
         )
 
 
@@ -186,7 +186,7 @@ def _refusal(key: str, text: str, worker: WorkerConfig) -> str | None:
         paths = _paths(key, text.strip())
         # Require absolute paths, since Kerberos would treat a relative-looking `FILE:/etc/key` as absolute.
         if not all(Path(path).is_absolute() and worker.allows(Path(path)) for path in paths if path):
-            return "The worker does not allow this file. Give an absolute path in allowed.paths."
+            return "The worker does not allow this file. Specify an absolute path within allowed.paths."
     except (ConfigException, ValueError):  # the error message might quote a password
         return "The value is invalid."
     return None

@@ -121,7 +121,7 @@ class DeadLetters:
         timestamp_ms = letter.number("timestamp")
 
         if not letter.has_content or topic in self._internal_topics:
-            raise DataError("The dead letter has no record that a source may write.")
+            raise DataError("The dead letter does not contain a record that a source may write.")
         if "value.format" not in letter.context:
             return topic, stored.value, stored.key, letter.original_headers, partition, timestamp_ms
 

@@ -18,11 +18,11 @@ from ottla.connect.tasks.steps import sentence
 from ottla.protocol.errors import RecordTooLarge
 
 _FIXES: Final[Mapping[Any, str]] = {
-    Stage.KEY_CONVERTER: "Check that key.converter fits the keys.",
-    Stage.VALUE_CONVERTER: "Check that value.converter fits the values.",
-    Stage.HEADER_CONVERTER: "Check that header.converter fits the headers.",
+    Stage.KEY_CONVERTER: "Check that key.converter matches the format of the keys.",
+    Stage.VALUE_CONVERTER: "Check that value.converter matches the format of the values.",
+    Stage.HEADER_CONVERTER: "Check that header.converter matches the format of the headers.",
     Stage.TRANSFORMATION: "Correct the transformation, or limit it with a predicate.",
-    RecordTooLarge: "Increase producer.override.max.request.size, and max.message.bytes of the topic.",
+    RecordTooLarge: "Increase producer.override.max.request.size and the topic's max.message.bytes.",
 }
 _TO_GO_ON: Final = (
     "To continue after such records, set errors.tolerance=all, and errors.deadletterqueue.topic.name to keep "
@@ -53,7 +53,7 @@ class FailedRecords:
         """Log the response to a waiting record, if the user has enabled logging of record content."""
         if self._config.errors_log_enable and self._config.errors_log_include_messages:
             response = refusal.response[:_LOGGED_BYTES_MAX]
-            _log.error("Task %s: %s waits after this response: %r", self._task, location, response)
+            _log.error("Task %s: %s is waiting after this response: %r", self._task, location, response)
 
     def tolerate(
         self,
@@ -65,7 +65,7 @@ class FailedRecords:
     ) -> None:
         """Count and log a failed record. Raises ConnectError unless it is tolerated or `is_requested`."""
         config = self._config
-        text = f"{location} has failed in {sentence(str(error))}"
+        text = f"{location} failed in {sentence(str(error))}"
         if error.is_invalid_record and (fix := _FIXES.get(type(error.cause)) or _FIXES.get(error.stage)):
             text += f" {fix}"
 

@@ -23,7 +23,7 @@ from ottla.protocol.errors import KafkaError
 from ottla.protocol.topics import topic_name_error
 
 _INVALID_TOPIC: Final = (
-    "A transformation has given its topic an invalid name. Use 1 to 249 ASCII letters, digits, dots, "
+    "A transformation gave the record an invalid topic name. Use 1 to 249 ASCII letters, digits, dots, "
     "hyphens and underscores."
 )
 """The error message for an invalid topic. It omits the topic name, which may contain record content."""

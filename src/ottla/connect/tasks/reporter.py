@@ -52,7 +52,7 @@ class Reporter:
             if is_consumed or name in self._reserved or topic_name_error(name):
                 key = f"reporter.{'result' if name == self._results.name else 'error'}.topic.name"
                 raise ConfigException(
-                    f"{key} must be a valid topic that has no other use, not {name}.", key=key
+                    f"{key} must be a valid topic that is not used for anything else, not {name}.", key=key
                 )
 
         if self._topics:

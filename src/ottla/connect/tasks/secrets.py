@@ -129,7 +129,7 @@ class Secrets:
         for key in kept:
             if key not in self._secrets:
                 raise ConfigException(
-                    f"{key} is {HIDDEN}, but the connector has no such secret. Give its value."
+                    f"{key} is {HIDDEN}, but the connector has no such secret. Provide its value."
                 )
 
         restored = {**given, **{key: self._secrets[key] for key in kept}}
@@ -142,7 +142,7 @@ class Secrets:
                     kept.append(key)
             elif SALT_MARK + HIDDEN in key:
                 raise ConfigException(
-                    f"{key} has a hidden salt, but the connector has no such secret. Give it."
+                    f"{key} has a hidden salt, but the connector has no such secret. Provide the salt."
                 )
 
         changed = {
@@ -153,8 +153,8 @@ class Secrets:
         for key in kept:
             if (other := changed.get(self._owner(key))) is not None and not self._stays_unread(key, restored):
                 raise ConfigException(
-                    f"{key} must be given again, because {other} changes. A hidden secret stays only while "
-                    "the settings that it is used with stay the same."
+                    f"{key} must be provided again, because {other} changed. A hidden secret is kept only "
+                    "as long as the settings that it is used with stay the same."
                 )
         return restored
 

@@ -47,7 +47,9 @@ class SenderTopics:
                     self._missing.pop()
                 self._missing.add(topic)
                 self._cluster.view.topics.pop(topic, None)  # don't let made-up names fill up memory
-                raise DataError("The topic does not exist. Create it, or set the settings topic.creation.*.")
+                raise DataError(
+                    "The topic does not exist. Create it, or configure the topic.creation.* settings."
+                )
             pauses -= 1
             await asyncio.sleep(_PAUSE_S)
 
@@ -64,7 +66,7 @@ class SenderTopics:
             self._found[topic] = misses + 1 if is_missing else 0
             if self._found[topic] >= _CHECKS_BEFORE_DELETED:
                 raise ConnectError(
-                    f"The topic {topic} was deleted. The next task treats its records as invalid."
+                    f"The topic {topic} was deleted. The next task will treat its records as invalid."
                 )
 
     def _pauses_for(self, topic: str) -> int:

@@ -23,7 +23,7 @@ from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
 from ottla.protocol.ids import TopicPartition
 
-_ONLY_IN_WRITE: Final = "`reject` and `postpone` work only during the `write` that got the record."
+_ONLY_IN_WRITE: Final = "`reject` and `postpone` work only during the `write` call that received the record."
 
 
 @dataclass
@@ -174,12 +174,10 @@ class SinkCalls:
             self._call = None
 
     def _overdue(self) -> HandlerTimedOut:
-        return HandlerTimedOut(
-            f"The call has taken longer than handler.timeout.ms={self._timeouts.timeout_ms}."
-        )
+        return HandlerTimedOut(f"The call took longer than handler.timeout.ms={self._timeouts.timeout_ms}.")
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
         """Cancel the current call if it includes this record."""
         originals = self._write.originals if self._write else ()
         if self._call and any(place_of(record) == (*partition, offset) for record in originals):
-            self._call.give_up(SkippedByOperator("An operator has skipped a record of the call."))
+            self._call.give_up(SkippedByOperator("An operator skipped one of the records in this call."))

@@ -94,7 +94,7 @@ class SinkFailures:
     def report_wait(self, record: RawRecord, error: StageError, previous: FailedAttempt | None) -> None:
         """Report that a record will be retried. For repeated rejections, log only the first response."""
         location = location_in_kafka(record)
-        self._steps.survive(f"{location} is tried again after {error}")
+        self._steps.survive(f"{location} will be retried after {error}")
         was_refused = previous is not None and isinstance(previous.error, RetryAfterRefusal)
         if isinstance(error.cause, RetryAfterRefusal) and not was_refused:
             self._failed_records.log_response(location, error.cause.refusal)
@@ -142,11 +142,13 @@ class SinkFailures:
             try:
                 await self._send(self._dead_letters.of_sink(record, error))
             except RecordTooLarge:
-                self._steps.survive(f"{location} is too large for {topic}. Its dead letter has no content.")
+                self._steps.survive(
+                    f"{location} is too large for {topic}. Its dead letter omits the content."
+                )
                 await self._send(self._dead_letters.of_sink(record, error, has_content=False))
         except ApiError as cause:
             raise ConnectError(
-                f"{location} is invalid, and {topic} refuses its dead letter: {explain(cause)}"
+                f"{location} is invalid, and {topic} rejected its dead letter: {explain(cause)}"
             ) from cause
 
     async def _send(self, letter: Encoded) -> None:

@@ -109,7 +109,7 @@ class SinkPartitions(RebalanceListener):
         except (Retry, CallFailed, HandlerTimedOut) as error:
             if self._task.is_hung:
                 raise ConnectError(
-                    "The sink's flush hangs and can't be cancelled. Give its calls a timeout."
+                    "The sink's flush is hanging and can't be cancelled. Set a timeout on its calls."
                 ) from None
             if isinstance(error, CallFailed) and self._failures.ends_task(error.cause):
                 raise
@@ -122,7 +122,7 @@ class SinkPartitions(RebalanceListener):
             self._backlog.fail_flush(
                 {name: offsets.start for name, offsets in unflushed.items()}, cause, began_s
             )
-            self._calls.steps.survive(f"The records since the last flush are written again. {error}")
+            self._calls.steps.survive(f"The records since the last flush will be written again. {error}")
         else:
             self.may_have_lost_records = False
             self.offsets.mark_flushed()
@@ -149,7 +149,7 @@ class SinkPartitions(RebalanceListener):
             self._seek(starts)
             starts |= await self._open(partitions)
         except Interrupted:
-            raise ConnectError("The sink has not recovered from a failed write before a rebalance.") from None
+            raise ConnectError("The sink did not recover from a failed write before a rebalance.") from None
 
         for partition, offset in starts.items():
             self._backlog.rewind(partition, offset)

@@ -190,7 +190,9 @@ class SinkWriter:
         if self._reporter is not None:
             await self._reporter.report_result(originals)
         if originals[0].is_replay and write.postponed:  # a replay has no later records to wait for
-            write.rejected[0] = Postponed(write.postponed.pop(0) or "The record needs another record first.")
+            write.rejected[0] = Postponed(
+                write.postponed.pop(0) or "The record depends on another record being written first."
+            )
 
         unwritten = write.rejected.keys() | write.postponed.keys()
         written = [record for index, record in enumerate(originals) if index not in unwritten]
@@ -205,7 +207,10 @@ class SinkWriter:
         if waiting := sorted(write.postponed.keys() - write.rejected.keys()):
             self._backlog.postpone([originals[index] for index in waiting], Postponed(), _now_s())
         if (first := next(filter(write.postponed.get, waiting), None)) is not None:
-            text = f"{location_in_kafka(originals[first])} waits for another one. {write.postponed[first]}"
+            text = (
+                f"{location_in_kafka(originals[first])} is waiting for another record. "
+                f"{write.postponed[first]}"
+            )
             if text != self._steps.progress.last_error:
                 self._steps.survive(text)
 
@@ -224,7 +229,7 @@ class SinkWriter:
         if len(write.originals) > 1:
             self._backlog.split(write.originals, cause, _now_s(), is_outage=error.is_outage)
             if not isinstance(cause, DataError):
-                self._steps.survive(f"The records of a write are tried again one by one after {error}")
+                self._steps.survive(f"The records in a write will be retried one by one after {error}")
         elif not skipped:
             await self._settle([(write.originals[0], error)])
 
@@ -235,8 +240,8 @@ class SinkWriter:
 
         if self._task.is_hung:
             raise ConnectError(
-                f"{location_in_kafka(write.originals[0])} is in a write that hangs and can't be cancelled. "
-                "Give the calls of the sink a timeout, or skip the record."
+                f"{location_in_kafka(write.originals[0])} is in a write that is hanging and can't be "
+                "cancelled. Set a timeout on the sink's calls, or skip the record."
             )
         if not is_declared:
             await self._partitions.reopen()
@@ -244,7 +249,7 @@ class SinkWriter:
     async def _skip(self, record: RawRecord) -> None:
         failure = self._backlog.failure_of(record)
         last_error = "" if failure is None else f" Its last error was: {explain(failure.error)}"
-        error = self._write_error(SkippedByOperator(f"An operator has skipped the record.{last_error}"))
+        error = self._write_error(SkippedByOperator(f"An operator skipped the record.{last_error}"))
         if failure is not None and isinstance(failure.error, RetryAfterRefusal):
             error.refusal = failure.error.refusal
         error.attempts = 1 if failure is None else max(failure.decision.attempts, 1)

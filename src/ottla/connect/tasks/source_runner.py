@@ -344,7 +344,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
                 await self._wait_for_records(self._writing)
         except TimeoutError:
             self._steps.survive(
-                "Kafka has not acknowledged the last records. The source must get them again."
+                "Kafka did not acknowledge the last records. The source must read them again."
             )
         await self._store()
 

@@ -132,7 +132,7 @@ class SourceWriter:
 
         for record in records:
             if not isinstance(record, SourceRecord):
-                raise ConnectError(f"The source has passed a {type(record).__name__}, not a SourceRecord.")
+                raise ConnectError(f"The source passed a {type(record).__name__}, not a SourceRecord.")
             partition = record.source_partition
             offset = record.source_offset
             try:
@@ -165,7 +165,7 @@ class SourceWriter:
             del self._sends[durable]
 
         if is_offered and outgoing.error is not None:
-            raise DataError(f"The record has failed in {outgoing.error}") from outgoing.error.cause
+            raise DataError(f"The record failed in {outgoing.error}") from outgoing.error.cause
         return not outgoing.is_dropped
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
@@ -299,8 +299,8 @@ class SourceWriter:
                     self._known_topics[topic] = topic_id, count
                 elif count and topic_id != known_id:
                     raise ConnectError(
-                        f"The topic {topic} was created again with fewer partitions. The next task "
-                        "continues after the last stored offset."
+                        f"The topic {topic} was recreated with fewer partitions. The next task will "
+                        "continue after the last stored offset."
                     )
 
     def refuse(self, outgoing: Outgoing, error: Exception) -> None:
@@ -447,14 +447,14 @@ class SourceWriter:
             start = outgoing.original
             letter = dead_letters.of_too_large(outgoing.partition, outgoing.offset, outgoing.error, start)
             if outgoing.is_without_content or not isinstance(cause, RecordTooLarge):
-                message = f"{location} is invalid, and {dead_letters.topic} refuses its dead letter"
+                message = f"{location} is invalid, and {dead_letters.topic} rejected its dead letter"
                 raise ConnectError(f"{message}: {explain(cause)}") from cause
             if start:  # the topic's limit is unknown, so shrink and retry
                 outgoing.original = start[: len(start) * 7 // 8]
             else:
                 outgoing.is_without_content = True
                 self._steps.survive(
-                    f"{location} is too large for {dead_letters.topic}. Its dead letter has no content."
+                    f"{location} is too large for {dead_letters.topic}. Its dead letter omits the content."
                 )
 
         if dead_letters.topic:
@@ -469,7 +469,7 @@ class SourceWriter:
         outgoing.error = error
         self._drop(outgoing)
         self.progress.failed_records += 1
-        self.progress.last_error = f"A record was refused to its sender. It has failed in {error}"
+        self.progress.last_error = f"A sender's record was rejected. It failed in {error}"
 
     # --- acknowledging ---------------------------------------------------------------------------
 
@@ -501,7 +501,7 @@ class SourceWriter:
         if is_final:
             self._producer.buffer.halt(failure)
             if isinstance(error, RecordRejected) and len(records) > 1:
-                error = ApiError(error.code, f"This record or a later one of its batch is refused: {error}")
+                error = ApiError(error.code, f"This record or a later one in its batch was rejected: {error}")
 
         for outgoing in records:
             outgoing.is_isolated |= is_final

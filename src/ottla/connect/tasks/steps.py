@@ -86,7 +86,7 @@ class PendingOperations:
                 if error.is_outage:
                     await self._report_and_pause(name, error, delay_s)
                 else:
-                    self.survive(f"{location} is tried again after {error}")
+                    self.survive(f"{location} will be retried after {error}")
                     await self._pause(min(remaining_s, delay_s))
                     remaining_s -= delay_s
                     attempts += 1
@@ -122,7 +122,7 @@ class PendingOperations:
 
     async def _report_and_pause(self, name: str, error: BaseException, delay_s: float) -> None:
         self.progress.outage = name
-        self.survive(f"Waiting for {name}, which is tried again: {explain(error)}")
+        self.survive(f"Waiting for {name}, which will be retried: {explain(error)}")
         await self._pause(delay_s)
 
     async def _pause(self, delay_s: float) -> None:

@@ -115,8 +115,8 @@ class TransactionalWriter(SourceWriter):
                 await self._work()
         except ApiError as error:
             raise ConnectError(
-                f"The transaction has failed: {explain(error)} Another task may have replaced this one, or "
-                "the transaction took longer than producer.override.transaction.timeout.ms."
+                f"The transaction failed: {explain(error)} Another task may have replaced this one, or the "
+                "transaction took longer than producer.override.transaction.timeout.ms."
             ) from error
 
     async def _work(self) -> None:
@@ -144,7 +144,7 @@ class TransactionalWriter(SourceWriter):
         assert not self._is_in_block, "a source-defined transaction must not be partially committed"
         assert not self._must_abort, "a transaction that the source aborted must not be committed"
 
-        with self._steps.step("the commit of a transaction"):
+        with self._steps.step("a transaction to commit"):
             self._is_awaited = any(outgoing.on_durable is not None for outgoing in self._inbox)
             await self._producer.flush()
             while self._refused:
@@ -175,8 +175,8 @@ class TransactionalWriter(SourceWriter):
         self._written = None
         if written is None:
             raise ConnectError(
-                "Kafka has refused a record of a transaction that is too large to write again without it. "
-                f"{self.progress.last_error}"
+                "Kafka rejected a record, and its transaction is too large to write again without that "
+                f"record. {self.progress.last_error}"
             )
 
         await self._producer.abort_transaction()
@@ -188,7 +188,7 @@ class TransactionalWriter(SourceWriter):
 
     async def _abort(self) -> None:
         if self._due_s is not None:
-            with self._steps.step("the abort of a transaction"):
+            with self._steps.step("a transaction to abort"):
                 await self._producer.abort_transaction()
         self._refused.clear()
         self._must_abort = False

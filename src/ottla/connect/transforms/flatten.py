@@ -43,7 +43,7 @@ class Flatten(KeyOrValue):
     def _add_entries(self, flat: dict[str, Any], entries: dict[Any, Any], prefix: str) -> dict[str, Any]:
         for key, value in entries.items():
             if not isinstance(key, str):
-                raise DataError(f"Flatten needs keys that are strings, found: {type_name(key)}")
+                raise DataError(f"Flatten requires string keys, found: {type_name(key)}")
             nested = None if value.__class__ in _LEAVES else as_dict(value)
             if nested is None:
                 flat[self._name(prefix, key)] = value
@@ -81,5 +81,5 @@ class Flatten(KeyOrValue):
     def _name(self, prefix: str, name: str) -> str:
         self._names_length += len(prefix)
         if self._names_length > _NAMES_LENGTH_MAX:
-            raise DataError(f"The flattened names would have more than {_NAMES_LENGTH_MAX} characters.")
+            raise DataError(f"The flattened names would exceed {_NAMES_LENGTH_MAX} characters.")
         return f"{prefix}{self.delimiter}{name}" if prefix else name

@@ -32,24 +32,24 @@ def check_source(
     for count, is_killed in product(range(len(values) + 1), {False, kill}):
         with SourceDriver(source, prepare()) as driver:
             before = _values(driver.read(count))
-            assert before == list(values[:count]), f"The source has read {before}, not {values[:count]}."
+            assert before == list(values[:count]), f"The source read {before}, not {values[:count]}."
 
             driver.restart(kill=is_killed)
             if count == len(values):
                 again = [
                     value for value in _values(driver.poll()) if source.can_resume_exactly and value in values
                 ]
-                assert not again, f"Restarted after its last record, the source repeats {again}."
+                assert not again, f"When restarted after its last record, the source repeated {again}."
                 continue
 
             after = _values(driver.read(1))
             first = values.index(after[0]) if after[0] in values else len(values)
-            where = f"Restarted after {count} records, the source continues with {after[0]!r}"
-            assert first <= count, f"{where}, so it loses {values[count]!r}."
+            where = f"When restarted after {count} records, the source continued with {after[0]!r}"
+            assert first <= count, f"{where}, so it lost {values[count]!r}."
             is_exact = first == count or not source.can_resume_exactly
-            assert is_exact, f"{where}, although it has can_resume_exactly."
+            assert is_exact, f"{where}, although it sets can_resume_exactly."
             after += _values(driver.read(len(values) - first - 1))
-            assert after == list(values[first:]), f"{where}, and has read {after}."
+            assert after == list(values[first:]), f"{where}, and read {after}."
 
 
 def check_sink(
@@ -84,15 +84,17 @@ def check_sink(
                     driver.restart(kill=is_killed)
                     driver.write()
                 driver.commit()
-                assert value in target(), f"{value!r} is not in the target after `flush`. A crash loses it."
+                assert value in target(), (
+                    f"{value!r} is not in the target after `flush`. A crash would lose it."
+                )
                 if crash == 2 * index + 1:
                     driver.restart(kill=is_killed)
 
         stored = list(target())
         lost = [value for value in values if value not in stored]
-        assert not lost, f"After a restart, the target has lost {lost}."
+        assert not lost, f"After a restart, the target is missing {lost}."
         is_exact = len(stored) == len(values) or sink.stored_offsets is Sink.stored_offsets
-        assert is_exact, f"The target has {stored}, although the sink has `stored_offsets`."
+        assert is_exact, f"The target contains {stored}, although the sink overrides `stored_offsets`."
 
 
 def _values(records: list[SourceRecord]) -> list[Any]:

@@ -108,7 +108,7 @@ class SourceDriver(Driver):
             if error.is_invalid_record:
                 if record.original is not None:
                     self.failed_records.append(record)
-                raise DataError(f"The record has failed in {error}") from None
+                raise DataError(f"The record failed in {error}") from None
         await self.send(record)
         return True
 
@@ -156,7 +156,7 @@ class SourceDriver(Driver):
         if not self._calls.needs_reopening:
             return
         if any(buffered.on_durable for buffered in self._buffer):
-            raise Retry("The records of the last connection are not durable yet.")
+            raise Retry("The records from the last connection are not durable yet.")
 
         if self._is_connected:
             self._is_connected = False

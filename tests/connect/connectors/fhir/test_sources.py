@@ -137,7 +137,7 @@ def test_a_server_without_a_history_is_still_read(server: SmallServer, status: i
             server.put(id_, server.now_s - START_S)
             server.now_s += 100
             assert driver.read(1)[0].key == f"Patient/{id_}"
-        assert "deletions are not read" in (driver.warning or "")
+        assert "Deletions can't be read" in (driver.warning or "")
 
 
 def test_a_webhook_rejects_splitting_transactions_and_their_resources_across_topics() -> None:

@@ -28,12 +28,12 @@ def test_an_invalid_uri_is_rejected_without_being_quoted(uri: str) -> None:
         ("mqtt.topics", "", "1 to 65535 bytes"),
         ("mqtt.topics", "ward/7,ward/+", "each message twice"),
         ("mqtt.password", "secret", "needs mqtt.username"),
-        ("mqtt.ssl.trust.store.path", "/ca.pem", "need ssl://"),
+        ("mqtt.ssl.trust.store.path", "/ca.pem", "require ssl://"),
         ("kafka.topic", "k" * 250, "1 to 249"),
         ("kafka.topic", "..", "1 to 249"),
         ("mqtt.routes", "a -> .", "1 to 249"),
         ("mqtt.username", "ana\tb", "control characters"),
-        pytest.param("mqtt.password", "p" * 65_536, "at most 65535 bytes", id="long password"),
+        pytest.param("mqtt.password", "p" * 65_536, "not be longer than 65535 bytes", id="long password"),
     ],
 )
 def test_an_unsupported_setting_value_is_rejected(key: str, value: str, reason: str) -> None:

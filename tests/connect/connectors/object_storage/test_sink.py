@@ -89,7 +89,10 @@ def test_a_connector_that_lost_its_commits_overwrites_no_object_and_skips_no_rec
     with new_sink(tmp_path, {"flush.size": 1}) as sink:
         sink.write(71)
     shutil.rmtree(tmp_path / "topics/_commits+")
-    with new_sink(tmp_path, {"flush.size": 1}) as sink, pytest.raises(ConnectError, match="is not replaced"):
+    with (
+        new_sink(tmp_path, {"flush.size": 1}) as sink,
+        pytest.raises(ConnectError, match="won't be replaced"),
+    ):
         sink.write(72)
     assert list(objects(tmp_path).values()) == [[71]]
     commit = max(tmp_path.rglob("*.commit"))
@@ -114,7 +117,7 @@ def test_a_replay_is_repeatable_but_does_not_overwrite_another_record_at_the_sam
     with new_sink(tmp_path, {}) as sink:
         sink._run("replay", replay(sink, 71))
         sink._run("replay", replay(sink, 71))
-        with pytest.raises(DataError, match="is not replaced"):
+        with pytest.raises(DataError, match="won't be replaced"):
             sink._run("replay", replay(sink, 72))
     assert list(objects(tmp_path).values()) == [[71]]
 
@@ -165,7 +168,7 @@ def test_null_values_can_be_skipped(tmp_path: Path, keys: dict[str, str]) -> Non
 def test_a_transformed_topic_name_cannot_escape_the_directory(tmp_path: Path) -> None:
     router = {"type": "org.apache.kafka.connect.transforms.RegexRouter", "regex": ".*", "replacement": ".."}
     keys = {"transforms": "t"} | {f"transforms.t.{key}": value for key, value in router.items()}
-    with new_sink(tmp_path, keys) as sink, pytest.raises(DataError, match="name of a folder"):
+    with new_sink(tmp_path, keys) as sink, pytest.raises(DataError, match="folder name"):
         sink.write(72)
 
 

@@ -47,5 +47,5 @@ def test_a_field_may_use_any_supported_time_format(time: object) -> None:
 
 @pytest.mark.parametrize("value", [{}, [], "text", {"t": None}, {"t": True}, {"t": "private"}])
 def test_a_value_without_a_time_is_invalid(value: object) -> None:
-    with pytest.raises(DataError, match="The field t must have"):
+    with pytest.raises(DataError, match="The field t must contain"):
         time_in_field(value, "t")

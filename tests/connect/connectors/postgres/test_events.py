@@ -22,5 +22,5 @@ def test_an_invalid_record_does_not_expose_excluded_or_masked_values() -> None:
 
 
 def test_a_variable_is_rejected_as_a_salt() -> None:
-    with pytest.raises(ConfigException, match="variable"):
+    with pytest.raises(ConfigException, match="Variables are not resolved"):
         parse_column_masks({"column.mask.hash.v2.SHA-256.with.salt.${env:SALT}": ".*"})

@@ -124,7 +124,7 @@ def test_an_invalid_topic_name_is_not_quoted_in_the_error(kind: type[EventRouter
     }
     with (
         SourceDriver(Outbox, keys) as source,
-        pytest.raises(ConnectError, match=r"^(?!.*Jane).*invalid name"),
+        pytest.raises(ConnectError, match=r"^(?!.*Jane).*invalid topic name"),
     ):
         source.read(1)
 
@@ -146,7 +146,7 @@ def test_a_payload_that_is_not_an_object_or_array_stays_a_string(payload: str) -
     ],
 )
 def test_an_added_field_never_replaces_a_column(keys: dict[str, str], column: str) -> None:
-    with pytest.raises(DataError, match=f"already has a field {column}"):
+    with pytest.raises(DataError, match=f"already has a field named {column}"):
         ExtractNewRecordState.from_properties(keys).apply(event("c", after={column: 7}))
 
 

@@ -40,7 +40,7 @@ def test_a_time_with_an_offset_is_converted_to_the_database_time_zone() -> None:
         (sa.Date(), "int32", 20_513, "TimestampConverter"),
         (sa.Date(), "timestamp-ms", 1, "timestamp column"),
         (sa.DateTime(), "time-ms", 1, "Change the type"),
-        (sa.DateTime(), "timestamp-weeks", 1, "unit of the number"),
+        (sa.DateTime(), "timestamp-weeks", 1, "number's unit"),
         (postgresql.TIMESTAMP(precision=3), "timestamp-us", 1, "more digits"),
         (sa.Numeric(5, 1), "decimal:2", Decimal("1.25"), "more digits"),
         (sa.REAL(), "float64", 0.123456789012, "more digits"),

@@ -160,7 +160,7 @@ def test_rows_that_the_database_lost_along_with_their_offset_are_rewritten(db: S
     with SinkDriver(SqlSink, db.config(topics="t", auto_create=True, offsets_table="offsets")) as sink:
         sink.write({"n": 1}, {"n": 2})
         db.execute("delete from t where n = 2", "update offsets set next_offset = 1")
-        with pytest.raises(ConnectError, match="gone back"):
+        with pytest.raises(ConnectError, match="went backwards"):
             sink.write({"n": 3})
         sink.restart()
         sink.write({"n": 4})

@@ -184,7 +184,7 @@ def test_a_new_row_below_the_offset_fails_the_task(db: Sqlite) -> None:
             db.execute(f"delete from results where id = {deleted}")
             assert ids(source) == []
         db.execute(f"insert into results values (1, '{NOON}')")
-        with pytest.raises(ConnectError, match="have restarted"):
+        with pytest.raises(ConnectError, match="ids restarted"):
             source.read()
 
 

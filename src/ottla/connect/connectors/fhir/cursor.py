@@ -154,7 +154,7 @@ class Cursor:
             times = [parse_instant(resource["meta"]["lastUpdated"]) for resource in wanted]
         except (ValueError, LookupError, TypeError):
             raise ConnectError(
-                f"The server has returned a {self.resource_type} without meta.lastUpdated."
+                f"The server returned a {self.resource_type} without meta.lastUpdated."
             ) from None
 
         if times != sorted(times):

@@ -54,9 +54,11 @@ class Deletions:
 
         if response.resource.get("type") != "history":
             if url != self._first_page():
-                raise Retry(f"{response.describe()} It has no next page, so the history is read again.")
+                raise Retry(
+                    f"{response.describe()} The next page is unavailable, so the history will be read again."
+                )
             self.warning = (
-                f"{response.describe()} Without {self._type}/_history, deletions are not read. Allow access "
+                f"{response.describe()} Deletions can't be read without {self._type}/_history. Allow access "
                 "to it, or set read.deletions=false."
             )
             return []

@@ -26,7 +26,7 @@ _OWN_PARAMETERS: Final = ("_sort", "_count", "_offset", "_lastUpdated", "_includ
 
 def _check_types(types: list[str]) -> None:
     if not types or len(set(types)) < len(types) or not all(map(TYPE.fullmatch, types)):
-        raise ValueError("Name each type once, such as Patient,Observation")
+        raise ValueError("List each type once, such as Patient,Observation")
 
 
 def _check_query(query: str) -> None:
@@ -73,7 +73,7 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
                 f"An offset needs the field last_updated, and may have deletions_since. {error}."
             ) from None
         if not isinstance(offset.get("seen", ""), str):
-            raise ConnectError("The field seen of an offset is a string. You can omit it.")
+            raise ConnectError("An offset's seen field must be a string. You can omit it.")
 
     async def open(self) -> None:
         query = "&".join(filter(None, [self.search_query.strip("?&"), f"_count={self.page_size}"]))
@@ -112,10 +112,12 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
         if response.resource.get("resourceType") != "Bundle":
             if cursor.next_page is not None:
                 cursor.restart()
-                raise Retry(f"{response.describe()} It has no next page, so the search begins again.")
+                raise Retry(
+                    f"{response.describe()} The next page is unavailable, so the search will restart."
+                )
             raise ConnectError(
-                f"{response.describe()} It has no results for {cursor.resource_type}. Check fhir.url, "
-                "resource.types and search.query."
+                f"{response.describe()} The response is not a search result for {cursor.resource_type}. "
+                "Check fhir.url, resource.types and search.query."
             )
 
         searched_s = response.time_s - (_now_s() - started_s)

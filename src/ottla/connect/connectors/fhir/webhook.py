@@ -32,7 +32,10 @@ _CAPABILITIES: Final = {
 def _check_topic(topic: str) -> None:
     not_empty(topic)
     if "${" in topic:
-        raise ValueError("Name one topic, without ${type}. Requests in several topics would lose their order")
+        raise ValueError(
+            "Specify a single topic, without ${type}. Requests spread over several topics would lose their "
+            "order"
+        )
 
 
 class FhirWebhookSource(ListeningSource):
@@ -103,7 +106,7 @@ def _request_to_forward(request: Request, resource: Resource | None) -> Forwarde
         elif "id" in request.parts:
             method = "PUT"
             if reference not in (None, path):
-                raise DataError("The URL of an update must have the type and the id of its resource.")
+                raise DataError("The URL of an update must contain the resource's type and id.")
             resource.setdefault("id", request.parts["id"])
             checked(resource)
 

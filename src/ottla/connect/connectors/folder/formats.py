@@ -62,7 +62,7 @@ class Csv(Lines):
             row = next(csv.reader([text], delimiter=self._delimiter, strict=True))
         except csv.Error as error:
             if "unexpected end of data" in str(error):
-                raise Incomplete("A quote is not closed.") from None
+                raise Incomplete("A quoted field is missing its closing quote.") from None
             raise NotCsv(f"The row is not CSV: {error}.") from None
 
         if not row:

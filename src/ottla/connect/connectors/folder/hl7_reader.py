@@ -9,7 +9,7 @@ from ottla.schemas.hl7.batches import PADDING, boundaries, is_envelope, parse_si
 from ottla.schemas.hl7.errors import Hl7Error
 
 _BOUNDARY_BYTES_MAX: Final = 20
-_TOO_LONG: Final = "This is a part of a message that is longer than record.max.bytes."
+_TOO_LONG: Final = "This is part of a message that is longer than record.max.bytes."
 
 
 class Hl7Reader:

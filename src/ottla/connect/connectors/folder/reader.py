@@ -10,7 +10,9 @@ from ottla.connect.connectors.folder.formats import SKIP, Csv, Incomplete, Lines
 from ottla.connect.connectors.lines import PADDING, complete_lines, padding_size
 
 _MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
-_HAS_NUL: Final = "The line has a NUL. If the file is in UTF-16, set encoding to utf-16-le or utf-16-be."
+_HAS_NUL: Final = (
+    "The line contains a NUL character. If the file is in UTF-16, set encoding to utf-16-le or utf-16-be."
+)
 _ATTEMPTS_PER_RECORD_MAX: Final = 1_000
 """Limits quadratic work: a row is parsed again after each line that may close its open quote."""
 
@@ -67,7 +69,7 @@ class Reader:
             data = os.pread(self._descriptor, self._bytes_max, position)
             lines = complete_lines(data, self._encoding)[:remaining]
             if not lines and len(data) == self._bytes_max:
-                raise ConnectError("A line that csv.skip.lines skips is longer than record.max.bytes.")
+                raise ConnectError("A line skipped by csv.skip.lines is longer than record.max.bytes.")
             if not lines:
                 return None
 
@@ -139,7 +141,7 @@ class Reader:
             except DataError as error:
                 return self._reject(data, str(error)), end - start
             except UnicodeDecodeError:
-                reason = f"The line is not {self._encoding}. Change the setting encoding."
+                reason = f"The line is not valid {self._encoding}. Change the encoding setting."
                 return self._reject(data, reason), end - start
 
             end = next((index + 1 for index in range(end, len(lines)) if self._closes_quote(lines[index])), 0)

@@ -45,7 +45,7 @@ def _check_delimiter(text: str) -> None:
 
 def _check_columns(names: list[str]) -> None:
     if not all(names) or len(set(names)) < len(names):
-        raise ValueError("The names must be different from each other, and not empty")
+        raise ValueError("The names must be unique and not empty")
 
 
 class FolderSource(Source, PatientKey):
@@ -100,7 +100,7 @@ class FolderSource(Source, PatientKey):
 
     def __post_init__(self) -> None:
         if self.format == "hl7" and codecs.lookup(self.encoding).name.startswith("utf-16"):
-            raise ConfigException("format=hl7 does not support UTF-16. Change the setting encoding.")
+            raise ConfigException("format=hl7 does not support UTF-16. Change the encoding setting.")
 
         if self.csv_columns and self.csv_first_row_as_header:
             raise ConfigException(

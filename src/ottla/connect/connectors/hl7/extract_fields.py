@@ -20,7 +20,7 @@ def _paths(entries: list[str]) -> dict[str, str]:
     """Parse `name:path` entries into a dict, raising ValueError if any of them is invalid."""
     paths = {name.strip(): path.strip() for name, _, path in (entry.partition(":") for entry in entries)}
     if not entries or len(paths) < len(entries) or not all([*paths, *paths.values()]):
-        raise ValueError("Give each field a name of its own, such as family:PID-5.1,born:PID-7")
+        raise ValueError("Give each field a unique name, such as family:PID-5.1,born:PID-7")
     for path in paths.values():
         parse_path(path)
     return paths

@@ -60,7 +60,7 @@ class Session:
 
         Raises OSError if the message can't be sent.
         """
-        self.problem = f"has not acknowledged the message within ack.timeout.ms. {_ADVICE}"
+        self.problem = f"did not acknowledge the message within ack.timeout.ms. {_ADVICE}"
         ack: asyncio.Future[Acknowledgement] = asyncio.get_running_loop().create_future()
         self._waiting = message, ack
         await self._send(message)
@@ -98,17 +98,17 @@ class Session:
                 if ack is not None and self._match(ack):
                     continue
 
-                self.problem = f"has responded, but without the message's MSH-10 in MSA-2. {_ADVICE}"
+                self.problem = f"responded, but without the message's MSH-10 in MSA-2. {_ADVICE}"
                 if ack is not None and not ack.is_positive:
                     text = "The receiver %s returned %s, but its MSA-2 doesn't match any known message."
                     _log.warning(text, self._connection.peer, ack.code)
                     if not ack.control_id:
                         return  # on a new connection, the rejection can't be for an earlier message
-            self.problem = "has closed the connection before its acknowledgement"
+            self.problem = "closed the connection before acknowledging the message"
         except OSError:
-            self.problem = "has broken the connection"
+            self.problem = "dropped the connection"
         except Hl7Error:
-            self.problem = "does not respond in MLLP. Check port and ssl.enabled"
+            self.problem = "did not respond in MLLP. Check port and ssl.enabled"
 
     def _match(self, ack: Acknowledgement) -> bool:
         """Apply an acknowledgement to its message. Return False if there is no such message."""
@@ -128,7 +128,7 @@ class Session:
         if ack.code != "CA":
             message = self._forget(control_id)
             if not ack.is_positive:
-                message.reject(ack.refusal(" after it had taken the message"))
+                message.reject(ack.refusal(" after it had accepted the message"))
         return True
 
     def _keep(self, message: Outbound) -> None:

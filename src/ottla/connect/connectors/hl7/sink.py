@@ -26,12 +26,14 @@ from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import Message, Segment
 
 _ACK_BYTES_MAX: Final = 2**20
-_TO_SEE_RESPONSE: Final = "With errors.log.enable and errors.log.include.messages, the log has its response."
+_TO_SEE_RESPONSE: Final = (
+    "To log the receiver's response, set errors.log.enable and errors.log.include.messages."
+)
 
 
 def _check_codes(codes: list[str]) -> None:
     if not set(codes) <= {"AE", "AR", "CE", "CR"}:
-        raise ValueError("The codes are AE, AR, CE and CR")
+        raise ValueError("The valid codes are AE, AR, CE and CR")
 
 
 class MessageNotAccepted(RetryAfterRefusal):
@@ -92,7 +94,7 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
         name = re.sub(r"[^A-Za-z0-9._-]", "_", properties.get("name", "").strip())
-        reason = "MllpSink needs dead letters, because a receiver can refuse a message after it has taken it"
+        reason = "MllpSink needs dead letters, because a receiver can reject a message after accepting it"
         return with_dead_letters(properties, f"{name}.failed", reason)
 
     def __post_init__(self) -> None:
@@ -125,7 +127,9 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
         attempts = self._attempts.pop(record_id, 0) + 1
         if ack.code in self.retry_codes and ack.fault is None:
             if self.retry_attempts is not None and attempts >= self.retry_attempts:
-                raise ack.refusal(f" in all of retry.attempts={self.retry_attempts}", attempts=attempts)
+                raise ack.refusal(
+                    f" on every attempt (retry.attempts={self.retry_attempts})", attempts=attempts
+                )
             self._attempts[record_id] = attempts
             refusal = ack.refusal()
             raise MessageNotAccepted(f"{refusal} {_TO_SEE_RESPONSE}", refusal)
@@ -170,13 +174,13 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
                         return ack
                 problem = session.problem
             except TimeoutError:
-                problem = session.problem or "does not read the message"
+                problem = session.problem or "is not reading the message"
                 await self._disconnect()  # otherwise a late acknowledgement could confirm the next message
                 if self.ack_timeout_action == "reject":
                     raise DataError(f"The receiver {problem}.") from None
                 raise Retry(f"{self.host}:{self.port} {problem}.") from None
             except OSError as error:
-                problem = f"has broken the connection: {_reason(error)}"
+                problem = f"dropped the connection: {_reason(error)}"
 
             await self._disconnect()
             if not session.is_reused:  # many receivers close the connection after each message

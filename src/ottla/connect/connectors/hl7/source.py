@@ -102,7 +102,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
         topic = properties.get("topic", "").strip()
-        reason = "MllpSource needs dead letters, because many senders never repeat a refused message"
+        reason = "MllpSource needs dead letters, because many senders never resend a rejected message"
         return with_dead_letters(properties, f"{topic}.failed", reason)
 
     @property

@@ -31,7 +31,7 @@ class Signer:
         elif isinstance(key, ec.EllipticCurvePrivateKey) and key.curve.name in _BY_CURVE:
             self._algorithm = _BY_CURVE[key.curve.name]
         else:
-            raise ValueError("Give an RSA or EC key for signing, as PEM, without a password")
+            raise ValueError("Provide an RSA or EC signing key in PEM format, without a password")
         self._key: rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey = key
 
     def assertion(self, client_id: str, audience: str, key_id: str | None) -> str:

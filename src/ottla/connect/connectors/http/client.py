@@ -136,7 +136,7 @@ class Client:
         self._failures += 1
         if self._config.max_retries is not None and self._failures > self._config.max_retries:
             raise ConnectError(
-                f"{text} The request was repeated max.retries={self._config.max_retries} times."
+                f"{text} The request was retried max.retries={self._config.max_retries} times."
             )
 
         pause_s = max(self._config.retry_backoff_ms / 1000, _retry_after_s(response) if response else 0)

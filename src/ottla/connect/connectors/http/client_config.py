@@ -24,7 +24,7 @@ def status_codes(ranges: list[str]) -> set[int]:
     for text in ranges:
         match = re.fullmatch(r"([45]\d\d)(-([45]\d\d)?)?", text)
         if match is None:
-            raise ValueError("Give codes from 400 to 599, such as 429,502-504 or 500-")
+            raise ValueError("Specify codes from 400 to 599, such as 429,502-504 or 500-")
 
         first = int(match[1])
         last = int(match[3] or 599) if match[2] else first
@@ -35,7 +35,7 @@ def status_codes(ranges: list[str]) -> set[int]:
 def check_token(token: Secret) -> None:
     """Raise ValueError if the token can't be sent in an HTTP header."""
     if not re.fullmatch("[!-~]([ -~]*[!-~])?", token.value):
-        raise ValueError("Give a token in ASCII, without line breaks and without spaces around it")
+        raise ValueError("The token must be ASCII, without line breaks or surrounding spaces")
 
 
 def _check_optional_token(token: Secret) -> None:
@@ -158,8 +158,8 @@ class ClientConfig(TlsClientConfig):
                 "transfer-encoding",
             ):
                 raise ConfigException(
-                    "headers and sensitive.headers have the form Name:value|Name:value, in ASCII, without "
-                    "Content-Length, Content-Encoding and Transfer-Encoding."
+                    "headers and sensitive.headers must have the form Name:value|Name:value, in ASCII, and "
+                    "must not include Content-Length, Content-Encoding or Transfer-Encoding."
                 )
             headers[match[1].title()] = match[2]
         return headers

@@ -28,7 +28,7 @@ REFUSED: Final = {
     "regex.patterns": "Change values with a transformation, such as MaskField or a Python function.",
     "batch.key.pattern": "Records with the same URL share a batch. Put ${key} or ${topic} into http.api.url.",
     "oauth2.jwt.enabled": "To sign assertions, set oauth2.client.key.",
-    "report.errors.as": "Read the headers status_code and response_content of the report.",
+    "report.errors.as": "Read the report's status_code and response_content headers.",
     **refused(
         USE_JAVA,
         "oauth2.client.headers",

@@ -43,9 +43,9 @@ class ForwardedRequest(NamedTuple):
         request = cls(texts.get("http.method", ""), texts.get("http.path", ""), conditions)
 
         if request.method not in _METHODS:
-            raise DataError(f"The record needs the header http.method, with one of {', '.join(_METHODS)}.")
+            raise DataError(f"The record needs an http.method header set to one of {', '.join(_METHODS)}.")
         if ".." in re.split(r"[/\\;]", unquote(request.path.partition("?")[0])):
-            raise DataError("The header http.path must not have the segment '..'.")
+            raise DataError("The http.path header must not contain a '..' segment.")
         if not all(text.isprintable() for text in conditions.values()):
-            raise DataError("A header http.header.* has a control character.")
+            raise DataError("An http.header.* header contains a control character.")
         return request

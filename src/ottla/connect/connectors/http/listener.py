@@ -44,7 +44,7 @@ _log = logging.getLogger("ottla.connect")
 
 def _check_path(path: str) -> None:
     if not re.fullmatch(r"/|(/[\w.~-]+)+/?", path, re.ASCII):
-        raise ValueError("Give a path such as /events")
+        raise ValueError("Specify a path such as /events")
 
 
 def _check_secret(secret: Secret) -> None:

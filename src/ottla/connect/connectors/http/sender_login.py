@@ -20,7 +20,7 @@ class SenderLogin:
     async def verify(self, credentials: Credentials) -> User:
         if self._expected is None or _is_equal(credentials.authorization or "", self._expected):
             return ANYONE
-        raise unauthenticated("Send the credentials of this webhook in the header Authorization.")
+        raise unauthenticated("Send this webhook's credentials in the Authorization header.")
 
 
 def check_signature(secret: str, body: bytes, signature: str) -> None:

@@ -175,7 +175,7 @@ class HttpSink(ReportingSink, ClientConfig):
             return False
         if self.behavior_on_null_values == "log":
             position = record.offset, record.original_topic, record.original_partition
-            _log.info("The null value at offset %d of topic %s, partition %d, is not sent.", *position)
+            _log.info("Skipping the null value at offset %d of topic %s, partition %d.", *position)
         return True
 
     async def _forward(self, record: SinkRecord, headers: dict[str, str], body: bytes) -> None:

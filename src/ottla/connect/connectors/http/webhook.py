@@ -66,4 +66,6 @@ class WebhookSource(ListeningSource):
                 return request.body.decode(encoding)
         except (LookupError, UnicodeError):
             pass
-        raise DataError("The body is not in the charset of its Content-Type, or that is not supported.")
+        raise DataError(
+            "The body doesn't match the charset in its Content-Type, or that charset is not supported."
+        )

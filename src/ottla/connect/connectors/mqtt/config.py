@@ -83,12 +83,12 @@ class MqttConfig(TlsClientConfig):
         self.servers = [parse_server(uri) for uri in self.mqtt_server_uri or [""]]
         has_stores = self.ssl_truststore_location or self.ssl_keystore_location
         if has_stores and not all(server.uses_tls for server in self.servers):
-            raise ConfigException(f"The settings mqtt.ssl.* need ssl:// in {_URI_KEY}.", key=_URI_KEY)
+            raise ConfigException(f"The mqtt.ssl.* settings require ssl:// in {_URI_KEY}.", key=_URI_KEY)
 
         password = self.mqtt_password.value if self.mqtt_password else ""
         if len(password.encode()) > TEXT_BYTES_MAX:
             raise ConfigException(
-                f"mqtt.password can have at most {TEXT_BYTES_MAX} bytes.", key="mqtt.password"
+                f"mqtt.password must not be longer than {TEXT_BYTES_MAX} bytes.", key="mqtt.password"
             )
         if password and not self.mqtt_username:
             raise ConfigException("mqtt.password needs mqtt.username.", key="mqtt.username")

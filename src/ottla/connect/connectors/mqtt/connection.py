@@ -225,7 +225,7 @@ class Connection:
         client = self.client
         self._socket = client.socket()
         if self._socket is None:
-            raise Retry(f"{self.name} has closed the connection.")
+            raise Retry(f"{self.name} closed the connection.")
 
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         client.on_connect = self._on_connect
@@ -254,7 +254,7 @@ class Connection:
             try:
                 self.client.loop_read()
             except Exception as error:  # noqa: BLE001  # Paho raises many types for a malformed packet
-                self.fail(Retry(f"{self.name} has sent something that is not MQTT: {explain(error)}"))
+                self.fail(Retry(f"{self.name} sent data that is not valid MQTT: {explain(error)}"))
                 self.set_reading(False)
 
             has_more = isinstance(self._socket, ssl.SSLSocket) and self._socket.pending()
@@ -278,7 +278,7 @@ class Connection:
 
     def _keep_alive(self, interval_s: float) -> None:
         if self._unanswered_pings >= 2:
-            self.fail(Retry(f"{self.name} does not respond to keep-alives."))
+            self.fail(Retry(f"{self.name} is not responding to keep-alives."))
             return
 
         self._unanswered_pings += self._is_reading
@@ -310,12 +310,14 @@ class Connection:
         elif self.has_session is None:
             cause = "Check whether it expects TLS or a client certificate."
         else:
-            cause = "If this repeats, see its log: another client may have the same mqtt.client.id."
+            cause = (
+                "If this keeps happening, check its log: another client may be using the same mqtt.client.id."
+            )
 
         kind: type[Retry] = Closed
         if flags.is_disconnect_packet_from_server:
             kind = TooLarge if reason.value == PACKET_TOO_LARGE else Retry
-        self.fail(kind(f"{self.name} has closed the connection. {cause}"))
+        self.fail(kind(f"{self.name} closed the connection. {cause}"))
 
 
 async def connect(

@@ -89,7 +89,7 @@ class Publisher:
         for index, (topic, payload) in enumerate(messages):
             size = _HEADER_BYTES + len(topic.encode()) + len(payload)
             if size > self._packet_bytes_max:
-                self._refused[index] = f"The MQTT server takes at most {self._packet_bytes_max} bytes."
+                self._refused[index] = f"The MQTT server accepts at most {self._packet_bytes_max} bytes."
             elif size > self._largest_accepted_bytes:
                 await self._publish_alone(index, topic, payload, size)
             else:
@@ -121,8 +121,8 @@ class Publisher:
             not await self._accepts_packet_size(1) or await self._accepts_packet_size(size)
         ):
             raise Retry(
-                f"{text} Check its log, the permissions of the user, mqtt.qos and mqtt.retained.enabled. "
-                "If it limits payloads, set mqtt.payload.max.bytes."
+                f"{text} Check its log, the user's permissions, mqtt.qos and mqtt.retained.enabled. If it "
+                "limits payloads, set mqtt.payload.max.bytes."
             )
         self._refused[index] = f"{text} That is above its limit."
         await self.connect()
@@ -167,6 +167,6 @@ class Publisher:
         if reason.value in self._per_message_reasons:
             self._refused[index] = text
         elif reason.value == _NOT_AUTHORIZED:
-            self.connection.fail(ConnectError(f"{text} Check the permissions of the user."))
+            self.connection.fail(ConnectError(f"{text} Check the user's permissions."))
         else:
             self.connection.fail(Retry(text))

@@ -23,7 +23,9 @@ def _check_topic(text: str) -> None:
 
 def _check_clean(is_clean: bool) -> None:
     if not is_clean:
-        raise ValueError("A sink needs no session. It sends unacknowledged records again from Kafka")
+        raise ValueError(
+            "A sink doesn't need a session, because it resends unacknowledged records from Kafka"
+        )
 
 
 class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
@@ -91,7 +93,7 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
             try:
                 check_name(name)
             except ValueError as error:
-                raise DataError(f"The MQTT topic of the record is invalid. {error}.") from None
+                raise DataError(f"The record's MQTT topic is invalid. {error}.") from None
             cache[record.topic, key] = name
         return name
 

@@ -112,7 +112,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
             self._subscribers.pop().connection.close()
 
     def check_offset(self, partition: Mapping[str, Any] | None, offset: Mapping[str, Any]) -> None:
-        raise ConnectError("The offsets only list the sessions of the connector. You can delete them.")
+        raise ConnectError("The offsets only list the connector's sessions. You can delete them.")
 
     async def _subscribe(self, client_id: str, filters: list[str]) -> Subscriber:
         """Connect, subscribe, and remove obsolete subscriptions.
@@ -127,7 +127,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
         stored = self.task.offset({"client.id": client_id})
         if stored and not is_clean and not subscriber.connection.has_session:
             _log.warning(
-                "%s has lost the session %s, and its messages. Turn on the server's persistence.",
+                "%s lost the session %s and its messages. Enable persistence on the server.",
                 subscriber.connection.name,
                 client_id,
             )
@@ -174,7 +174,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
         except (ValueError, RecursionError, msgspec.DecodeError):
             value = bytes(message.payload)
             schema = _BYTES
-            rejection = f"The payload does not have the format {self.mqtt_payload_format}, in UTF-8."
+            rejection = f"The payload is not valid {self.mqtt_payload_format} in UTF-8."
 
         return SourceRecord(
             topic=topic,

@@ -96,7 +96,7 @@ class Subscriber:
         if reason.is_failure or reason.value < qos:
             self.connection.fail(
                 ConnectError(
-                    f"{self.connection.name} refuses the subscription {text} with QoS {qos}: {reason}. "
-                    "Check the permissions of the user, and mqtt.qos."
+                    f"{self.connection.name} rejected the subscription {text} with QoS {qos}: {reason}. "
+                    "Check the user's permissions and mqtt.qos."
                 )
             )

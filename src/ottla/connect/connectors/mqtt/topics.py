@@ -22,14 +22,14 @@ def check_text(text: str) -> None:
     if _FORBIDDEN.search(text):
         raise ValueError("It must not contain control characters")
     if not 0 < len(text.encode()) <= TEXT_BYTES_MAX or text.count("/") >= _LEVELS_MAX:
-        raise ValueError(f"It must have 1 to {TEXT_BYTES_MAX} bytes, and at most {_LEVELS_MAX} levels")
+        raise ValueError(f"It must be 1 to {TEXT_BYTES_MAX} bytes long, with at most {_LEVELS_MAX} levels")
 
 
 def check_name(name: str) -> None:
     """Raise ValueError unless a client may publish to a topic."""
     check_text(name)
     if "+" in name or "#" in name or name.startswith("$"):
-        raise ValueError("It must not contain + or #, or begin with $")
+        raise ValueError("It must not contain + or #, or start with $")
 
 
 def check_filter(text: str) -> None:
@@ -67,7 +67,8 @@ def overlap(first: str, second: str) -> bool:
 def check_kafka_topic(name: str) -> None:
     if not _KAFKA_TOPIC.fullmatch(name):
         raise ValueError(
-            "The name of a Kafka topic consists of 1 to 249 of a-z, A-Z, 0-9 and ._- and is not . or .."
+            "A Kafka topic name must be 1 to 249 characters from a-z, A-Z, 0-9 and ._- and must not be . "
+            "or .."
         )
 
 
@@ -97,7 +98,7 @@ class Route:
 
         check_filter(_NAME.sub("+", pattern))
         if is_shared(pattern):
-            raise ValueError("A pattern matches the topics of messages. Leave out $share/GROUP/")
+            raise ValueError("A pattern is matched against message topics, so omit $share/GROUP/")
         self._names = _NAME.findall(pattern)
         if len(set(self._names)) < len(self._names):
             raise ValueError("The levels of a pattern must have different names")

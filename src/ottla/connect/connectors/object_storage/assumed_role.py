@@ -69,7 +69,7 @@ class AssumedRole:
                     "POST", self.endpoint, "/", timeout_s=_TIMEOUT_S, headers=headers, body=body
                 )
         except PeerUnreachable as error:
-            raise Retry(f"The role can't be assumed now. {error}") from None
+            raise Retry(f"The role can't be assumed right now. {error}") from None
 
     def _signed_headers(self, body: bytes) -> dict[str, str]:
         """Sign a request. This may block while `botocore` fetches the machine's credentials."""
@@ -77,7 +77,7 @@ class AssumedRole:
             caller = Credentials(*self.key) if self.key else Session().get_credentials()
             frozen = caller and caller.get_frozen_credentials()
         except (BotoCoreError, ClientError) as error:
-            raise Retry(f"The credentials of the worker are unavailable: {type(error).__name__}.") from None
+            raise Retry(f"The worker's credentials are unavailable: {type(error).__name__}.") from None
         if not frozen:  # the instance metadata service may be down
             raise Retry("The worker has no credentials with which to assume the role. Set aws.access.key.id.")
 
@@ -99,13 +99,13 @@ def _parse_credentials(response: Response) -> dict[str, Any]:
     cause = texts.get("Code", f"status {response.status}")[:64]
     is_busy = response.status == HTTPStatus.TOO_MANY_REQUESTS or cause == "Throttling"
     if is_busy or response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-        raise Retry(f"The role can't be assumed now: {cause}.")
+        raise Retry(f"The role can't be assumed right now: {cause}.")
 
     try:
         expiry = datetime.fromisoformat(texts["Expiration"]).astimezone(UTC)
         return {name: texts[element] for name, element in _ELEMENTS.items()} | {"expires_at": expiry}
     except (KeyError, ValueError):
         raise ConnectError(
-            f"STS refuses the role: {cause}. Check the settings aws.sts.*, the credentials, and the trust "
-            "policy of the role."
+            f"STS rejected the request to assume the role: {cause}. Check the aws.sts.* settings, the "
+            "credentials, and the role's trust policy."
         ) from None

@@ -30,7 +30,10 @@ class Fenced(ConnectError):
     """Another task has written a commit for the partition."""
 
     def __init__(self, folder: str) -> None:
-        super().__init__(f"Another task also writes to {folder}. The next task continues after it.")
+        super().__init__(
+            f"Another task is also writing to {folder}. The next task will continue from where that one "
+            "stops."
+        )
 
 
 class Commit(msgspec.Struct, frozen=True):
@@ -135,15 +138,16 @@ class CommitLog:
         if _last_number(await self._store.names(self.folder)) != self._number:
             raise Fenced(self.folder)
         raise ConnectError(
-            f"An object named {path.rpartition('/')[2]} exists already, and is not replaced. It is from "
-            "another connector, an earlier topic, or the time before a restore. Choose another topics.dir."
+            f"An object named {path.rpartition('/')[2]} already exists and won't be replaced. It came from "
+            "another connector or an earlier topic, or was written before a restore. Choose another "
+            "topics.dir."
         )
 
     async def _read(self, number: int) -> Commit:
         path = self._path(_commit_name(number))
         content = await self._store.get(path)
         if content is None:
-            raise Retry(f"Another task still writes to {self.folder}.")
+            raise Retry(f"Another task is still writing to {self.folder}.")
 
         try:
             commit = msgspec.json.decode(content, type=Commit)

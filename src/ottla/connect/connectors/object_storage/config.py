@@ -48,7 +48,7 @@ _REQUEST_TIMEOUT: Final = timedelta(minutes=2)
 
 def _check_name(name: str) -> None:
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]*", name):
-        raise ValueError("It must be a name of letters, digits and ._-")
+        raise ValueError("It may contain only letters, digits and ._-")
 
 
 def _check_extension(text: str) -> None:
@@ -227,14 +227,15 @@ class StorageConfig(Configurable):
             "Set either s3.bucket.name or store.folder.": (
                 bool(self.s3_bucket_name) == bool(self.store_folder)
             ),
-            "store.folder needs no store.url and no keys.": self.store_folder and (self.store_url or secret),
+            "store.folder can't be combined with store.url or access keys.": self.store_folder
+            and (self.store_url or secret),
             "store.url must have the form https://HOST:PORT, without credentials.": (
                 self.store_url and not _is_endpoint(self.store_url)
             ),
             "Set both aws.access.key.id and aws.secret.access.key.": (
                 bool(self.aws_access_key_id) != bool(secret)
             ),
-            "aws.access.key.id has characters that no key has.": (
+            "aws.access.key.id contains invalid characters.": (
                 not re.fullmatch("[!-~]*", self.aws_access_key_id)
             ),
             "TimeBasedPartitioner needs path.format and partition.duration.ms.": (

@@ -27,8 +27,8 @@ def translated(error: Exception, action: str) -> ConnectError:
     text = str(error)
     if match := re.search(r"InvalidCertificate\(\s*(\w+)", text):
         return ConnectError(
-            f"The store has a certificate that is not trusted: {match[1]}. Check ssl.truststore.location and "
-            "the name in store.url."
+            f"The store's certificate is not trusted: {match[1]}. Check ssl.truststore.location and the "
+            "name in store.url."
         )
 
     cause = next((match[1] for pattern in _CAUSES if (match := pattern.search(text))), type(error).__name__)
@@ -37,5 +37,5 @@ def translated(error: Exception, action: str) -> ConnectError:
 
     is_denied = isinstance(error, PermissionDeniedError | UnauthenticatedError | PermissionError)
     if (is_denied or _PERMANENT.search(text) or _PERMANENT_ON_DISK.search(text)) and cause not in _RETRIABLE:
-        return ConnectError(f"The store refuses to {action} objects: {cause}. {_ADVICE}")
+        return ConnectError(f"The store rejected a request to {action} objects: {cause}. {_ADVICE}")
     return Retry(f"The store can't {action} objects now: {cause}.")

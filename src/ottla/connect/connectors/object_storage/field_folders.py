@@ -22,7 +22,7 @@ def field_folder(value: object, names: Sequence[str]) -> str:
             raise DataError(f"FieldPartitioner needs a string, an integer or a boolean in the field {name}.")
         folder = _UNSAFE.sub(_escape, f"{name}={to_string(None, value[name])}")
         if len(folder.encode()) > NAME_LENGTH_MAX:
-            raise DataError(f"The value of the field {name} is too long for the name of a folder.")
+            raise DataError(f"The value of the field {name} is too long for a folder name.")
         folders.append(folder)
     return "/".join(folders)
 

@@ -60,8 +60,8 @@ class PartitionWriter:
         """Buffer a run of records, raising ConnectError if the offsets have gone backwards."""
         if self._next_offset is not None and run.offsets[0] < self._next_offset:
             raise ConnectError(
-                f"The offsets of {self._name} have gone back from {self._next_offset} to {run.offsets[0]}, "
-                "so new objects would replace old ones. If the topic is new, choose another topics.dir."
+                f"The offsets of {self._name} went back from {self._next_offset} to {run.offsets[0]}, so "
+                "new objects would replace old ones. If the topic is new, choose another topics.dir."
             )
         self._next_offset = run.offsets[-1] + 1
 

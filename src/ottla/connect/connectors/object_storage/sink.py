@@ -89,8 +89,8 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
                 for path, content in self._writers[partition].objects_of([run], "+replay").items():
                     if not await self._store.create(path, content):
                         raise DataError(
-                            "An earlier replay of this offset has an object with other content, which is not "
-                            "replaced. Move that object, or choose another topics.dir."
+                            "An earlier replay of this offset wrote an object with different content, "
+                            "which won't be replaced. Move that object, or choose another topics.dir."
                         )
             return
 
@@ -194,5 +194,5 @@ def _shortened(name: str, length_max: int) -> str:
 @lru_cache(4_096)
 def _folder(root: str, topic: str, period: str) -> str:
     if not _TOPIC.fullmatch(topic):
-        raise DataError("A transformation has given the record a topic that can't be the name of a folder.")
+        raise DataError("A transformation gave the record a topic that is not a valid folder name.")
     return f"{root}{topic}/{period}"

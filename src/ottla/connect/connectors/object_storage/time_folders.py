@@ -67,7 +67,7 @@ class TimeFolders:
                 time_ms += offset // _MS
             return self._name(time_ms - time_ms % self._duration_ms)
         except (OverflowError, ValueError, OSError):
-            raise DataError("The time of the record is not within the years 1 to 9999.") from None
+            raise DataError("The record's time is outside the years 1 to 9999.") from None
 
 
 def time_in_field(value: Any, field: str, logical_type: str = "") -> int:
@@ -85,5 +85,6 @@ def time_in_field(value: Any, field: str, logical_type: str = "") -> int:
         return (time.replace(tzinfo=time.tzinfo or UTC) - _EPOCH) // _MS
     except (KeyError, TypeError, ValueError):
         raise DataError(
-            f"The field {field} must have a date, a timestamp, milliseconds since 1970, or ISO 8601."
+            f"The field {field} must contain a date, a timestamp, milliseconds since 1970, or an ISO 8601 "
+            "string."
         ) from None

@@ -39,7 +39,7 @@ class View:
         if self.part == "headers":
             return _HEADERS, list(map(_headers, records))
         if any(record.key is None for record in records):
-            raise DataError("The record has no key, which store.kafka.keys=true needs.")
+            raise DataError("The record has no key, but store.kafka.keys=true requires one.")
         return records[0].key_schema, [record.key for record in records]
 
 

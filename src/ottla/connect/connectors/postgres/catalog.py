@@ -117,7 +117,7 @@ class Catalog:
             raise ConnectError(f"{problem}, and is part of the key. Set include.unknown.datatypes=true.")
         if problem not in self._reported:
             self._reported.add(problem)
-            _log.warning("%s. It is left out, unless you set include.unknown.datatypes=true.", problem)
+            _log.warning("%s. It is skipped unless you set include.unknown.datatypes=true.", problem)
         return None
 
     async def _identity(self, session: Session, relation: Relation) -> list[int]:

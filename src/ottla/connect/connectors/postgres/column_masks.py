@@ -121,7 +121,7 @@ def _parse(key: str, columns: list[str]) -> ColumnMask:
             f"column.mask.hash.v2.ALGORITHM.with.salt.SALT with one of {', '.join(_ALGORITHMS)}"
         )
     if "${" in match[3]:
-        raise ValueError("A variable is not resolved in the name of a setting, so give the salt itself")
+        raise ValueError("Variables are not resolved in setting names, so specify the salt directly")
     encode = str.encode if match[1] else _java_serialized
     return _Hash(columns, algorithm=_ALGORITHMS[match[2].upper()], salt=match[3].encode(), encode=encode)
 

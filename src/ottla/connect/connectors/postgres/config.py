@@ -22,7 +22,7 @@ _REPACK_SCHEMA: Final = "repack"
 
 def _check_host(text: str) -> None:
     if not re.fullmatch(r"[\w:][\w.:-]*(,[\w:][\w.:-]*)*", text):
-        raise ValueError("It must be a name or an address")
+        raise ValueError("It must be a host name or an address")
 
 
 def _check_prefix(text: str) -> None:
@@ -33,8 +33,8 @@ def _check_prefix(text: str) -> None:
 def _check_plugin(name: str) -> None:
     if name.lower() != "pgoutput":
         raise ValueError(
-            "Use pgoutput, with a new slot.name. It gives the same events, but needs a publication, and "
-            "PostgreSQL refuses updates of published tables without a primary key or REPLICA IDENTITY FULL"
+            "Use pgoutput, with a new slot.name. It produces the same events but needs a publication, and "
+            "PostgreSQL rejects updates to published tables without a primary key or REPLICA IDENTITY FULL"
         )
 
 

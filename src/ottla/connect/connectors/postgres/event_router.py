@@ -140,7 +140,7 @@ class EventRouter(Transformation):
         return self._router.apply(routed)
 
     def _report_update(self, topic: str) -> None:
-        text = f"A row of the outbox in {topic} was updated. Only inserts are events."
+        text = f"An outbox row in {topic} was updated. Only inserts produce events."
         if self.table_op_invalid_behavior == "fatal":
             raise ConnectError(text)
         _log.log(logging.WARNING if self.table_op_invalid_behavior == "warn" else logging.ERROR, text)

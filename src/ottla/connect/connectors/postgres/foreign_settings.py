@@ -56,7 +56,7 @@ REFUSED: Final = {
     "replica.identity.autoset.values": "Run ALTER TABLE with REPLICA IDENTITY yourself.",
     "truncate.handling.mode": "Use skipped.operations=none.",
     **refused(
-        "Set the parameters of the session with ALTER ROLE.",
+        "Set session parameters with ALTER ROLE.",
         "database.initial.statements",
         "database.options",
         "driver.options",

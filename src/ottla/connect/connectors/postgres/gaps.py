@@ -46,7 +46,7 @@ def warning_of(connector: str, gaps: Sequence[Gap], problems: Sequence[str] = ()
             for action in ("snapshot", "dismiss")
         )
         sentences.append(
-            f"Copies of these tables may differ from them: {shown}{more}. To send all rows of a table again, "
-            f"which deletes none, run `{snapshot}`. If its copies are right, run `{dismiss}`."
+            f"These tables and their copies may differ: {shown}{more}. To resend all of a table's rows "
+            f"(this doesn't delete any), run `{snapshot}`. If its copies are correct, run `{dismiss}`."
         )
     return " ".join(sentences) or None

@@ -49,7 +49,7 @@ async def with_current_values(session: Session, table: Table, change: TableChang
     except Retry:
         raise
     except ConnectError as error:  # the table has been altered or dropped
-        _log.warning("A row of %s.%s has a new key, and lacks its large values: %s", schema, name, error)
+        _log.warning("A row in %s.%s has a new key and is missing its large values: %s", schema, name, error)
         return change
 
     for index, text in zip(omitted, rows[0] if rows else (), strict=False):

@@ -97,7 +97,7 @@ def after_signal(signal: Row, progress: CaptureProgress) -> CaptureProgress:
                 return after._replace(gaps=gaps)
 
     _log.warning(
-        "A signal is ignored. Its type must be execute-snapshot, and its data must name captured tables, "
+        "Ignoring a signal. Its type must be execute-snapshot, and its data must name captured tables, "
         'without conditions: {"data-collections": ["SCHEMA.TABLE"]}'
     )
     return progress

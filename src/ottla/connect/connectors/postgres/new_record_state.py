@@ -127,7 +127,8 @@ class ExtractNewRecordState(ReadsFields):
         fields |= {field.name: field.value(event) for field in self._fields}
         if taken := fields.keys() & row.keys():
             raise DataError(
-                f"The row already has a field {min(taken)}. Rename it or the field that is added."
+                f"The row already has a field named {min(taken)}. Rename either that field or the one being "
+                "added."
             )
         return record.replace(value=row | fields, value_schema=schema and self._schemas.get(schema))
 
@@ -135,7 +136,7 @@ class ExtractNewRecordState(ReadsFields):
         if not self.route_by_field:
             return record.topic
         if row.get(self.route_by_field) is None:
-            raise DataError(f"The row has no value in {self.route_by_field}, which route.by.field names.")
+            raise DataError(f"The row's {self.route_by_field} column (route.by.field) is null or missing.")
         return str(row[self.route_by_field])
 
     def _row_schema(self, envelope: Schema) -> Schema:

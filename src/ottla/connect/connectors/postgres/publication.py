@@ -127,7 +127,7 @@ async def ensure_publication(session: Session, config: CaptureConfig, *, has_off
 
     if not existing and has_offset:
         raise ConnectError(
-            f"The publication {name} does not exist, and a new one would lack the changes since the offset. "
+            f"The publication {name} does not exist, and a new one would miss the changes since the offset. "
             f"Check publication.name. {START_ANEW}"
         )
     if not existing and mode == "disabled":
@@ -173,13 +173,13 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
             except TableUnavailable as error:
                 problems.append(f"{not_captured}. {error} As an administrator, run: {add};")
         elif is_named and (is_plain or oid in unpublished):
-            problems.append(f"{not_captured}, because the publication lacks it. Run: {add};")
+            problems.append(f"{not_captured}, because it is not in the publication. Run: {add};")
 
     unmatched = list(_unmatched("include", config.schema_include_list, config.table_include_list, wanted))
     problems += unmatched
     if unmatched and may_add:
         problems.append(
-            "A new table loses the events of rows that are deleted before capture finds it. In the "
+            "If rows are deleted from a new table before capture finds it, their events are lost. In the "
             f"transaction that creates an outbox, run: ALTER PUBLICATION {identifier(name)} ADD TABLE NAME;"
         )
     return problems + await _lost_partitions(session, config)
@@ -224,9 +224,12 @@ def _unmatched(
     schemas = {table.schema for table in tables}
     names = [f"{table.schema}.{table.name}" for table in tables]
     if patterns := ", ".join(pattern for pattern in schema_patterns if not matches([pattern], *schemas)):
-        yield f"These names in schema.{kind}.list match no table: {patterns}."
+        yield f"These names in schema.{kind}.list don't match any table: {patterns}."
     if patterns := ", ".join(pattern for pattern in table_patterns if not matches([pattern], *names)):
-        yield f"These names in table.{kind}.list match no table: {patterns}. A name is SCHEMA.TABLE."
+        yield (
+            f"These names in table.{kind}.list don't match any table: {patterns}. Write each name as "
+            "SCHEMA.TABLE."
+        )
 
 
 async def _lost_partitions(session: Session, config: CaptureConfig) -> list[str]:
@@ -250,7 +253,7 @@ async def _define(session: Session, config: CaptureConfig, statement: str) -> No
         if isinstance(error, Retry) or str(error).endswith(("23505).", "42710).")):
             raise Retry(str(error)) from None  # another connector created it at the same time
         raise ConnectError(
-            f"{error} Let an administrator create the publication {config.publication_name}, and set "
+            f"{error} Ask an administrator to create the publication {config.publication_name}, and set "
             "publication.autocreate.mode=disabled."
         ) from None
 
@@ -259,8 +262,8 @@ async def log_keyless_tables(session: Session, config: CaptureConfig) -> None:
     tables = await published_tables(session, config)
     if names := [f"{table.schema}.{table.name}" for table in tables if not table.has_identity]:
         _log.warning(
-            "PostgreSQL refuses updates and deletes of published tables without a primary key, or with a "
-            "deferrable one: %s. Give them REPLICA IDENTITY FULL, or take them out of the publication %s.",
+            "PostgreSQL rejects updates and deletes on published tables without a primary key, or with a "
+            "deferrable one: %s. Give them REPLICA IDENTITY FULL, or remove them from the publication %s.",
             ", ".join(names),
             config.publication_name,
         )

@@ -85,7 +85,7 @@ class Replication:
         """Return the next messages with their LSNs. Raises Retry if the server has stopped or is hung."""
         frames = await self._session.read(self._config.max_batch_size, wait_s)
         if not self._session.is_copying:
-            raise Retry("PostgreSQL has ended the replication.")
+            raise Retry("PostgreSQL ended the replication stream.")
 
         self._silent_s = 0 if frames else self._silent_s + wait_s
         self._check_silence()
@@ -118,7 +118,9 @@ class Replication:
     def _check_silence(self) -> None:
         """Detect a hung server or proxy, which TCP won't notice. Only time spent waiting to read counts."""
         if 0 < self._timeout_s < self._silent_s:
-            raise Retry(f"PostgreSQL has sent nothing for {self._timeout_s:g} s, its wal_sender_timeout.")
+            raise Retry(
+                f"PostgreSQL has not sent anything for {self._timeout_s:g} s (its wal_sender_timeout)."
+            )
         if 0 < self._timeout_s / 4 < self._silent_s:
             self.request_keepalive()
 

@@ -192,7 +192,7 @@ class Session:
         if await asyncio.to_thread(self._backend.is_working) or self._connection.closed:
             return
         if not hang_detector.has_input(self._pq.socket):
-            _log.warning("PostgreSQL process %d is not responding, so its connection is closed.", self.pid)
+            _log.warning("PostgreSQL process %d is not responding. Closing its connection.", self.pid)
             hang_detector.disconnect(self._pq.socket)
 
 
@@ -203,7 +203,7 @@ def _translate_errors() -> Iterator[None]:
     except psycopg.Error as error:
         state = error.sqlstate
         if state is None:
-            raise Retry("The connection to PostgreSQL is lost.") from None
+            raise Retry("The connection to PostgreSQL was lost.") from None
 
         may_quote_values = state.startswith(("22", "23", "P0"))
         reason = type(error).__name__ if may_quote_values else error.diag.message_primary

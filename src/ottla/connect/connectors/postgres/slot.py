@@ -27,9 +27,9 @@ _IS_NEAR_LIMIT: Final = """
         - restart_lsn
 """
 START_ANEW: Final = (
-    "To start anew with a snapshot, stop the connector, drop the slot, and delete the offsets. "
-    "Rows that were deleted in the gap get no delete event. So before you resume the connector, "
-    "wait until its sinks have no lag, and empty their copies of the tables."
+    "To start over with a snapshot, stop the connector, drop the slot, and delete the offsets. Rows that "
+    "were deleted during the gap won't get a delete event, so before you resume the connector, wait until "
+    "its sinks have no lag, and empty their copies of the tables."
 )
 
 
@@ -74,7 +74,7 @@ async def confirmed_lsn(session: Session, name: str) -> int | None:
             raise ConnectError(f"PostgreSQL has deleted changes that the slot {name} needs. {START_ANEW}")
         if pid is not None or confirmed is None:
             raise Retry(
-                f"Process {pid} of PostgreSQL uses the slot {name}. Each connector needs its own slot.name."
+                f"PostgreSQL process {pid} is using the slot {name}. Each connector needs its own slot.name."
             )
         return parse_lsn(confirmed)
     return None
@@ -97,11 +97,11 @@ async def is_near_wal_limit(session: Session, name: str) -> bool:
 def check_no_gap(name: str, confirmed: int | None, position: int) -> None:
     """Raise ConnectError unless the slot still holds every change from `position` onwards."""
     if confirmed is None:
-        raise ConnectError(f"The slot {name} is gone, and with it the changes since the offset. {START_ANEW}")
+        raise ConnectError(f"The slot {name} is gone, along with the changes since the offset. {START_ANEW}")
     if confirmed > position:
         raise ConnectError(
-            f"The slot {name} is at {lsn_text(confirmed)}, after the offset {lsn_text(position)}. "
-            "It was created again, another consumer has taken changes, or Kafka was restored from a backup. "
+            f"The slot {name} is at {lsn_text(confirmed)}, after the offset {lsn_text(position)}. Either it "
+            "was recreated, another consumer read changes from it, or Kafka was restored from a backup. "
             f"{KEEP_SLOT}"
         )
 

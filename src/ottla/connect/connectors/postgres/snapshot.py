@@ -224,8 +224,8 @@ class Snapshot:
         relation = part.table.relation
         total = f" of about {part.estimated_rows:,}" if part.estimated_rows >= count else ""
         return (
-            f"A snapshot reads table {number} of {len(self._parts)}, {relation.schema}.{relation.name}: "
-            f"{count:,}{total} rows so far."
+            f"A snapshot is reading table {number} of {len(self._parts)}, "
+            f"{relation.schema}.{relation.name}: {count:,}{total} rows so far."
         )
 
     def _after(self, part: _Part, row: Row) -> CaptureProgress:

@@ -102,7 +102,9 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             captured = [table for table in published if self.captures_table(table.schema, table.name)]
             unknown = set(request.tables) - {f"{table.schema}.{table.name}" for table in captured}
         if unknown:
-            raise ConnectError(f"The connector captures no table {min(unknown)}. Give it as SCHEMA.TABLE.")
+            raise ConnectError(
+                f"The connector does not capture a table named {min(unknown)}. Specify it as SCHEMA.TABLE."
+            )
 
     async def open(self) -> None:
         self._batches: _Batches | None = None
@@ -169,8 +171,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                         str(pid or "of a prepared transaction") for (pid,) in await session.query(_BLOCKERS)
                     ]
                 wait = (
-                    f"Capture waits for the open transaction of PostgreSQL's process {', '.join(pids)}. "
-                    "Find it in pg_stat_activity, and let it end. No change is lost."
+                    f"Capture is waiting for the open transaction in PostgreSQL process {', '.join(pids)}. "
+                    "Find it in pg_stat_activity, and let it finish. No changes are lost."
                 )
                 self._warn([wait] if pids else [])
 
@@ -189,8 +191,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             await log_unmatched_exclusions(session, self)
             if patterns := inventory.unmatched_patterns(inventory.decode(progress.inventory), self):
                 _log.warning(
-                    "These masks or exclusions hide nothing, because they match no SCHEMA.TABLE.COLUMN of a "
-                    "captured table: %s",
+                    "These masks or exclusions hide nothing, because they don't match any "
+                    "SCHEMA.TABLE.COLUMN in a captured table: %s",
                     ", ".join(patterns),
                 )
 

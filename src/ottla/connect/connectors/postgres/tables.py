@@ -169,15 +169,16 @@ class Table:
                     values[name] = self._unavailable(name, field.schema)
                 elif not text.isascii() and printable(text) != text:
                     raise DataError(
-                        f"The column {name} of {self.topic} has bytes that are not UTF-8. Correct the value, "
-                        "and skip this record with errors.tolerance=all."
+                        f"The column {name} of {self.topic} contains bytes that are not valid UTF-8. "
+                        "Correct the value, and skip this record with errors.tolerance=all."
                     )
                 else:
                     values[name] = field.decode(text)
             except (ValueError, ArithmeticError):
                 raise DataError(
-                    f"The schema of the column {name} of {self.topic} can't express its value, such as NaN "
-                    "or an array of arrays. Change the mode of its type, or use column.exclude.list."
+                    f"The column {name} of {self.topic} holds a value that its schema can't represent, such "
+                    "as NaN or an array of arrays. Change the mode for its type, or use "
+                    "column.exclude.list."
                 ) from None
         return values
 

@@ -67,8 +67,8 @@ class Cascade(NamedTuple):
         lock = "LOCK IN SHARE MODE" if connection.dialect.name == "mysql" else ""
         if connection.exec_driver_sql(f"{query} LIMIT 1 {lock}", [parameters]).first():
             raise ForeignKeyViolation(
-                f"Through a foreign key, the delete would change rows of {self.child}, which may be newer. "
-                "If that table gets no deletes from Kafka, add it to delete.cascade.tables."
+                f"The delete would cascade through a foreign key to rows in {self.child}, which may be "
+                "newer. If that table doesn't receive deletes from Kafka, add it to delete.cascade.tables."
             )
 
 

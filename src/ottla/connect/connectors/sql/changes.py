@@ -92,13 +92,13 @@ class Planner:
         if isinstance(record.key, dict):
             return self._select(record.key, "key"), types
         if record.key is None:
-            raise DataError("The record has no key, which pk.mode=record_key needs.")
+            raise DataError("The record has no key, but pk.mode=record_key requires one.")
         if len(self.pk_fields) != 1:
-            raise DataError("The key of a record has no fields. Name its one column in pk.fields.")
+            raise DataError("The record's key has no fields. Specify a single column for it in pk.fields.")
         return {self.pk_fields[0]: record.key}, {self.pk_fields[0]: types[WHOLE]} if WHOLE in types else {}
 
     def _select(self, fields: dict[str, Any], part: str) -> dict[str, Any]:
         key = {name: fields.get(name) for name in self.pk_fields or fields}
         if not key or None in key.values():
-            raise DataError(f"The {part} of the record lacks a field of the primary key. Check pk.fields.")
+            raise DataError(f"The record's {part} is missing a primary key field. Check pk.fields.")
         return key

@@ -46,7 +46,9 @@ class DatabaseConfig(Configurable):
 
         dialect = self.dialect_name.rpartition(".")[2].lower().removesuffix("databasedialect")
         if dialect not in ("", "generic", address.dialect):
-            raise invalid("dialect.name", self.dialect_name, "connection.url names another kind of database")
+            raise invalid(
+                "dialect.name", self.dialect_name, "connection.url refers to a different kind of database"
+            )
 
         if self.connection_user:
             address.options["user"] = self.connection_user
@@ -88,15 +90,13 @@ class Database:
         except exc.SQLAlchemyError as error:
             meaning = translated(error, self.dialect)
             if self._is_source and getattr(getattr(error, "orig", None), "sqlstate", None) == "25006":
-                meaning = ConnectError("The query of a source must not write.")
+                meaning = ConnectError("A source's query must be read-only.")
             if not isinstance(meaning, DataError):
                 self.close()
             raise meaning from None
         except (UnicodeError, OverflowError) as error:
             self.close()
-            raise DataError(
-                f"The driver of the database can't send a value: {type(error).__name__}."
-            ) from None
+            raise DataError(f"The database driver can't send a value: {type(error).__name__}.") from None
 
     def close(self) -> None:
         connection = self._connection
@@ -115,7 +115,7 @@ class Database:
                 raise ConnectError(f"TLS has failed: {error.orig}. Check sslMode and sslrootcert.") from None
             meaning = translated(error, self.dialect)
             kind = Retry if isinstance(meaning, Retry) else ConnectError
-            raise kind(f"{meaning} Check connection.url and the login.") from None
+            raise kind(f"{meaning} Check connection.url and the credentials.") from None
 
 
 def _engine(address: Address, is_source: bool) -> sa.Engine:

@@ -39,7 +39,7 @@ def translated(error: exc.SQLAlchemyError, dialect: str) -> ConnectError:
     cause: Any = getattr(error, "orig", None) or error
     if not isinstance(error, exc.DBAPIError):
         kind = DataError if isinstance(cause, ValueError | OverflowError | TypeError) else ConnectError
-        return kind(f"The driver of the database reports {type(cause).__name__}.")
+        return kind(f"The database driver raised {type(cause).__name__}.")
 
     describers = {"postgresql": _describe_postgres, "sqlite": _describe_sqlite, "mysql": _describe_mysql}
     reason, is_invalid_data, is_unavailable = describers[dialect](cause)
@@ -48,12 +48,14 @@ def translated(error: exc.SQLAlchemyError, dialect: str) -> ConnectError:
     if code in ("23503", "23001", *_FOREIGN_KEY_MYSQL):
         return ForeignKeyViolation(f"The row violates a foreign key: {reason}.")
     if code in ("23505", *_UNIQUE_MYSQL):
-        return UniqueViolation(f"The database refuses the row, which repeats a unique value: {reason}.")
+        return UniqueViolation(
+            f"The database rejected the row because it duplicates a unique value: {reason}."
+        )
     if is_invalid_data or isinstance(error, exc.DataError | exc.IntegrityError):
-        return DataError(f"The database refuses the row: {reason}.")
+        return DataError(f"The database rejected the row: {reason}.")
     if error.connection_invalidated or (is_unavailable and not isinstance(error, exc.ProgrammingError)):
         return Retry(f"The database is not available: {reason}.")
-    return WriteRefused(f"The database refuses a statement: {reason}.")
+    return WriteRefused(f"The database rejected a statement: {reason}.")
 
 
 def _describe_postgres(cause: Any) -> tuple[str, bool, bool]:

@@ -62,8 +62,8 @@ class OffsetTable:
 
         if any(stored.get(partition, -1) < self._expected.get(partition, -1) for partition in ends):
             raise ConnectError(
-                f"An offset in {self._name} has gone back, as after a failover or a restore of the database. "
-                "When the task starts again, it continues at the offsets of that table."
+                f"An offset in {self._name} went backwards, which can happen after a database failover or "
+                "restore. When the task restarts, it will continue from the offsets in that table."
             )
 
         written = {
@@ -121,7 +121,7 @@ class OffsetTable:
             insert = sa.insert(self._table).values(self._key(partition))
             connection.execute(insert.values(next_offset=offset, cluster_id=self._task.cluster_id))
         except exc.IntegrityError:
-            raise Retry(f"Another task has written to {self._name} at the same time.") from None
+            raise Retry(f"Another task wrote to {self._name} at the same time.") from None
 
     def _key(self, partition: TopicPartition) -> dict[str, object]:
         return {

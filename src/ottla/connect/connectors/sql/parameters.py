@@ -34,8 +34,8 @@ _QUOTED: Final = r'"(?:[^"\\]++|\\.)*+"'
 _HSTORE: Final = re.compile(rf"(?:{_QUOTED}=>(?:{_QUOTED}|NULL)(?:, (?!$)|$))*+", re.DOTALL)
 _REMEDY: Final = "Change the type of the column, or convert the field with a transformation."
 _NO_UNIT: Final = (
-    "The unit of the number is unknown. Use a converter with schemas, send ISO 8601, or name the unit with "
-    "the transformation TimestampConverter."
+    "The number's unit is unknown. Use a converter with schemas, send ISO 8601, or specify the unit with "
+    "the TimestampConverter transformation."
 )
 
 
@@ -222,7 +222,7 @@ def _bits(value: Any, binding: Binding) -> int | str:
 
 def _infinite(text: str, binding: Binding) -> str:
     if binding.dialect == "mysql":
-        raise InvalidValue("MariaDB has no infinite dates. Use a text column.")
+        raise InvalidValue("MariaDB does not support infinite dates. Use a text column.")
     return text
 
 
@@ -278,7 +278,7 @@ def _text(value: Any, _: Binding) -> str:
 
 def _binary(value: Any, binding: Binding) -> bytes:
     if isinstance(value, str) and binding.logical_type is not None:
-        raise InvalidValue("The encoding of the string is unknown. Send bytes, or use a text column.")
+        raise InvalidValue("The string's encoding is unknown. Send bytes, or use a text column.")
     return from_base64(value) if isinstance(value, str) else bytes(value)
 
 
@@ -329,7 +329,9 @@ def _other(value: Any, binding: Binding) -> str:
     if isinstance(value, Point):
         return f"({value['x']},{value['y']})"
     if isinstance(value, Bits):
-        raise InvalidValue("The record lacks the number of bits. Use a column with a fixed number of bits.")
+        raise InvalidValue(
+            "The record does not specify the number of bits. Use a column with a fixed number of bits."
+        )
     return value.decode() if isinstance(value, bytes) else _text(value, binding)
 
 

@@ -121,6 +121,6 @@ def _resolve_column(name: str, columns: Mapping[str, Any], kinds: Any, dialect: 
         return actual_name
     if not isinstance(column, kinds) or getattr(column, "scale", None):
         raise ConnectError(
-            f"The column {name} must have {'timestamps' if is_timestamp else 'integers'}. Check {key}."
+            f"The column {name} must contain {'timestamps' if is_timestamp else 'integers'}. Check {key}."
         )
     return actual_name

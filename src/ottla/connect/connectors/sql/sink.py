@@ -157,10 +157,10 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, StoredOffset]:
         if self.pk_mode == "kafka" and self.insert_mode != "insert" and is_restored(self.task.cluster_id):
             raise ConnectError(
-                "The cluster was restored from a backup, and new records get the offsets of lost records. "
-                f"With pk.mode=kafka, insert.mode={self.insert_mode} would replace their rows. Move the rows "
-                "from the connector's offsets on to another table, and use insert.mode=insert with an "
-                "offsets.table."
+                "The cluster was restored from a backup, so new records will reuse the offsets of lost "
+                f"records. With pk.mode=kafka, insert.mode={self.insert_mode} would replace their rows. "
+                "Move the rows at or after the connector's offsets to another table, and use "
+                "insert.mode=insert with an offsets.table."
             )
         return {} if self._offsets is None else self._offsets.load(partitions)
 
@@ -206,7 +206,9 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
             if first.action == "truncate":
                 self._check_truncate(members[0][0], table)
             elif not names or len(set(names)) < len(names):
-                raise DataError(f"The record has no field for the table {table}, or two for one column.")
+                raise DataError(
+                    f"The record has no fields for the table {table}, or has two fields for the same column."
+                )
             elif first.action == "upsert":
                 self._tables.check_upsert_key(table, names[: len(first.key)])
 
@@ -240,16 +242,16 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
         remedy = "Skip the event, and delete the rows yourself. In the source, use DELETE instead."
         if record.is_replay or self.task.partition_count(record.original_topic) > 1:
             raise DataError(
-                f"The truncate event could delete newer rows of {table}, because it is replayed or its topic "
-                f"has several partitions. {remedy}"
+                f"The truncate event could delete newer rows from {table}, because it is being replayed or "
+                f"its topic has several partitions. {remedy}"
             )
 
         is_own_table = "${topic}" in self.table_name_format and record.topic == record.original_topic
         if not is_own_table and not self.has_one_topic:
-            raise DataError(f"The truncate event could delete rows of other topics from {table}. {remedy}")
+            raise DataError(f"The truncate event could delete other topics' rows from {table}. {remedy}")
         if debezium.is_rerouted(record.value, record.original_topic):
             raise DataError(
-                f"The truncate event could delete rows of other tables from {table}, because the source has "
+                f"The truncate event could delete other tables' rows from {table}, because the source "
                 f"renamed its topic. {remedy} Or rename the topic in the sink."
             )
 

@@ -44,7 +44,7 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
 
     def __post_init__(self) -> None:
         if self.catalog_pattern not in ("", self.address().database):
-            raise invalid("catalog.pattern", self.catalog_pattern, "Name this database in connection.url")
+            raise invalid("catalog.pattern", self.catalog_pattern, "Specify this database in connection.url")
 
         patterns = self.table_include_list + self.table_exclude_list
         if sum(map(bool, (self.query, self.table_whitelist, self.table_blacklist, patterns))) > 1:

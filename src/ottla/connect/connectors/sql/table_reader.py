@@ -188,9 +188,9 @@ class TableReader:
         if connection.scalar(self._select(sa.func.max(order.terms[0]).is_(None)).where(is_ahead)):
             return None
         return (
-            f"Rows of {self.name} are held back, because their {' or '.join(order.timestamp_names)} is in "
-            f"the future. If it is a local time, change db.timezone={self._config.db_timezone} to its zone. "
-            "Otherwise correct the rows, or the clock of their writer."
+            f"Rows in {self.name} are being held back, because their {' or '.join(order.timestamp_names)} "
+            f"is in the future. If it is a local time, change db.timezone={self._config.db_timezone} to its "
+            "zone. Otherwise, correct the rows or the writer's clock."
         )
 
     def _check_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
@@ -212,12 +212,17 @@ class TableReader:
 
         earlier = self._below[1] if self._below and self._below[0] == last_id else None
         self._below = (last_id, highest)
-        advice = "Stop the connector, and delete the offset of that table."
+        advice = "Stop the connector, and delete that table's offset."
         has_grown = earlier is not None and highest > earlier and not _is_view(connection, self._table)
         if has_grown or (highest > -inf and _last_issued_id(connection, self._table, order) < last_id):
-            raise ConnectError(f"Its ids have restarted below the offset, so rows are missed. {advice}")
+            raise ConnectError(
+                f"The table's ids restarted below the offset, so rows are being missed. {advice}"
+            )
         if highest > -inf and earlier is None:
-            text = "All ids of %s are below the offset. If they have restarted, rows are missed. Then: %s"
+            text = (
+                "All ids in %s are below the offset. If the ids were reset, rows are being missed. In that "
+                "case: %s"
+            )
             _log.warning(text, self.name, advice)
 
     def _check_timestamps(self, connection: sa.Connection, order: Order) -> None:
@@ -326,8 +331,8 @@ def _value(
             value[name] = None if value[name] is None else convert(value[name])
         except INVALID_VALUE:
             return msgspec.json.encode(dict(zip(names, row, strict=False)), enc_hook=str), (
-                f"The schema of the column {name} can't express its value. Correct the row, or cast the "
-                "column to text in a query or a view."
+                f"The column {name} holds a value that its schema can't represent. Correct the row, or cast "
+                "the column to text in a query or a view."
             )
     return value, None
 

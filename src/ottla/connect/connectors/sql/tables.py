@@ -162,7 +162,7 @@ class Tables:
         columns = self._read(table)
         if self._database.dialect == "postgresql" and len(table.name.encode()) > _NAME_BYTES_MAX:
             raise WriteRefused(
-                f"The name of the table {table} exceeds {_NAME_BYTES_MAX} bytes. Change table.name.format."
+                f"The table name {table} exceeds {_NAME_BYTES_MAX} bytes. Change table.name.format."
             )
         if columns is None and not self._creates:
             raise WriteRefused(f"The table {table} does not exist. Create it, or set auto.create=true.")
@@ -204,7 +204,7 @@ class Tables:
         if not 0 < len(missing) <= _COLUMNS_MAX - len(columns or ()):
             raise DataError(f"The table {table} must have 1 to {_COLUMNS_MAX} columns.")
         if len({str(name).lower() for name in missing}) < len(missing):
-            raise DataError("The names of two fields differ only in their case. Rename one of them.")
+            raise DataError("Two field names differ only in case. Rename one of them.")
 
         names = {field: self._column_name(field) for field in missing}
         try:
@@ -218,16 +218,16 @@ class Tables:
 
     def _column_name(self, name: str) -> str:
         if not (isinstance(name, str) and name.isprintable() and 0 < len(name.encode()) <= _NAME_BYTES_MAX):
-            raise DataError(f"The name of a column must have 1 to {_NAME_BYTES_MAX} printable bytes.")
+            raise DataError(f"A column name must consist of 1 to {_NAME_BYTES_MAX} printable bytes.")
         if self._database.dialect == "mysql" and ("%" in name or name.endswith(" ") or max(name) > "\uffff"):
             raise DataError(
-                "MySQL or its driver can't use the name of a field for a column. Rename the field."
+                "MySQL or its driver can't use a field's name as a column name. Rename the field."
             )
 
         name = name.lower() if self._folds_names else name
         is_system = self._database.dialect == "postgresql" and name in _SYSTEM_COLUMNS
         if is_system or _MARKER_OF_SQLALCHEMY in name:
-            raise DataError("The name of a field is reserved by the database or its driver. Rename it.")
+            raise DataError("A field name is reserved by the database or its driver. Rename the field.")
         return name
 
     def _execute(self, table: TableName, change: RowChange, names: dict[str, str], *, is_new: bool) -> None:

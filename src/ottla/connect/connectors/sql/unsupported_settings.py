@@ -11,12 +11,12 @@ from ottla.config.key_rules import refused
 _REFUSED: Final = {
     **refused("For TLS, add ?sslmode=verify-full&sslrootcert=FILE to connection.url.", "*ssl*", "*tls*"),
     **refused(
-        "Put the options of the driver into connection.url.",
+        "Put driver options in connection.url.",
         "connection.currentSchema",
         "connection.options",
         "connection.sessionVariables",
     ),
-    "jdbc.credentials.provider.*": "Use connection.password, with a variable of a config provider.",
+    "jdbc.credentials.provider.*": "Use connection.password with a config provider variable.",
 }
 SOURCE_IGNORED: Final = (
     "numeric.precision.mapping=false",
@@ -27,7 +27,7 @@ SOURCE_REFUSED: Final = {
     **_REFUSED,
     "numeric.precision.mapping": "Use numeric.mapping=precision_only.",
     "query.masked": "Use query. To hide it, take it from a config provider.",
-    "query.suffix": "Put conditions into query. batch.max.rows limits the rows of a fetch.",
+    "query.suffix": "Put conditions in query. batch.max.rows limits the number of rows per fetch.",
     "transaction.isolation.mode": "The source reads committed rows, and waits for open transactions.",
 }
 SINK_IGNORED: Final = ("replace.null.with.default=false", "date.timezone=utc")

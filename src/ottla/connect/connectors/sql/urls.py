@@ -73,7 +73,7 @@ def parse_url(url: str) -> Address:
     """Parse a database URL. If it is invalid, raise ValueError without quoting any of its values."""
     if match := re.fullmatch(r"(?:jdbc:sqlite:|sqlite:///)(.*)", url):
         if not match[1] or match[1].startswith((":", "file:")) or "?" in match[1]:
-            raise ValueError("Give the path of a file without options, as in jdbc:sqlite:/data/lab.db")
+            raise ValueError("Specify a file path without options, as in jdbc:sqlite:/data/lab.db")
         return Address("sqlite", match[1], {}, [])
 
     match = _SERVER.fullmatch(url.removeprefix("jdbc:"))
@@ -87,7 +87,7 @@ def parse_url(url: str) -> Address:
     is_postgres = driver.startswith("postgresql")
     options = _hosts(match["hosts"], default_port="5432" if is_postgres else "3306")
     if not is_postgres and "," in options["host"]:
-        raise ValueError("Give only one host")
+        raise ValueError("Specify only one host")
     options |= {key: unquote(match[key]) for key in ("user", "password") if match[key]}
 
     given, unused = _parse_query(match["query"] or "", _POSTGRES_RULES if is_postgres else MYSQL_RULES)
@@ -113,7 +113,7 @@ def _parse_query(query: str, rules: KeyRules) -> tuple[dict[str, str], list[str]
             case Accepted.IGNORED:
                 unused.append(f"{shown} in connection.url")
             case reason:
-                raise ValueError(f"The option {shown} of the URL is not supported. {reason}")
+                raise ValueError(f"The URL option {shown} is not supported. {reason}")
     return applied_options, unused
 
 
@@ -122,7 +122,7 @@ def _check_separators(database: str, query: str) -> None:
     options = (option.partition("=") for option in query.split("&"))
     names = [database, *(value for name, _, value in options if name.lower() not in _FREE_TEXT_OPTIONS)]
     if any("=" in name for name in names):
-        raise ValueError("Begin the options with ?, and separate them with &. In a name, write = as %3D")
+        raise ValueError("Start the options with ?, and separate them with &. In a name, write = as %3D")
 
 
 def _hosts(text: str, default_port: str) -> dict[str, str]:
@@ -140,7 +140,7 @@ def _with_postgres_option(options: dict[str, str], name: str, value: str) -> dic
         return {"sslmode": "verify-full"} | options if value.lower() == "true" else options
     if name == "currentschema":
         if not re.fullmatch(r"[\w,$]+", value):
-            raise ValueError("currentSchema must have names of letters, digits and underscores")
+            raise ValueError("The names in currentSchema may contain only letters, digits and underscores")
         return options | {"options": f"{options.get('options', '')} -c search_path={value}"}
     if name == "options":
         return options | {"options": f"{options.get('options', '')} {value}"}

@@ -40,5 +40,5 @@ def placeholders(text: str) -> tuple[Any, ...]:
 def time_of_day(since_midnight: timedelta) -> time:
     """Convert a duration since midnight to a time of day, raising ValueError if it is out of range."""
     if since_midnight.days:
-        raise ValueError("It is not a time of a day.")
+        raise ValueError("It is not a valid time of day.")
     return (EPOCH + since_midnight).time()

@@ -39,7 +39,7 @@ class Rules:
     def spend(self, size: int) -> None:
         self.allowance -= size
         if self.allowance < 0:
-            raise InvalidValue("The fields and defaults of the schema make the value too large.")
+            raise InvalidValue("The schema's fields and defaults make the value too large.")
 
 
 def read_schemaless(node: Any, fractions: type[float] | type[Decimal] = float) -> Any:

@@ -74,7 +74,7 @@ def _read_leniently(data: bytes, fractions: Callable[[str], Any]) -> Any:
     except UnicodeDecodeError:
         reason = "it is not text"
     except (ValueError, ArithmeticError):
-        reason = "it has a number that JSON does not allow, or that is too large"
+        reason = "it contains a number that JSON does not allow, or that is too large"
 
     advice = "Use StringConverter for plain text, and ByteArrayConverter for other formats."
     if data.startswith(b"\x00"):

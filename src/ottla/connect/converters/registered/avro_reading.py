@@ -102,4 +102,4 @@ def _default_datum(default: Any, type_: Type) -> Any:
             return scalar_writer(type_)(default.encode("latin-1", "replace"))
         case _ if is_scalar_of(default, type_):
             return scalar_writer(type_)(default)
-    raise InvalidValue("The default does not have the type of its field.")
+    raise InvalidValue("The default value does not match the field's type.")

@@ -51,7 +51,9 @@ _BIG_DECIMAL: Final[Any] = {
 
 def misfit(value: Any, type_: Type) -> InvalidValue:
     """Return the error for a value that an Avro type cannot hold."""
-    return InvalidValue(f"The type {type_name(value)}, or this value of it, does not fit Avro's {type_}.")
+    return InvalidValue(
+        f"The type {type_name(value)}, or this particular value, does not fit Avro's {type_}."
+    )
 
 
 def as_plain(value: Any) -> Any:

@@ -186,7 +186,9 @@ def _as_collection(value: Any, type_: Type, origin: Schema | None) -> Any:
 
 def _unknown_field(value: Mapping[str, Any], record: Type, origin: Schema | None) -> InvalidValue:
     if origin is None:
-        return InvalidValue(f"The value has a field that Avro's {record} lacks. Drop it with ReplaceField.")
+        return InvalidValue(
+            f"The value has a field that is not in Avro's {record}. Drop it with ReplaceField."
+        )
     return InvalidValue(UNKNOWN_FIELD).within(next(key for key in value if key not in origin.fields))
 
 

@@ -223,7 +223,7 @@ def _readable(registered: ResolvedSchema) -> ResolvedSchema:
         parsed(registered)
     except InvalidData as error:
         raise ConnectError(
-            f"A schema in the registry can't be read, so no record is skipped: {error}"
+            f"A schema in the registry can't be read, so the record won't be skipped: {error}"
         ) from None
     return registered
 

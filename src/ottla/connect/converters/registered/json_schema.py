@@ -118,7 +118,7 @@ class JsonSchemaConverter(RegisteredConverter):
                 "additionalProperties": None if self.object_additional_properties else False,
             }
         if keys is not None and keys.type is not Type.STRING:
-            raise DataError("The keys of a map must be strings in JSON Schema. Use AvroConverter instead.")
+            raise DataError("Map keys must be strings in JSON Schema. Use AvroConverter instead.")
         return {} if values is None else {"additionalProperties" if keys else "items": self._json_of(values)}
 
 

@@ -98,7 +98,9 @@ class ProtobufConverter(RegisteredConverter):
             try:
                 return _schema_of(message.DESCRIPTOR), _struct(message)
             except (ValueError, json_format.Error):
-                raise InvalidValue("A date or a time is invalid, or a Value has NaN or infinity.") from None
+                raise InvalidValue(
+                    "A date or a time is invalid, or a Value contains NaN or infinity."
+                ) from None
 
         return decode
 
@@ -198,7 +200,7 @@ def _arguments(value: Any, message: Any) -> dict[str, Any]:
     }
     if values:
         raise InvalidValue(
-            f"The value has a field that {message.full_name} lacks. Drop it with ReplaceField."
+            f"The value has a field that is not in {message.full_name}. Drop it with ReplaceField."
         )
     return arguments | {flag: arguments.get(name) is None for name, flag in _null_flags(message).items()}
 
@@ -219,7 +221,9 @@ def _argument(value: Any, field: Any) -> Any:
 
 def _item(value: Any, field: Any) -> Any:
     if value is None:
-        raise InvalidValue(f"Protobuf has no null inside an array or a map, as in {field.name}. Use Avro.")
+        raise InvalidValue(
+            f"Protobuf does not allow null inside an array or a map, as in {field.name}. Use Avro."
+        )
     message = field.message_type
     if message is None:
         return value if isinstance(value, bool) else simplified(value)
