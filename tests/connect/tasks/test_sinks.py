@@ -92,7 +92,7 @@ async def test_nothing_is_committed_after_a_sink_error(
 
     kafka.produce(kafka_topic, b"a")
     sink = type("Failing", (Collector,), {method: fail_once})()
-    with pytest.raises(ConnectError, match=f"{method} has failed|TASK_PUT"):
+    with pytest.raises(ConnectError, match=f"{method} failed|TASK_PUT"):
         await runner(kafka.bootstrap, sink, keys_of(kafka_topic), OFTEN).run()
     assert (sink.is_closed, await committed(kafka, kafka_topic)) == (True, None)
 

@@ -269,7 +269,7 @@ async def test_any_source_exception_fails_the_task_without_exposing_its_message(
 
     failing = type("Failing", (Source,), {"poll": stop, method: fail if is_plain else fail_later})
     task = runner(kafka.bootstrap, failing())
-    with pytest.raises(ConnectError, match=f"The source's {method} has failed") as caught:
+    with pytest.raises(ConnectError, match=f"The source's {method} failed") as caught:
         await task.run()
     assert "private" not in str(caught.value)
 

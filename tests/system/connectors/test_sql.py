@@ -222,7 +222,7 @@ def test_a_too_many_connections_error_is_retried(database: Database) -> None:
 
 
 def test_a_wrong_password_fails_the_task_and_is_not_shown(database: Database) -> None:
-    with pytest.raises(ConnectError, match=r"^(?!.*hush).*refuses.*password authentication failed"):
+    with pytest.raises(ConnectError, match=r"^(?!.*hush).*rejected.*password authentication failed"):
         sink_of(database, connection_password="hush")
 
 

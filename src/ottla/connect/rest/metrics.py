@@ -111,7 +111,7 @@ def _certificates(context: Context) -> Family:
         for task, supervised in context.herder.supervisor.tasks.items()
         for subject, expiry_s in supervised.progress.certificate_expiries.items()
     ]
-    text = "When a listener's certificate, or the CA certificate that signed it, expires."
+    text = "When a listener's certificate, or a CA certificate in its chain, expires."
     return gauge("ottla_certificate_expiry_timestamp_seconds", text, expiries)
 
 

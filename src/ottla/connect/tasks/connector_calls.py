@@ -20,7 +20,7 @@ class CallFailed(ConnectError):
         advice = ""
         if isinstance(cause, ConnectionError | TimeoutError):
             advice = " (a connector can raise Retry to wait for its system)"
-        super().__init__(f"The {method} has failed: {explain(cause)}{advice}")
+        super().__init__(f"The {method} failed: {explain(cause)}{advice}")
         self.cause = cause
 
 

@@ -563,7 +563,7 @@ def call_all(callbacks: list[OnDurable]) -> None:
         try:
             result = callback()
         except BaseException as error:
-            raise ConnectError(f"The source's on_durable has failed: {explain(error)}") from error
+            raise ConnectError(f"The source's on_durable failed: {explain(error)}") from error
         if iscoroutine(result):
             result.close()
             raise ConnectError("on_durable must be a plain function. In a coroutine, use `await task.send`.")

@@ -21,7 +21,7 @@ def checked(value: object) -> Resource:
     Raises DataError if they aren't.
     """
     if not isinstance(value, dict) or not _matches(TYPE, value.get("resourceType")):
-        raise DataError("The value is not a FHIR resource: the resourceType field is missing.")
+        raise DataError("The value is not a FHIR resource: the resourceType field is missing or invalid.")
     if "id" in value and not is_id(value["id"]):
         raise DataError("The resource id must consist of 1 to 64 letters, digits, hyphens or dots.")
     return value

@@ -48,7 +48,7 @@ _REQUEST_TIMEOUT: Final = timedelta(minutes=2)
 
 def _check_name(name: str) -> None:
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]*", name):
-        raise ValueError("It may contain only letters, digits and ._-")
+        raise ValueError("It must start with a letter or a digit, and contain only letters, digits and ._-")
 
 
 def _check_extension(text: str) -> None:
@@ -227,8 +227,9 @@ class StorageConfig(Configurable):
             "Set either s3.bucket.name or store.folder.": (
                 bool(self.s3_bucket_name) == bool(self.store_folder)
             ),
-            "store.folder can't be combined with store.url or access keys.": self.store_folder
-            and (self.store_url or secret),
+            "store.folder can't be combined with store.url or access keys.": (
+                self.store_folder and (self.store_url or secret)
+            ),
             "store.url must have the form https://HOST:PORT, without credentials.": (
                 self.store_url and not _is_endpoint(self.store_url)
             ),

@@ -51,7 +51,7 @@ def connection_error(error: BaseException) -> ConnectError:
     """
     reason = " ".join(str(error).partition("\n")[0].split())
     if _is_permanent(error):
-        return ConnectError(f"PostgreSQL refuses the connection: {reason}")
+        return ConnectError(f"PostgreSQL rejected the connection: {reason}")
     return Retry(f"PostgreSQL is not available: {reason}")
 
 
