@@ -1,4 +1,4 @@
-"""The names of all commands: Ottla's own in `commands/`, and Kafka's tools in `kafka/`."""
+"""The catalogue of commands: Ottla's own are in `commands/`, and Kafka's tools are in `kafka/`."""
 
 import os
 from importlib import import_module
@@ -15,10 +15,10 @@ COMMANDS_BY_TASK: Final = {
 }
 """Ottla's own commands, grouped by task.
 
-Each name has a module in `commands/`, whose `command` is a click command.
+Each name corresponds to a module in `commands/` that defines a click command called `command`.
 """
 HIDDEN_COMMANDS: Final = ("container", "health")
-"""Commands that the image runs. The help does not list them."""
+"""Commands meant for the container image, which are hidden from the help."""
 SYNONYMS: Final = {
     "cluster": "status",
     "doctor": "status",
@@ -26,7 +26,7 @@ SYNONYMS: Final = {
     "consumers": "groups",
     "consume": "tail",
 }
-"""Words that are no commands, each with the command that its error points to."""
+"""Words that users may try as commands, mapped to the command that the error message suggests."""
 OWN_MODULES: Final = {
     name: f"ottla.cli.commands.{name.replace('-', '_')}"
     for names in (*COMMANDS_BY_TASK.values(), HIDDEN_COMMANDS)
@@ -56,16 +56,16 @@ UNIX_COMMANDS: Final = {
     **dict.fromkeys(("connect-distributed", "connect-standalone"), "A Connect worker"),
     **dict.fromkeys(("backup", "restore", "standby", "storage", "metadata-shell"), "This command"),
 }
-"""Commands that Windows refuses, with the subject of the message.
+"""Commands that can't run on Windows, mapped to the subject of the error message.
 
-`server-start` and `connect` check the system themselves, because parts of them work everywhere.
+`server-start` and `connect` do their own check, because some of their features work on any system.
 """
 COMPLETION_VARIABLE: Final = "_OTTLA_COMPLETE"
-"""A shell sets this environment variable to ask for completions."""
+"""The environment variable that a shell sets to request completions."""
 
 
 def resolve_alias(arguments: list[str]) -> list[str]:
-    """Return a command line with the real name of its command: `topics --list` is `topics-tool --list`."""
+    """Rewrite a command line to use the canonical command: `topics --list` becomes `topics-tool --list`."""
     match arguments:
         case ["--version"]:
             return ["server-start", "--version"]
@@ -77,7 +77,7 @@ def resolve_alias(arguments: list[str]) -> list[str]:
 
 
 def check_system(name: str) -> None:
-    """Raise NeedsUnix if a command does not run on this operating system."""
+    """Raise NeedsUnix if the command can't run on this operating system."""
     if name in UNIX_COMMANDS:
         require_unix(UNIX_COMMANDS[name])
 
@@ -90,7 +90,7 @@ def run_tool(name: str, arguments: list[str]) -> int:
 
 
 def summary(name: str) -> str:
-    """Return what a command does, from the docstring of its module. The module is not imported."""
+    """Read a command's one-line summary from its module docstring, without importing the module."""
     from importlib.util import find_spec
 
     spec = find_spec((OWN_MODULES | TOOL_MODULES)[name])

@@ -1,4 +1,4 @@
-"""Runs `ottla COMMAND`. Only the requested command is imported."""
+"""The entry point for `ottla COMMAND`, which imports only the requested command."""
 
 import os
 import sys
@@ -9,15 +9,17 @@ from ottla.host.windows import NeedsUnix
 
 
 def main() -> None:
-    """Run the command in the arguments and exit with its code."""
+    """Run the command given on the command line, and exit with its exit code."""
     prepare_output()
     code = 0
     try:
         code = run(sys.argv[1:])
         sys.stdout.flush()
     except BrokenPipeError:
-        # The reader, for example `head`, has closed the pipe. Python would report that again when it exits.
+        # The program reading our output, such as `head`, closed the pipe. Redirect stdout so that Python
+        # doesn't report the same error again at exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+
     sys.exit(code)
 
 
@@ -31,7 +33,7 @@ def run(arguments: list[str]) -> int:
         sys.stderr.write(f"ottla: {error}\n")
         return 1
     except ModuleNotFoundError as error:
-        from ottla.extras import MissingExtra  # here, so that other runs start sooner
+        from ottla.extras import MissingExtra  # imported lazily to keep startup fast
 
         extra = "connect" if arguments[:1] == ["connect"] else "server"
         if isinstance(error, MissingExtra):
@@ -46,10 +48,12 @@ def _dispatch(arguments: list[str]) -> int:
         from ottla.cli.root import ROOT
 
         return print_completions(ROOT, arguments)
+
     name, *rest = arguments or ["--help"]
     if name in TOOL_MODULES:
         return run_tool(name, rest)
+
     check_system(name)
-    from ottla.cli.root import run_command  # imports click, which Kafka's tools do not need
+    from ottla.cli.root import run_command  # imports click, which Kafka's tools don't need
 
     return run_command([name, *rest])

@@ -1,4 +1,4 @@
-"""The click group `ottla`. It imports a command only to run or complete it."""
+"""The root click group, which imports a command only when it is run or tab-completed."""
 
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -24,11 +24,13 @@ class _Root(click.Group):
         if cmd_name in OWN_MODULES:
             command: click.Command = import_module(OWN_MODULES[cmd_name]).command
             return command
+
         from difflib import get_close_matches
 
         similar = get_close_matches(cmd_name, OWN_MODULES | TOOL_MODULES, n=1)
         if cmd_name in SYNONYMS:
             similar = [SYNONYMS[cmd_name]]
+
         if similar and not ctx.resilient_parsing:
             ctx.fail(f"No such command {cmd_name!r}. Did you mean {ctx.command_path} {similar[0]}?")
         return None
@@ -55,7 +57,7 @@ ROOT = _Root(
 
 
 def run_command(arguments: list[str]) -> int:
-    """Run one of Ottla's commands. Return its exit code: 1 after a failure, 2 after a usage error."""
+    """Run one of Ottla's commands and return its exit code: 1 on failure, 2 for a usage error."""
     try:
         with ROOT.make_context(ottla_command(), list(arguments)) as context:
             return ROOT.invoke(context) or 0

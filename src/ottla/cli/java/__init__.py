@@ -1,1 +1,1 @@
-"""Imitations of Java's parsers, formats and exceptions, which make the tools behave like Kafka's."""
+"""Python versions of Java's parsers, formats and exceptions, so that the tools behave like Kafka's."""

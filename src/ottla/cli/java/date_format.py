@@ -1,4 +1,4 @@
-"""Formats times by the patterns of `java.text.SimpleDateFormat`."""
+"""Formats timestamps using `java.text.SimpleDateFormat` patterns."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -7,7 +7,11 @@ from ottla.java.date_format import compile_pattern, format_date
 
 
 def formatted(pattern: str, wall_ms: int) -> str:
-    """Format a wall-clock time in the local time zone. Raises IllegalArgument."""
+    """Format a wall-clock time in the local time zone.
+
+    Raises:
+        IllegalArgument: If the pattern is invalid.
+    """
     try:
         parts = compile_pattern(pattern)
     except ValueError as error:

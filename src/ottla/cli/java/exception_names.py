@@ -1,4 +1,4 @@
-"""Names of the exceptions in Kafka's Java clients."""
+"""Maps Ottla's errors to the names of the exceptions in Kafka's Java clients."""
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.consumer.fetcher import NoOffsetForPartition, OffsetOutOfRange
@@ -38,7 +38,7 @@ _IRREGULAR = {
 
 
 def exception_class(error: BaseException) -> str:
-    """Return the full class name that corresponds to `error` in Kafka's tools."""
+    """Return the fully qualified name of the exception that Kafka's tools would report for `error`."""
     if isinstance(error, ApiError):
         return f"{_PACKAGE}.{_simple_name(error.code)}"
     if isinstance(error, CallTimedOut):

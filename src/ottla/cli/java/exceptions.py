@@ -1,11 +1,11 @@
-"""Errors that end a tool, and their output in the form of Java exceptions."""
+"""Errors that stop a tool, and helpers that print them as Java exceptions."""
 
 import sys
 from typing import ClassVar
 
 
 class ToolExit(Exception):
-    """Makes the tool exit with this code. All output is already printed."""
+    """Raised to exit a tool with the given code, once all of its output has been printed."""
 
     def __init__(self, code: int) -> None:
         super().__init__(code)
@@ -13,7 +13,7 @@ class ToolExit(Exception):
 
 
 class JavaException(Exception):
-    """An exception of Kafka's tool. `java_class` is its class in a stack trace."""
+    """An exception that Kafka's tool would throw. Stack traces show it under the name `java_class`."""
 
     java_class: ClassVar[str] = "java.lang.RuntimeException"
 
@@ -22,7 +22,7 @@ class JavaException(Exception):
         self.message = message
         self.thrown = java_class or self.java_class
         self.suppressed: list[Exception] = []
-        """Suppressed exceptions, which a stack trace includes."""
+        """Suppressed exceptions to include in the stack trace."""
 
 
 class IllegalArgument(JavaException):
@@ -38,7 +38,7 @@ class TerseFailure(JavaException):
 
 
 def execution_failure(error: Exception) -> JavaException:
-    """Wrap an error in an ExecutionException, like futures in Kafka's clients."""
+    """Wrap an error in an ExecutionException, as the futures in Kafka's clients do."""
     return _wrapped(error, "java.util.concurrent.ExecutionException")
 
 
@@ -54,7 +54,7 @@ def _wrapped(error: Exception, java_class: str) -> JavaException:
 
 
 def stack_trace(error: BaseException) -> str:
-    """Return a Java stack trace without frames: class and message of the error and its causes."""
+    """Format an error and its causes as a Java stack trace, without the frames."""
     has_text = error.args and error.args[0] is not None
     text = thrown_class(error) + (f": {error}\n" if has_text else "\n")
     if isinstance(error, JavaException):
@@ -67,7 +67,7 @@ def message_of(error: BaseException) -> str:
 
 
 def thrown_text(error: BaseException) -> str:
-    """Return class and message of an error like Java's `toString`."""
+    """Format an error's class and message the way Java's `toString` does."""
     return f"{thrown_class(error)}: {message_of(error)}" if error.args else thrown_class(error)
 
 
@@ -81,5 +81,5 @@ def thrown_class(error: BaseException) -> str:
 
 
 def print_error(error: Exception) -> None:
-    """Print message and stack trace to stderr, like tools that do not handle an exception."""
+    """Print an error's message and stack trace to stderr, as Kafka's tools do for unhandled exceptions."""
     sys.stderr.write(f"{message_of(error)}\n{stack_trace(error)}\n")

@@ -1,7 +1,7 @@
-"""Parses command lines by the rules of joptsimple, the library that most of Kafka's tools use.
+"""Parses command lines the same way as joptsimple, the library that most of Kafka's tools use.
 
-The help text in a tool's `usage.txt` is also the grammar. Its first column has each option with the type of
-its value.
+A tool's help text, in `usage.txt`, doubles as its grammar: the first column lists each option along with the
+type of its value.
 """
 
 import re
@@ -40,7 +40,7 @@ class _Option:
 
 @dataclass(slots=True)
 class Options:
-    """The options in a command line, in order. Values that were left out are None."""
+    """The options parsed from a command line, in order. An option given without a value holds None."""
 
     known: dict[str, _Option]
     given: list[tuple[str, str | None]] = field(default_factory=list)
@@ -57,7 +57,7 @@ class Options:
         return [value for given, value in self.given if given == name and value is not None]
 
     def text(self, name: str) -> str | None:
-        """Return the value, or None. Raises OptionFailure if there are several."""
+        """Return the option's value, or None. Raises OptionFailure if it was given more than one."""
         values = self.texts(name)
         if len(values) > 1:
             raise OptionFailure(
@@ -67,7 +67,7 @@ class Options:
         return values[0] if values else None
 
     def number(self, name: str) -> int | None:
-        """Return the value as a number, or None. Raises OptionFailure."""
+        """Return the option's value as an integer, or None. Raises OptionFailure if it is invalid."""
         text = self.text(name)
         if text is None:
             return None
@@ -76,11 +76,12 @@ class Options:
         return int(text)
 
     def choice(self, name: str) -> str | None:
-        """Return the value as one of the allowed words, or None. Raises OptionFailure."""
+        """Return which of the allowed words was given, or None. Raises OptionFailure for any other word."""
         text = self.text(name)
         choices = self.known[name].type or ""
         if text is None or text.upper() in re.split(r"[,|]", choices.strip("[]")):
             return text and text.upper()
+
         reason = f"Value [{text}] is not one of [{choices}]"
         raise _conversion_failure(name, text) from JavaException(
             reason, "joptsimple.ValueConversionException"
@@ -88,32 +89,32 @@ class Options:
 
 
 class Usage:
-    """The help text and options of a tool."""
+    """A tool's help text, and the options that it defines."""
 
     def __init__(self, module_file: str, available_if: Mapping[str, tuple[str, ...]] | None = None) -> None:
-        """Read the `usage.txt` beside `module_file`.
+        """Read the `usage.txt` file next to `module_file`.
 
-        `available_if` maps an option to its prerequisites. The option is valid only with at least one
-        prerequisite.
+        `available_if` maps an option to its prerequisites, at least one of which must be given with it.
         """
         self.text = Path(module_file).with_name("usage.txt").read_text(encoding="utf-8")
-        self.known = {option.name: option for option in _options(self.text)}
+        self.known = {option.name: option for option in _parse_help_text(self.text)}
         self._available_if = available_if or {}
 
     def parse(self, arguments: list[str]) -> Options:
-        """Parse a command line. Raises OptionFailure."""
+        """Parse a command line, raising OptionFailure if it is invalid."""
         options = Options(self.known)
-        at = 0
-        while at < len(arguments):
-            word = arguments[at]
-            at += 1
+        index = 0
+        while index < len(arguments):
+            word = arguments[index]
+            index += 1
             if word == "--":
-                options.rest += arguments[at:]
+                options.rest += arguments[index:]
                 break
             if word == "-" or not word.startswith("-"):
                 options.rest.append(word)
                 continue
-            at += self._parse_option(word, arguments[at : at + 1], options)
+            index += self._parse_option(word, arguments[index : index + 1], options)
+
         self._check_required(options)
         self._check_available(options)
         return options
@@ -149,7 +150,7 @@ class Usage:
             )
 
     def _parse_option(self, word: str, next_: list[str], options: Options) -> int:
-        """Parse an option, and return the number of following words that belong to it."""
+        """Parse one option, and return how many of the following words it consumed."""
         name, equals, value = word[2 if word.startswith("--") else 1 :].partition("=")
         option = self.known.get(name)
         if option is None:
@@ -157,6 +158,7 @@ class Usage:
             raise OptionFailure(
                 f"{unknown} is not a recognized option", "joptsimple.UnrecognizedOptionException"
             )
+
         if option.type is None:
             options.given.append((name, None))
         elif equals:
@@ -178,7 +180,7 @@ class Usage:
         raise ToolExit(1)
 
     def help_or_version(self, options: Options, arguments: list[str], message: str) -> None:
-        """Print the help text or the version and exit, if the user asks for it or gives no arguments."""
+        """Print the help or the version and exit if the user asked for either, or gave no arguments."""
         if not arguments or options.has("help"):
             self.end(message)
         if options.has("version"):
@@ -192,8 +194,8 @@ class Usage:
 
     def require_one(self, options: Options, *names: str) -> None:
         if sum(options.has(name) for name in names) != 1:
-            given = ", ".join(f"[{name}]" for name in names)
-            self.end(f"Exactly one of the following arguments is required: {given}")
+            choices = ", ".join(f"[{name}]" for name in names)
+            self.end(f"Exactly one of the following arguments is required: {choices}")
 
     def exclude(self, options: Options, used: str, *others: str) -> None:
         """Exit with an error if `used` is combined with any of `others`."""
@@ -210,19 +212,20 @@ def _conversion_failure(name: str, text: str) -> OptionFailure:
 
 
 def _may_be_value(word: str, type_: str) -> bool:
-    """Return whether `word` is an optional value and not the next option.
+    """Return whether `word` is an option's optional value, rather than the next option.
 
-    Negative numbers look like options.
+    Numeric options are checked separately, because a negative number looks like an option.
     """
     if type_ in _BITS:
         return is_number(word, _BITS[type_])
     return not word.startswith("-") or word == "-"
 
 
-def _options(text: str) -> list[_Option]:
-    """Parse the first column of the help text. Indented lines continue the option before."""
+def _parse_help_text(text: str) -> list[_Option]:
+    """Parse the options in the help text's first column. Indented lines continue the previous option."""
     head, _, *lines = text.splitlines()
     width = head.index("Description")
+
     words: list[str] = []
     for line in lines:
         left = line[:width].rstrip()
@@ -230,10 +233,10 @@ def _options(text: str) -> list[_Option]:
             words.append(left)
         elif left:
             words[-1] += " " + left.strip()
-    return [_option(word) for word in words]
+    return [_parse_definition(word) for word in words]
 
 
-def _option(words: str) -> _Option:
-    found = _OPTION.match(words)
-    assert found is not None, f"not an option: {words}"
-    return _Option(found["name"], found["type"], found["bracket"] == "[", found["required"] is not None)
+def _parse_definition(words: str) -> _Option:
+    match = _OPTION.match(words)
+    assert match is not None, f"not an option: {words}"
+    return _Option(match["name"], match["type"], match["bracket"] == "[", match["required"] is not None)

@@ -1,4 +1,4 @@
-"""Parses integers like Java, with the range of `int` or `long`."""
+"""Parses integers as Java does, enforcing the range of `int` or `long`."""
 
 import re
 from typing import Final
@@ -17,7 +17,7 @@ def is_number(text: str, bits: int) -> bool:
 
 
 def number(text: str, bits: int = INT) -> int:
-    """Parse an integer. Raises JavaException with Java's message."""
+    """Parse an integer. If it is invalid, raise JavaException with the message that Java would use."""
     if not is_number(text, bits):
         raise JavaException(f'For input string: "{text}"', "java.lang.NumberFormatException")
     return int(text)

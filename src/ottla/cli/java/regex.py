@@ -1,4 +1,4 @@
-"""Compiles the regular expressions in the options of Kafka's tools."""
+"""Compiles the regular expressions that users pass to Kafka's tools."""
 
 import re
 
@@ -6,7 +6,7 @@ from ottla.cli.java.exceptions import JavaException
 
 
 def java_pattern(text: str) -> "re.Pattern[str]":
-    """Compile a pattern. Raises JavaException."""
+    """Compile a pattern, raising JavaException if its syntax is invalid."""
     try:
         return re.compile(text)
     except re.error as error:

@@ -1,4 +1,4 @@
-"""Splits strings like Java's `String.split`, which drops empty parts at the end."""
+"""Splits strings like Java's `String.split`, which drops trailing empty strings."""
 
 
 def split(text: str, separator: str) -> list[str]:
@@ -6,9 +6,10 @@ def split(text: str, separator: str) -> list[str]:
 
 
 def dropped_end(parts: list[str]) -> list[str]:
-    """Drop empty parts at the end. If there is only one part, it is kept even if it is empty."""
+    """Drop trailing empty parts. A single part is always kept, even if it is empty."""
     if len(parts) == 1:
         return parts
+
     count = len(parts)
     while count and not parts[count - 1]:
         count -= 1

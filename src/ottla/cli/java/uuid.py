@@ -1,4 +1,4 @@
-"""Parses uuids in command lines, with the error messages of Java's decoder."""
+"""Parses UUID arguments, reporting the same errors as Java's decoder."""
 
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.protocol.uuid import Uuid, parse_uuid
@@ -8,13 +8,14 @@ _LENGTH_MAX = 24
 
 
 def uuid_argument(text: str) -> Uuid:
-    """Parse a uuid. Raises IllegalArgument."""
+    """Parse a UUID, raising IllegalArgument if it is invalid."""
     if len(text) <= _LENGTH_MAX:
-        wrong = next((sign for sign in text.rstrip("=") if sign not in _ALPHABET), None)
-        if wrong is not None:
-            raise IllegalArgument(f"Illegal base64 character {ord(wrong):x}")
+        illegal = next((char for char in text.rstrip("=") if char not in _ALPHABET), None)
+        if illegal is not None:
+            raise IllegalArgument(f"Illegal base64 character {ord(illegal):x}")
         if len(text) % 4 == 1:
             raise IllegalArgument("Last unit does not have enough valid bits")
+
     try:
         return parse_uuid(text)
     except ValueError as error:

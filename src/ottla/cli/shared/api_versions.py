@@ -1,4 +1,4 @@
-"""Formats the API versions of a node, for kafka-broker-api-versions and kafka-cluster."""
+"""Formats a node's API versions for kafka-broker-api-versions and kafka-cluster."""
 
 from collections.abc import Iterator, Mapping
 
@@ -11,7 +11,7 @@ from ottla.protocol.wire.index import BY_KEY
 
 
 async def api_versions_text(cluster: Cluster, node: NodeAddress) -> str:
-    """Return one line for the node and one for each API, or the reason why the node does not respond."""
+    """Format a node's APIs, one per line, or the error if the node can't be reached."""
     name = f"{node.host}:{node.port} (id: {node.id} rack: {node.rack or 'null'} isFenced: false)"
     try:
         served = (await cluster.channel(Node(node.id))).connection.versions
@@ -22,17 +22,19 @@ async def api_versions_text(cluster: Cluster, node: NodeAddress) -> str:
 
 
 def version_lines(served: Mapping[int, tuple[int, int]]) -> Iterator[str]:
-    """Yield each API that the node serves or that Ottla knows, with the version that Ottla would use."""
+    """Yield a line for each API that the node or Ottla knows, showing the version that Ottla would use."""
     known = {key for key, api in BY_KEY.items() if "broker" in api.listeners}
     for key in sorted(known | served.keys()):
         if key not in BY_KEY:
             yield f"UNKNOWN({key}): {_range(*served[key])}"
             continue
+
         api = BY_KEY[key]
         head = f"{api.request[1].removesuffix('Request')}({key}): "
         if key not in served:
             yield f"{head}UNSUPPORTED"
             continue
+
         lowest, highest = served[key]
         if api.versions[1] < lowest:
             usable = "unusable: node too new"

@@ -1,6 +1,6 @@
 """Parses client properties from files and command lines.
 
-Properties without an effect in Ottla are ignored, as Kafka's clients ignore unknown ones.
+Properties that have no effect in Ottla are ignored, just as Kafka's clients ignore unknown properties.
 """
 
 from collections.abc import Iterable, Mapping
@@ -14,7 +14,7 @@ from ottla.server.config.definitions import ConfigKey
 
 _ANY_INT = ("range", 0, None)
 Definition = tuple[str, str | None, tuple[Any, ...] | None]
-"""Type, default and validator of a property."""
+"""A property's type, default value and validator."""
 
 _DEFINITIONS: Final[dict[str, Definition]] = {
     "request.timeout.ms": ("INT", "30000", _ANY_INT),
@@ -29,7 +29,7 @@ _DEFINITIONS: Final[dict[str, Definition]] = {
 
 
 class ClientProperties:
-    """Parsed client properties. `definitions` adds the properties of one type of client."""
+    """Parsed client properties. Pass `definitions` to add properties specific to one type of client."""
 
     def __init__(
         self,
@@ -48,7 +48,7 @@ class ClientProperties:
 
     @property
     def names(self) -> set[str]:
-        """All known properties."""
+        """The names of all known properties."""
         return set(self._definitions)
 
     def __getitem__(self, name: str) -> Any:
@@ -59,19 +59,19 @@ class ClientProperties:
         return ClientSettings(**self.arguments(client_id, _DEFINITIONS))
 
     def arguments(self, client_id: str, names: Iterable[str]) -> dict[str, Any]:
-        """Return the properties `names` as keyword arguments for a client, together with its id."""
+        """Return the named properties, the security settings and the client id as keyword arguments."""
         values = {name.replace(".", "_"): self[name] for name in names}
         return values | self._security | {"client_id": self.given.get("client.id", client_id)}
 
 
 def read_properties(path: str) -> dict[str, str]:
-    """Read a properties file. Raises UnreadableFile."""
+    """Read a properties file, raising UnreadableFile if it can't be read."""
     from ottla.config.properties_file import parse_properties
 
     return parse_properties(read_bytes(path))
 
 
 def key_values(arguments: list[str]) -> dict[str, str]:
-    """Parse arguments like `key=value`. Without `=`, the value is empty."""
+    """Parse `key=value` arguments. An argument without `=` has an empty value."""
     pairs = (argument.partition("=") for argument in arguments)
     return {key: value for key, _, value in pairs}

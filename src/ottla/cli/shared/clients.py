@@ -1,4 +1,4 @@
-"""Context managers for clients that are configured by Kafka's properties."""
+"""Context managers that create Ottla clients from Kafka-style properties."""
 
 import asyncio
 import re
@@ -26,15 +26,20 @@ _KAFKA_EXCEPTION = "org.apache.kafka.common.KafkaException"
 
 @asynccontextmanager
 async def producer(given: Mapping[str, str], client_id: str) -> AsyncIterator[Producer]:
-    """Start a producer, and flush and close it at the end. Raises JavaException, ConfigException."""
+    """Start a producer, and flush and close it on exit.
+
+    Raises JavaException or ConfigException if the properties are invalid.
+    """
     properties = producer_properties(given)
     try:
         arguments = producer_arguments(properties, client_id, idempotent=is_idempotent(properties))
         servers = bootstrap_servers(given.get("bootstrap.servers", ""))
     except ConfigException as error:
         raise JavaException("Failed to construct kafka producer", _KAFKA_EXCEPTION) from error
+
     client = Producer(bootstrap_servers=servers, **arguments)
     cluster_of(client).notify = notice_logger("Producer", arguments["client_id"])
+
     await client.start(wait=False)
     try:
         with advice_if_silent(cluster_of(client)):
@@ -51,13 +56,17 @@ async def consumer(
     listener: RebalanceListener | None = None,
     close_timeout_s: float = 30,
 ) -> AsyncIterator[Consumer]:
-    """Start a consumer, and close it at the end. Raises JavaException, ConfigException."""
+    """Start a consumer, and close it on exit.
+
+    Raises JavaException or ConfigException if the properties are invalid.
+    """
     properties = consumer_properties(dict(given))
     try:
         arguments = consumer_arguments(properties, client_id)
         servers = bootstrap_servers(given.get("bootstrap.servers", ""))
     except (ConfigException, JavaException) as error:
         raise JavaException("Failed to construct kafka consumer", _KAFKA_EXCEPTION) from error
+
     client = Consumer(topics, bootstrap_servers=servers, **arguments)
     client._subscription.keeps_start = False  # noqa: SLF001  # Kafka's tools apply `latest` as Java does
     cluster_of(client).notify = notice_logger(
@@ -65,6 +74,7 @@ async def consumer(
     )
     if listener is not None:
         client.rebalance_listener = listener
+
     await client.start(wait=False)
     try:
         with advice_if_silent(cluster_of(client)):
@@ -80,37 +90,49 @@ async def consumer(
 async def share_consumer(
     given: Mapping[str, str], client_id: str, topic: str
 ) -> AsyncIterator[ShareConsumer[bytes | None, bytes | None]]:
-    """Start a consumer of a share group, and close it at the end. Raises JavaException, ConfigException."""
+    """Start a share consumer, and close it on exit.
+
+    Raises JavaException or ConfigException if the properties are invalid.
+    """
     arguments = share_consumer_arguments(dict(given), client_id)
     try:
         servers = bootstrap_servers(given.get("bootstrap.servers", ""))
     except ConfigException as error:
         raise JavaException("Failed to construct Kafka share consumer", _KAFKA_EXCEPTION) from error
+
     client: ShareConsumer[bytes | None, bytes | None] = ShareConsumer(
         topic, bootstrap_servers=servers, **arguments
     )
     cluster_of(client).notify = notice_logger(
         "ShareConsumer", f"{arguments['client_id']}, groupId={arguments['group_id']}"
     )
+
     async with client:
         with advice_if_silent(cluster_of(client)):
             yield client
 
 
 def bootstrap_servers(given: str) -> list[str]:
-    """Return the servers whose names can be resolved. Raises ConfigException."""
+    """Return the servers whose host names can be resolved.
+
+    Raises ConfigException if an entry is malformed, or if no name can be resolved.
+    """
     return [f"{host}:{port}" for host, port in addresses_of(given)]
 
 
 @asynccontextmanager
 async def administrator(given: Mapping[str, str]) -> AsyncIterator[Cluster]:
-    """Create a client, and close it at the end. Raises JavaException, ConfigException."""
-    of_client = ClientProperties(given).settings("adminclient-1")
+    """Create an admin client, and close it on exit.
+
+    Raises JavaException or ConfigException if the properties are invalid.
+    """
+    settings = ClientProperties(given).settings("adminclient-1")
     cluster = Cluster(
         addresses_of(given.get("bootstrap.servers", "")),
-        of_client,
-        notice_logger("AdminClient", of_client.client_id),
+        settings,
+        notice_logger("AdminClient", settings.client_id),
     )
+
     try:
         with advice_if_silent(cluster):
             yield cluster

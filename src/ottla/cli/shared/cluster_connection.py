@@ -1,4 +1,4 @@
-"""Connects a tool to a cluster, and runs its coroutine."""
+"""Connects a tool to a cluster, and runs the tool's coroutine."""
 
 import asyncio
 import re
@@ -28,15 +28,16 @@ def with_admin(
     *,
     uses_controllers: bool = False,
 ) -> Result:
-    """Call `run_action` with an admin client, which is closed at the end."""
-    known = ClientProperties({**properties})
-    settings = known.settings("adminclient-1")
+    """Call `run_action` with an admin client, and close the client afterwards."""
+    parsed = ClientProperties({**properties})
+    settings = parsed.settings("adminclient-1")
     try:
         addresses = addresses_of(bootstrap)
     except ConfigException as error:
         raise JavaException(
             "Failed to create new KafkaAdminClient", "org.apache.kafka.common.KafkaException"
         ) from error
+
     notify = notice_logger("AdminClient", settings.client_id)
     cluster = Cluster(addresses, settings, notify, uses_controllers=uses_controllers)
     return asyncio.run(_run_action(cluster, run_action))
@@ -52,9 +53,10 @@ async def _run_action(cluster: Cluster, run_action: Callable[[Cluster], Awaitabl
 
 @contextmanager
 def advice_if_silent(cluster: Cluster) -> Iterator[None]:
-    """Log how to find the reason if the cluster sends no metadata for some seconds.
+    """Log a troubleshooting hint if no metadata arrives from the cluster within a few seconds.
 
-    Kafka's tools say nothing for a minute, for example if a client has the wrong `security.protocol`.
+    Kafka's tools stay silent for a minute in this case, which happens, for example, when the client uses the
+    wrong `security.protocol`.
     """
 
     def advise() -> None:
@@ -73,8 +75,8 @@ def advice_if_silent(cluster: Cluster) -> Iterator[None]:
 
 
 def notice_logger(kind: str, client_id: str) -> Callable[[Notice], None]:
-    """Return a function that logs notices like Kafka's clients. `kind` is `AdminClient`, for example."""
-    who = f"[{kind} clientId={client_id}]"
+    """Return a function that logs notices as Kafka's clients do. `kind` is a name such as `AdminClient`."""
+    prefix = f"[{kind} clientId={client_id}]"
     logger = _CLIENT_LOGGER
 
     def log_notice(notice: Notice) -> None:
@@ -83,31 +85,32 @@ def notice_logger(kind: str, client_id: str) -> Callable[[Notice], None]:
                 address = f"{node.host}/{_ip(node.host)}:{node.port}"
                 log(
                     "WARN",
-                    f"{who} Connection to node {node.id} ({address}) could not be established. "
+                    f"{prefix} Connection to node {node.id} ({address}) could not be established. "
                     "Node may not be available.",
                     logger,
                 )
                 if node.id < 0 and kind != "AdminClient":
                     name = f"{node.host}:{node.port} (id: {node.id} rack: null isFenced: false)"
-                    log("WARN", f"{who} Bootstrap broker {name} disconnected", logger)
+                    log("WARN", f"{prefix} Bootstrap broker {name} disconnected", logger)
             case TopicErrors(errors) if kind != "AdminClient":
                 listed = ", ".join(f"{topic}={error}" for topic, error in errors.items())
                 log(
                     "WARN",
-                    f"{who} The metadata response from the cluster reported a recoverable issue with "
+                    f"{prefix} The metadata response from the cluster reported a recoverable issue with "
                     f"correlation id 1 : {{{listed}}}",
                     logger,
                 )
+
                 invalid = [topic for topic, error in errors.items() if error == "INVALID_TOPIC_EXCEPTION"]
                 if invalid:
-                    text = f"{who} Metadata response reported invalid topics [{', '.join(invalid)}]"
+                    text = f"{prefix} Metadata response reported invalid topics [{', '.join(invalid)}]"
                     log("ERROR", text, "org.apache.kafka.clients.Metadata")
 
     return log_notice
 
 
 def parse_bootstrap(bootstrap: str) -> Iterator[tuple[str, Address]]:
-    """Yield each entry of a bootstrap list with its address. Raises ConfigException."""
+    """Yield each entry in a bootstrap list with its address. Raises ConfigException if one is malformed."""
     for url in filter(None, map(str.strip, bootstrap.split(","))):
         parts = _HOST_PORT.fullmatch(url)
         if parts is None:
@@ -118,8 +121,11 @@ def parse_bootstrap(bootstrap: str) -> Iterator[tuple[str, Address]]:
 
 
 def addresses_of(bootstrap: str) -> list[Address]:
-    """Return the resolvable addresses in a bootstrap list. Raises ConfigException."""
-    found = []
+    """Return the addresses in a bootstrap list that can be resolved, and log a warning for the rest.
+
+    Raises ConfigException if an entry is malformed, or if no address can be resolved.
+    """
+    addresses = []
     for url, (host, port) in parse_bootstrap(bootstrap):
         if _ip(host) is None:
             log(
@@ -128,10 +134,11 @@ def addresses_of(bootstrap: str) -> list[Address]:
                 "org.apache.kafka.clients.ClientUtils",
             )
         else:
-            found.append((host, port))
-    if not found:
+            addresses.append((host, port))
+
+    if not addresses:
         raise ConfigException("No resolvable bootstrap urls given in bootstrap.servers")
-    return found
+    return addresses
 
 
 def _ip(host: str) -> str | None:

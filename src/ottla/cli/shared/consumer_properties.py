@@ -1,4 +1,4 @@
-"""Converts Kafka's consumer properties to the arguments of `Consumer` and `ShareConsumer`."""
+"""Converts Kafka's consumer properties into arguments for `Consumer` and `ShareConsumer`."""
 
 from datetime import timedelta
 from typing import Any, Final
@@ -59,38 +59,40 @@ _SHARE_UNSUPPORTED: Final = (
     "group.protocol",
     "group.remote.assignor",
 )
-"""Properties of other consumers that a share consumer refuses."""
+"""Properties that apply to ordinary consumers, but that a share consumer rejects."""
 
 
 def consumer_properties(given: dict[str, str]) -> ClientProperties:
-    """Parse consumer properties. Raises ConfigException."""
+    """Parse consumer properties, raising ConfigException if any of them is invalid."""
     properties = ClientProperties(given, _DEFINITIONS)
-    _reset_to(properties["auto.offset.reset"])
+    _parse_offset_reset(properties["auto.offset.reset"])
     return properties
 
 
 def consumer_arguments(properties: ClientProperties, client_id: str) -> dict[str, Any]:
-    """Return the keyword arguments for a consumer. Raises ConfigException."""
+    """Return the keyword arguments for a consumer. Raises ConfigException if the properties conflict."""
     protocol = properties["group.protocol"].upper()
     unsupported = [name for name in _UNSUPPORTED[protocol] if properties.given.get(name, "").strip()]
     if unsupported:
         raise ConfigException(f"{', '.join(unsupported)} cannot be set when group.protocol={protocol}")
+
     assignors = [_assignor(name) for name in properties["partition.assignment.strategy"]]
     return properties.arguments(client_id, properties.names) | {
         "group_protocol": protocol.lower(),
         "group_id": properties.given["group.id"],
         "partition_assignment_strategy": assignors,
-        "auto_offset_reset": _reset_to(properties["auto.offset.reset"]),
+        "auto_offset_reset": _parse_offset_reset(properties["auto.offset.reset"]),
     }
 
 
-def _reset_to(policy: str) -> str | timedelta:
-    """Return the value of `auto.offset.reset`.
+def _parse_offset_reset(policy: str) -> str | timedelta:
+    """Parse the value of `auto.offset.reset`.
 
-    With a duration, the consumer starts that far in the past (KIP-1106).
+    A duration makes the consumer start that far in the past (KIP-1106).
     """
     if policy in ("earliest", "latest", "none"):
         return policy
+
     try:
         duration = (
             duration_ms(policy.removeprefix("by_duration:")) if policy.startswith("by_duration:") else -1
@@ -118,10 +120,11 @@ def _assignor(class_name: str) -> str:
 
 
 def share_consumer_arguments(given: dict[str, str], client_id: str) -> dict[str, Any]:
-    """Return the keyword arguments for a share consumer. Raises ConfigException."""
+    """Return the keyword arguments for a share consumer. Raises ConfigException for invalid properties."""
     unsupported = [name for name in _SHARE_UNSUPPORTED if name in given]
     if unsupported:
         raise ConfigException(f"{', '.join(unsupported)} cannot be set when using a share group.")
+
     properties = ClientProperties(given, _SHARE_DEFINITIONS)
     return properties.arguments(client_id, properties.names) | {
         "group_id": given["group.id"],

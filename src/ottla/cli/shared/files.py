@@ -1,4 +1,4 @@
-"""Reads the files that command lines name."""
+"""Reads the files that are named on the command line."""
 
 from typing import Final
 
@@ -11,7 +11,7 @@ _JAVA_CLASSES: Final = {
 
 
 class UnreadableFile(JavaException):
-    """A file that cannot be read. The message is only the path, as in Java. `sentence` has the reason."""
+    """Raised when a file can't be read. As in Java, the message is just the path; `sentence` explains why."""
 
     def __init__(self, path: str, error: OSError) -> None:
         super().__init__(path, _JAVA_CLASSES.get(type(error), "java.nio.file.FileSystemException"))
@@ -19,7 +19,7 @@ class UnreadableFile(JavaException):
 
 
 def read_bytes(path: str) -> bytes:
-    """Return the content of a file. Raises UnreadableFile."""
+    """Return a file's contents, raising UnreadableFile if it can't be read."""
     try:
         with open(path, "rb") as file:
             return file.read()
@@ -28,5 +28,8 @@ def read_bytes(path: str) -> bytes:
 
 
 def read_text(path: str) -> str:
-    """Return the text of a file, without the byte order mark that some editors add. Raises UnreadableFile."""
+    """Return a file's text, without the byte order mark that some editors add.
+
+    Raises UnreadableFile if the file can't be read.
+    """
     return read_bytes(path).decode("utf-8-sig", "replace")

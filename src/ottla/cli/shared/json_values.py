@@ -1,4 +1,4 @@
-"""Reads JSON files and checks the types of their parts, with the error messages of Kafka's tools."""
+"""Reads JSON files and type-checks their values, reporting the same errors as Kafka's tools."""
 
 import json
 from typing import Any, Final, TypeVar
@@ -16,7 +16,7 @@ Part = TypeVar("Part", dict[str, Any], list[Any])
 
 
 def file_text(path: str) -> str:
-    """Return the text of a file. Raises JavaException."""
+    """Return a file's text, raising JavaException if it can't be read."""
     try:
         return read_text(path)
     except UnreadableFile as error:
@@ -24,7 +24,7 @@ def file_text(path: str) -> str:
 
 
 def first_value(text: str) -> Any:
-    """Return the first JSON value and ignore the rest. Raises ValueError with a readable message."""
+    """Parse the first JSON value, ignoring the rest. Raises ValueError with a user-facing message."""
     if not text.strip():
         raise ValueError("The input string shouldn't be empty")
     try:
@@ -34,7 +34,7 @@ def first_value(text: str) -> Any:
 
 
 def value_of(text: str) -> Any:
-    """Return the first JSON value and ignore the rest. Raises JavaException."""
+    """Like `first_value`, but raise JavaException if the text isn't valid JSON."""
     try:
         return first_value(text)
     except ValueError:
@@ -42,7 +42,7 @@ def value_of(text: str) -> Any:
 
 
 def part(kind: type[Part], value: Any) -> Part:
-    """Return `value` if it is an object or array, as required. Raises JavaException."""
+    """Return `value` if it is the expected `kind` (object or array), or raise JavaException."""
     if not isinstance(value, kind):
         raise _unexpected(_NAMES[kind], value)
     return value
@@ -61,10 +61,10 @@ def text(value: Any) -> str:
 
 
 def number(value: Any, kind: str = "Integer") -> int:
-    """Return `value` if it is an integer in the range of Java's `Integer` or `Long`. Raises JavaException."""
-    whole = isinstance(value, int) and not isinstance(value, bool)
+    """Return `value` if it fits in a Java `Integer` or `Long`, as given by `kind`, or raise JavaException."""
+    is_integer = isinstance(value, int) and not isinstance(value, bool)
     bits = _BITS[kind]
-    if not whole or not -(1 << (bits - 1)) <= value < 1 << (bits - 1):
+    if not is_integer or not -(1 << (bits - 1)) <= value < 1 << (bits - 1):
         raise _unexpected(f"`{kind}` value", value)
     return int(value)
 
@@ -74,7 +74,7 @@ def topic_partition(of: dict[str, Any]) -> TopicPartition:
 
 
 def check_version(top: dict[str, Any]) -> None:
-    """Check that the version is 1, which is also the default. Raises JavaException."""
+    """Raise JavaException unless the document's version is 1. A missing version counts as 1."""
     version = number(top["version"]) if "version" in top else 1
     if version != 1:
         raise JavaException(f"Not supported version field value {version}", OPERATION)

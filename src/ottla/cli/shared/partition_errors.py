@@ -1,4 +1,4 @@
-"""Logs the errors of single partitions like Kafka's admin client."""
+"""Logs per-partition errors the way Kafka's admin client does."""
 
 from collections.abc import Mapping
 
@@ -10,7 +10,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 def log_refusals(api: str, client_id: str, responses: Mapping[TopicPartition, PartitionResponse]) -> None:
-    """Log the partitions with errors. `api` is the name of the request."""
+    """Log an error for each partition that failed. `api` is the name of the request."""
     for name in hash_order(responses, partition_hash):
         error = responses[name].error
         if error is not ErrorCode.NONE:

@@ -1,4 +1,4 @@
-"""Parses principals in command lines (`SecurityUtils.parseKafkaPrincipal`)."""
+"""Parses principals given on the command line (`SecurityUtils.parseKafkaPrincipal`)."""
 
 from collections.abc import Iterable
 
@@ -7,7 +7,7 @@ from ottla.protocol.authorization import Principal
 
 
 def parse_principals(texts: Iterable[str]) -> list[Principal]:
-    """Parse strings such as `User:alice`. Raises IllegalArgument."""
+    """Parse strings such as `User:alice`, raising IllegalArgument if the type is missing."""
     names = [text.strip() for text in texts]
     for name in names:
         if ":" not in name:

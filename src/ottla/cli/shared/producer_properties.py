@@ -1,4 +1,4 @@
-"""Converts Kafka's producer properties to the arguments of `Producer`."""
+"""Converts Kafka's producer properties into arguments for `Producer`."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -29,7 +29,7 @@ _DEFINITIONS: dict[str, Definition] = {
 
 
 def producer_properties(given: Mapping[str, str]) -> ClientProperties:
-    """Parse producer properties. Raises ConfigException."""
+    """Parse producer properties, raising ConfigException if any of them is invalid."""
     return ClientProperties(given, _DEFINITIONS)
 
 
@@ -45,21 +45,27 @@ def producer_arguments(properties: ClientProperties, client_id: str, *, idempote
 
 
 def is_idempotent(properties: ClientProperties) -> bool:
-    """Return whether to use idempotence. Raises ConfigException if other given properties exclude it."""
-    asked = "enable.idempotence" in properties.given
+    """Return whether the producer should be idempotent.
+
+    Raises ConfigException if idempotence is required but conflicts with another property.
+    """
+    is_explicit = "enable.idempotence" in properties.given
     if not properties["enable.idempotence"]:
         return False
+
     if properties["retries"] == 0:
-        if asked:
+        if is_explicit:
             raise ConfigException("Must set retries to non-zero when using the idempotent producer.")
         return False
+
     if _acks(properties) != -1:
-        if asked:
+        if is_explicit:
             raise ConfigException(
                 "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee "
                 "idempotence."
             )
         return False
+
     in_flight = properties["max.in.flight.requests.per.connection"]
     if in_flight > 5:
         raise ConfigException(
@@ -74,12 +80,13 @@ def _acks(properties: ClientProperties) -> int:
 
 
 def _delivery_timeout_ms(properties: ClientProperties) -> int:
-    least = min(properties["linger.ms"] + properties["request.timeout.ms"], 2_147_483_647)
+    minimum = min(properties["linger.ms"] + properties["request.timeout.ms"], 2_147_483_647)
     given: int = properties["delivery.timeout.ms"]
-    if given >= least:
+    if given >= minimum:
         return given
+
     if "delivery.timeout.ms" in properties.given:
         raise ConfigException(
             "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms"
         )
-    return int(least)
+    return int(minimum)

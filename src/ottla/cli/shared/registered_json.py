@@ -1,4 +1,4 @@
-"""Confluent's formatters and readers for the console tools, which show and read records as JSON."""
+"""Confluent-compatible formatters and readers, which let the console tools handle records as JSON."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -20,16 +20,23 @@ _SERIALIZATION_EXCEPTION: Final = "org.apache.kafka.common.errors.SerializationE
 
 
 def kind_of(class_name: str, role: str) -> Kind | None:
-    """Return the format of a class such as `AvroMessageFormatter`. `role` is `Formatter` or `Reader`."""
-    found = _CLASS.fullmatch(class_name)
-    return cast("Kind", found[1].removesuffix("Schema").upper()) if found and found[2] == role else None
+    """Return the schema format that a class such as `AvroMessageFormatter` handles.
+
+    Returns None unless the class has the given `role`, which is `Formatter` or `Reader`.
+    """
+    match = _CLASS.fullmatch(class_name)
+    return cast("Kind", match[1].removesuffix("Schema").upper()) if match and match[2] == role else None
 
 
 class RegisteredJson:
-    """Converts between JSON and data with a registered schema. All methods raise JavaException."""
+    """Converts between JSON and data that is serialized with a registered schema.
+
+    Every method raises JavaException on failure.
+    """
 
     def __init__(self, properties: Mapping[str, str]) -> None:
-        from ottla.client.schemas import SchemaRegistry, as_json  # needs optional packages
+        # Imported lazily, because it needs optional packages.
+        from ottla.client.schemas import SchemaRegistry, as_json
 
         self._properties = {"schema.registry.url": "http://localhost:8081", **properties}
         self._as_json = as_json
@@ -38,14 +45,14 @@ class RegisteredJson:
         self._writers: dict[str, tuple[bytes, ResolvedSchema]] = {}
 
     def decode(self, data: bytes) -> str:
-        """Return the JSON of data in any of the three formats."""
+        """Decode Avro, Protobuf or JSON Schema data to JSON."""
         from ottla.client.schemas.registered import written_with
 
         with _as_failure("Error deserializing a message"):
             return self._as_json.to_json(*written_with(self._registry, data))
 
     def prepare(self, kind: Kind, topic: str, part: str) -> None:
-        """Find or register the schema for `key` or `value`."""
+        """Look up or register the schema for `part`, which is `key` or `value`."""
         from ottla.client.schemas.schema import ResolvedSchema
         from ottla.client.serdes.schema_ids import id_prefix
 
@@ -63,7 +70,7 @@ class RegisteredJson:
         self._writers[part] = id_prefix(number), schema
 
     def encode(self, part: str, text: bytes | None) -> bytes | None:
-        """Encode JSON with the schema of the key or value. Without a schema, the string is unchanged."""
+        """Encode JSON with the key's or value's schema. If there is no schema, return it unchanged."""
         if text is None or part not in self._writers:
             return text
         prefix, schema = self._writers[part]

@@ -1,4 +1,4 @@
-"""`argparse` with the exit codes of those tools of Kafka that use the Java library argparse4j."""
+"""Adapts `argparse` to exit like the Kafka tools that are built on the Java library argparse4j."""
 
 import sys
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
@@ -10,17 +10,17 @@ from ottla.cli.java.number import INT, LONG, is_number
 
 
 class ToolParser(ArgumentParser):
-    """A parser that raises ToolExit instead of exiting. An invalid command line has the exit code 1."""
+    """A parser that raises ToolExit instead of exiting, using exit code 1 for an invalid command line."""
 
     def parse(self, arguments: list[str], *, help_code: int = 1) -> Namespace:
-        """Parse a command line. `help_code` is the exit code of `--help`, which differs between the tools."""
+        """Parse a command line. `help_code` is the exit code for `--help`, which varies between tools."""
         try:
             return self.parse_args(arguments)
         except SystemExit:
             raise ToolExit(help_code) from None
 
     def parse_intermixed(self, arguments: list[str]) -> Namespace:
-        """Like `parse`, but positional arguments may stand on both sides of an option."""
+        """Like `parse`, but allow positional arguments both before and after options."""
         try:
             return self.parse_intermixed_args(arguments)
         except SystemExit:
@@ -32,24 +32,25 @@ class ToolParser(ArgumentParser):
 
 
 def with_full_command(arguments: list[str], commands: Collection[str]) -> list[str]:
-    """Replace a unique prefix of a command by its name. Kafka accepts such a prefix, and argparse does not.
+    """Expand an unambiguous prefix to the full command name.
 
-    Each option before the command must have one value.
+    Kafka's tools accept such prefixes, but argparse doesn't. This assumes that each option before the command
+    takes exactly one value.
     """
-    at = 0
-    while at < len(arguments) and arguments[at].startswith("-"):
-        at += 1 if "=" in arguments[at] else 2
-    matches = [name for name in commands if at < len(arguments) and name.startswith(arguments[at])]
-    return [*arguments[:at], *matches, *arguments[at + 1 :]] if len(matches) == 1 else arguments
+    index = 0
+    while index < len(arguments) and arguments[index].startswith("-"):
+        index += 1 if "=" in arguments[index] else 2
+    matches = [name for name in commands if index < len(arguments) and name.startswith(arguments[index])]
+    return [*arguments[:index], *matches, *arguments[index + 1 :]] if len(matches) == 1 else arguments
 
 
 def int32(text: str) -> int:
-    """Parse the value of an option that is an `int` in Java."""
+    """Parse an option value that must fit in a Java `int`."""
     return _integer(text, INT)
 
 
 def int64(text: str) -> int:
-    """Parse the value of an option that is a `long` in Java."""
+    """Parse an option value that must fit in a Java `long`."""
     return _integer(text, LONG)
 
 

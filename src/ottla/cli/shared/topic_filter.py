@@ -1,4 +1,4 @@
-"""Lists of topics that are regular expressions (`TopicFilter.IncludeList`)."""
+"""Matches topic names against a list of regular expressions (`TopicFilter.IncludeList`)."""
 
 import re
 
@@ -7,7 +7,7 @@ from ottla.protocol.topics import is_internal
 
 
 class IncludeList:
-    """A topic pattern. Commas separate alternatives, and quotes around the text are removed."""
+    """A topic pattern in which commas separate alternatives. Surrounding quotes are ignored."""
 
     def __init__(self, raw: str) -> None:
         text = raw.strip().replace(",", "|").replace(" ", "")

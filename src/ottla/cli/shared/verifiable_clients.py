@@ -1,4 +1,4 @@
-"""What the verifiable clients share: events as lines of JSON, stop signals and `--command-config`."""
+"""Helpers shared by the verifiable clients: JSON events, stop signals and `--command-config`."""
 
 import asyncio
 import json
@@ -19,7 +19,7 @@ Result = TypeVar("Result")
 
 
 def emit(name: str, **fields: object) -> None:
-    """Print and flush an event, because a system test may be waiting for it."""
+    """Print an event and flush it immediately, because a system test may be waiting for it."""
     event = {"timestamp": Clock().now().wall_ms, "name": name, **fields}
     sys.stdout.write(json.dumps(event, separators=(",", ":"), ensure_ascii=False) + "\n")
     sys.stdout.flush()
@@ -30,7 +30,7 @@ def named(partitions: Iterable[TopicPartition]) -> list[dict[str, object]]:
 
 
 def stop_event() -> asyncio.Event:
-    """Return an event that SIGTERM and SIGINT set."""
+    """Return an event that is set when the process receives SIGTERM or SIGINT."""
     stop = asyncio.Event()
     for signal_number in (signal.SIGTERM, signal.SIGINT):
         add_signal_handler(signal_number, stop.set)
@@ -38,10 +38,11 @@ def stop_event() -> asyncio.Event:
 
 
 async def until_stopped(result: Awaitable[Result], stop: asyncio.Event) -> Result | None:
-    """Wait for a result, or return None after a stop signal."""
+    """Wait for a result, or return None if a stop signal arrives first."""
     waiting = asyncio.ensure_future(result)
     stopped = asyncio.ensure_future(stop.wait())
     await asyncio.wait((waiting, stopped), return_when=asyncio.FIRST_COMPLETED)
+
     stopped.cancel()
     if waiting.done():
         return waiting.result()
@@ -50,12 +51,12 @@ async def until_stopped(result: Awaitable[Result], stop: asyncio.Event) -> Resul
 
 
 def text(field: bytes | None) -> str | None:
-    """Decode the key or value of a record."""
+    """Decode a record's key or value as text."""
     return None if field is None else field.decode(errors="replace")
 
 
 def client_parser(program: str, description: str) -> ToolParser:
-    """Return a parser with the options that all verifiable clients have."""
+    """Create a parser with the options that are common to all the verifiable clients."""
     parser = ToolParser(program, description=description)
     add = parser.add_argument
     add("--bootstrap-server", required=True, help="A list of host:port pairs of brokers.")
@@ -66,7 +67,7 @@ def client_parser(program: str, description: str) -> ToolParser:
 
 
 def command_config(parser: ToolParser, given: Namespace, old: str | None = None) -> dict[str, str]:
-    """Return the properties in the file of `--command-config`, or of its deprecated name `old`."""
+    """Read the properties file given by `--command-config`, or by its deprecated alias `old`."""
     path = given.command_config
     if old is not None and getattr(given, old) is not None:
         if path is not None:
@@ -76,6 +77,7 @@ def command_config(parser: ToolParser, given: Namespace, old: str | None = None)
             "Use --command-config instead.\n"
         )
         path = getattr(given, old)
+
     try:
         return {} if path is None else read_properties(path)
     except JavaException as failure:

@@ -1,4 +1,4 @@
-"""ACLs as a table and as JSON."""
+"""Formats ACLs as a table or as JSON."""
 
 from collections.abc import Iterable
 from typing import TYPE_CHECKING

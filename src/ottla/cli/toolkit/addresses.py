@@ -1,7 +1,8 @@
 """Resolves the addresses of the brokers, the schema registry and Connect, for all of Ottla's commands.
 
-Each address comes from its option, or else from the file of `--command-config`, or else from its variable.
-The local defaults apply only if no other address is named, so that a command never mixes two installations.
+Each address is taken from its command-line option, the `--command-config` file or its environment variable,
+in that order. The localhost defaults apply only if no other address is given, so that a command never mixes
+two installations.
 
 `OTTLA_COMMAND_CONFIG` names a default file. Because it is easy to forget that the variable is set, that
 file's credentials are only used for the addresses that the file itself contains.
@@ -27,12 +28,12 @@ from ottla.host.health_socket import is_in_container
 from ottla.ottla_command import ottla_command
 
 NONE: Final = "none"
-"""The address that turns a service off."""
+"""A special address that disables a service."""
 _DEFAULT_FILE: Final = "OTTLA_COMMAND_CONFIG"
 
 
 class Service(NamedTuple):
-    """How the address of a service is spelt as an option, as a property and as an environment variable."""
+    """The option, property and environment variable that set a service's address."""
 
     title: str
     description: str
@@ -57,7 +58,7 @@ class Service(NamedTuple):
         return click.option(self.flag, metavar="URL", help=text)(callback)
 
     def is_elsewhere(self, address: str) -> bool:
-        """Return whether an address names another installation than the local default."""
+        """Return whether an address points to an installation other than the local default."""
         plain = address.removeprefix("http://").removesuffix("/").replace("127.0.0.1:", "localhost:")
         return plain not in (self.local, NONE)
 
@@ -91,7 +92,7 @@ _SERVICES: Final = (BROKERS, REGISTRY, CONNECT)
 
 @dataclass(frozen=True, slots=True)
 class TargetCluster:
-    """The cluster that a command works on, with its registry and its Connect worker."""
+    """The cluster that a command operates on, including its schema registry and Connect worker."""
 
     _named: Mapping[Service, str]
     _properties: Mapping[str, str] = field(repr=False)
@@ -104,7 +105,7 @@ class TargetCluster:
         return not any(service.is_elsewhere(address) for service, address in self._named.items())
 
     def names(self, service: Service) -> bool:
-        """Return whether the user has named an address for a service."""
+        """Return whether the user has specified an address for a service."""
         if service is CONNECT and self._has_default_worker:
             return False
         return self._named.get(service, NONE) != NONE
@@ -114,7 +115,7 @@ class TargetCluster:
         return self.address(BROKERS)
 
     def find(self, service: Service) -> str | None:
-        """Return the brokers or the URL of a service, or None if the command must not use that service."""
+        """Return a service's broker list or URL, or None if the command must not use that service."""
         address = self._named.get(service) or (self._local(service) if self.is_local_default else NONE)
         if address == NONE:
             return None
@@ -125,7 +126,9 @@ class TargetCluster:
         is_plaintext = self._properties.get("security.protocol", "PLAINTEXT").upper() == "PLAINTEXT"
         if not (service is BROKERS and is_plaintext and is_in_container()):
             return service.local
-        from ottla.cli.toolkit.container_node import inter_broker_address  # slow, and needed only here
+
+        # Imported lazily, because it is slow to load.
+        from ottla.cli.toolkit.container_node import inter_broker_address
 
         try:
             return inter_broker_address() or service.local
@@ -135,7 +138,7 @@ class TargetCluster:
             ) from None
 
     def address(self, service: Service) -> str:
-        """Return the address of a service that the command needs. Raises UsageError."""
+        """Return the address of a required service, raising UsageError if it doesn't have one."""
         if (address := self.find(service)) is None:
             raise click.UsageError(
                 f"Add {service.flag}, or {service.key} in the --command-config file, or set "
@@ -145,11 +148,11 @@ class TargetCluster:
         return address
 
     def announce(self, service: Service = BROKERS) -> None:
-        """Print the address at which the command makes its change."""
+        """Print the address of the service that the command is about to change."""
         click.echo(f"{service.title}: {_without_logins(self.address(service))}", err=True)
 
     def command(self, *words: str) -> str:
-        """Return an `ottla` command for the same cluster and credentials."""
+        """Build an `ottla` command line that uses the same cluster and credentials."""
         config = () if self.command_config is None else ("--command-config", self.command_config)
         return ottla_command(*words, BROKERS.flag, self.bootstrap, *config)
 
@@ -159,22 +162,24 @@ class TargetCluster:
         return {key: value for key, value in properties.items() if key != BROKERS.key}
 
     def registry_properties(self) -> dict[str, str]:
-        """Return the properties for the registry's client. Raises UsageError and ConfigException."""
+        """Return the schema registry client's properties. Raises UsageError or ConfigException if invalid."""
         return resolve_variables(self._properties) | {REGISTRY.key: self.address(REGISTRY)}
 
 
 def resolve_target(
     options: dict[str, Any], configured: Mapping[Service, str] | None = None, *, is_service: bool = False
 ) -> TargetCluster:
-    """Remove the addresses and `command_config` from a command's options, and return what they name.
+    """Resolve the target cluster, removing the addresses and `command_config` from `options`.
 
     Args:
-        configured: The addresses in a service's own file. They override only the variables.
-        is_service: True for a long-running service. It ignores `OTTLA_COMMAND_CONFIG`, so that it never
-            runs with the login of the administrator who happened to start it.
+        configured: The addresses from a service's own configuration file. These take precedence only over the
+            environment variables.
+        is_service: Whether this is a long-running service. Services ignore `OTTLA_COMMAND_CONFIG`, so that
+            they never run with the credentials of the administrator who happened to start them.
 
     Raises:
-        ClickException: The file is invalid, or an address is empty, as after an unset variable of a shell.
+        ClickException: If the file is invalid or an address is empty, as happens when a shell expands an
+            unset variable.
     """
     path = options.pop("command_config", None)
     if path is None and not is_service and (path := os.environ.get(_DEFAULT_FILE) or None):
@@ -199,7 +204,7 @@ def resolve_target(
 
     variables = {service: text for service in _SERVICES if (text := os.environ.get(service.variable))}
     if BROKERS in variables and (variables | named)[BROKERS] == variables[BROKERS]:
-        properties = environment_properties() | properties  # no other cluster may get these credentials
+        properties = environment_properties() | properties  # never send these to another cluster
     return TargetCluster(variables | named, properties, path, has_default_worker)
 
 
@@ -208,6 +213,7 @@ def _read_default_file(path: str) -> dict[str, str]:
         properties = _read_command_config(path)
     except click.ClickException as error:
         raise click.ClickException(f"{error.message}\nCorrect the file, or unset {_DEFAULT_FILE}.") from None
+
     if not _addresses_in(properties.get(BROKERS.key, "")):
         raise click.ClickException(
             f"{_DEFAULT_FILE} names {path}, which doesn't contain {BROKERS.key}. Add that setting, or pass "
@@ -235,7 +241,8 @@ def _check_addresses_are_in_file(
 
 def _addresses_in(text: str) -> set[str]:
     """Return the addresses in a comma-separated list, in a comparable form and without credentials."""
-    # Unlike `_without_logins`, remove only what a client takes for credentials, so that no host is missed.
+    # Unlike `_without_logins`, strip only what a client would treat as credentials, so that no host is
+    # overlooked.
     without_logins = re.sub(r"(^|://|,)[^/?#,]*@", r"\1", text).lower()
     addresses = (address.strip().removeprefix("http://").rstrip("/") for address in without_logins.split(","))
     return {re.sub(r"(^|/)127\.0\.0\.1:", r"\1localhost:", address) for address in addresses} - {"", NONE}

@@ -1,4 +1,4 @@
-"""Audit entries for the requests to a reader, which the brokers see only as ordinary writes."""
+"""Writes audit entries for operator requests to a reader, which brokers see only as ordinary writes."""
 
 import getpass
 import socket
@@ -27,24 +27,31 @@ audit_option: Final = click.option(
 async def audit_request(
     readers: Readers, reader: str, audit_topic: str | None, action: str, details: dict[str, object]
 ) -> None:
-    """Store an audit entry, before the request is made. Raises NotFound, and KafkaError."""
+    """Write an audit entry for a request that is about to be made.
+
+    Raises:
+        NotFound: If the audit topic doesn't exist.
+        KafkaError: If the entry can't be written.
+    """
     cluster = readers.cluster
     states = readers.states_of(reader)
     topic = audit_topic or states.topic
+
     account = _account()
     user = cluster.settings.sasl_username or account
     line = audit_line(user, socket.gethostname(), action, {"consumer": reader, **details, "account": account})
     key = (
         f"audit {current_ports().entropy.below(2**60):015x}".encode()
     )  # unique, because a state topic is compacted
+
     if await find_topic(cluster, topic) is None:
         raise NotFound(Text("There is no topic {name}.", name=topic))
     await write_states(cluster, topic, [StateRecord(topic, key, line.encode())])
 
 
 def _account() -> str:
-    """Return the name of the operating system's user."""
+    """Return the name of the current operating system user."""
     try:
         return getpass.getuser()
-    except (KeyError, OSError):  # the user of a container often has no name
+    except (KeyError, OSError):  # a container's user often has no name
         return user_id()

@@ -1,4 +1,4 @@
-"""What `ottla backup`, `restore` and `standby` share: the URL, the key, and the reporting of errors."""
+"""The options and error reporting shared by `ottla backup`, `ottla restore` and `ottla standby`."""
 
 import asyncio
 import logging
@@ -41,20 +41,21 @@ key_option = click.option(
 
 
 def read_key(key_file: str | None) -> bytes | None:
-    """Return the key from the file or from the environment, or None if neither is given."""
+    """Read the encryption key from the file or the environment, or return None if neither is set."""
     try:
         key = (
             Path(key_file).read_bytes() if key_file else os.fsencode(os.environ.get(KEY_VARIABLE, ""))
         ).strip()
     except OSError as error:
         raise click.ClickException(f"Can't read the key {key_file}: {error.strerror}.") from None
+
     if (key or key_file) and len(key) < _KEY_LENGTH_MIN:
         raise click.ClickException(f"A key must have at least {_KEY_LENGTH_MIN} characters.")
     return key or None
 
 
 def time_ms(text: str) -> int:
-    """Convert the value of `--at`."""
+    """Parse the `--at` option."""
     try:
         return parse_time(text, wall_ms(), None)
     except ReadRefused as error:
@@ -62,7 +63,7 @@ def time_ms(text: str) -> int:
 
 
 def duration_ms(text: str) -> int:
-    """Convert the value of `--keep` or `--window`."""
+    """Parse the `--keep` or `--window` option."""
     if parsed_ms := parse_duration(text):
         return parsed_ms
     raise click.BadParameter(f"Invalid duration {text!r}. Use a value such as 30d or 12h.")
@@ -87,19 +88,24 @@ keep_expired_option = click.option(
 
 
 def tier_settings(file: str) -> StoreSettings:
-    """Read the settings of tiered storage from a broker's properties. Raises ConfigException."""
+    """Read the tiered storage settings from a broker's properties file. Raises ConfigException if invalid."""
     return store_settings(BrokerValues(file_properties(file)))
 
 
 def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) -> None:
-    """Print what a restore of this point will lack. `option` is how the user keeps expired records."""
+    """Warn about anything that would be missing after restoring to this point.
+
+    `option` is the flag or variable to suggest for keeping expired records.
+    """
     for omission in manifest.restore_point.omissions:
         click.echo(printable(f"Warning: {omission}"), err=True)
     if excluded := ", ".join(manifest.restore_point.excluded):
         click.echo(printable(f"Warning: The backup was made without these topics: {excluded}"), err=True)
+
     if not manifest.history_object and (tiered := ", ".join(tiered_topics(manifest))):
         advice = "The backup has no mirror, so all their records are restored to the disks."
         click.echo(printable(f"Warning: These topics were tiered: {tiered}. {advice}"), err=True)
+
     if (age_ms := wall_ms() - manifest.point_ms) > _OLD_MS and not keeps_expired:
         click.echo(
             f"Warning: The restore point is {duration_text(age_ms)} old. Brokers will delete the records "
@@ -109,7 +115,7 @@ def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) ->
 
 
 def ends_text(manifest: Manifest) -> str:
-    """Return the restored ends, with one line for each topic."""
+    """Format the restored end offsets, with one line per topic."""
     lines = [
         f"  {topic}: " + " ".join(f"{index}={end}" for index, end in enumerate(ends))
         for topic, ends in manifest.restored_ends().items()
@@ -119,7 +125,7 @@ def ends_text(manifest: Manifest) -> str:
 
 
 def backup_command(action: str, url: str, key_file: str | None, *more: str) -> str:
-    """Return a command for the same backup that the user can paste."""
+    """Build an `ottla backup` command line for the same backup, for the user to copy and paste."""
     return ottla_command("backup", action, url, *(("--key-file", key_file) if key_file else ()), *more)
 
 
@@ -129,12 +135,12 @@ def log_to_stderr() -> None:
 
 
 async def open_backup(url: str, key_file: str | None) -> Repository:
-    """Open an existing backup. Raises BackupError and StoreUnavailable."""
+    """Open an existing backup, raising BackupError or StoreUnavailable on failure."""
     return await Repository.open(store_at(url), read_key(key_file))
 
 
 def run_reporting(work: Coroutine[None, None, Result]) -> Result:
-    """Return the result of `work`, and report its refusal as an error of the command."""
+    """Run `work` and return its result, reporting backup and storage failures as command errors."""
     log_to_stderr()
     share_one_arena()
     try:
@@ -144,7 +150,7 @@ def run_reporting(work: Coroutine[None, None, Result]) -> Result:
 
 
 def run_on_backup(url: str, key_file: str | None, work: Callable[[Repository], Awaitable[Result]]) -> Result:
-    """Open an existing backup, and return the result of `work`."""
+    """Open an existing backup, pass it to `work`, and return the result."""
 
     async def run() -> Result:
         try:

@@ -1,4 +1,4 @@
-"""Shows planned changes, asks, and makes them."""
+"""Shows a set of planned changes, asks for confirmation, and applies them."""
 
 import json
 from collections.abc import Sequence
@@ -20,16 +20,22 @@ _COLOURS: Final = {"+": "green", "-": "red", "~": "yellow", "!": "bright_red"}
 async def apply_plan(
     planned: Sequence[PlannedChange], *, prune: bool, dry_run: bool, yes: bool, as_json: bool
 ) -> None:
-    """Show the changes, ask, and make them. Deletions need `prune`. Raises ApplyRefused before any change."""
+    """Show the planned changes, ask for confirmation, and apply them.
+
+    Deletions are applied only if `prune` is true. If the plan is rejected, ApplyRefused is raised before
+    anything has been changed.
+    """
     changes = [change for change in planned if prune or change.action != "delete"]
     undeclared = [change.resource for change in planned if not prune and change.action == "delete"]
     check_plan(changes)
+
     if not as_json:
         _show(changes, undeclared)
     if changes and not dry_run:
         if not yes:
             confirm("Apply these changes?")
         await _make(changes, is_quiet=as_json)
+
     if as_json:
         print(json.dumps(_as_json(changes, dry_run=dry_run) | {"undeclared": undeclared}, indent=2))
 
@@ -39,6 +45,7 @@ def _show(changes: Sequence[PlannedChange], undeclared: Sequence[str]) -> None:
         details = [*change.details, *(f"! {warning}" for warning in change.warnings)]
         for line in (f"{_SIGNS[change.action]} {change.resource}", *(f"    {line}" for line in details)):
             click.secho(printable(line), fg=_COLOURS.get(line.lstrip()[0]))
+
     if not changes:
         print("The cluster already matches the files.")
     if undeclared:
@@ -61,7 +68,7 @@ def _as_json(changes: Sequence[PlannedChange], *, dry_run: bool) -> dict[str, ob
 
 
 async def _make(changes: Sequence[PlannedChange], *, is_quiet: bool) -> None:
-    """Make the changes in order, and stop at the first failure."""
+    """Apply the changes in order, stopping at the first failure."""
     for count, change in enumerate(changes):
         try:
             await change.make()

@@ -1,4 +1,4 @@
-"""Options that name a cluster, the connection to it, and the messages for its failures."""
+"""Adds the options that select a cluster, connects to it, and explains connection failures."""
 
 import asyncio
 import re
@@ -36,7 +36,7 @@ Result = TypeVar("Result")
 
 
 def target_of(words: Sequence[str], options: dict[str, Any], *, is_service: bool = False) -> TargetCluster:
-    """Resolve the addresses in `options`. The last HOST:PORT in `words` is short for `--bootstrap-server`."""
+    """Resolve the target cluster, treating the last HOST:PORT in `words` as `--bootstrap-server`."""
     if options.get(BROKERS.parameter) is None:
         addresses = (word for word in reversed(words) if _ADDRESS.fullmatch(word))
         options[BROKERS.parameter] = next(addresses, None)
@@ -46,12 +46,15 @@ def target_of(words: Sequence[str], options: dict[str, Any], *, is_service: bool
 def cluster_options(
     name: str = "", complete: Completer | None = None, *, is_change: bool = False, service_flag: str = ""
 ) -> Decorator:
-    """Add `[HOST:PORT]` and the options for a `TargetCluster`, and report the failures of that cluster.
+    """Add `[HOST:PORT]` and the `TargetCluster` options to a command, and report cluster errors.
 
-    `name` declares one argument, such as `TOPIC` or the optional `[TOPIC]`, before or after the address.
-    More optional arguments may follow it. The command receives the target, and then the given arguments.
-    With `is_change`, the cluster's address is printed first. `service_flag` names the option that turns the
-    command into a long-running service.
+    The command receives the target, followed by the arguments that the user gave.
+
+    Args:
+        name: Declares an argument, such as `TOPIC` or the optional `[TOPIC]`, which may come before or after
+            the address. Further optional arguments may follow it.
+        is_change: Whether to print the cluster's address before running the command.
+        service_flag: The option that turns the command into a long-running service.
     """
     is_required = name[:1].isalpha()
 
@@ -64,11 +67,13 @@ def cluster_options(
             is_only_name = is_required and len(words) == 1  # a group id can look like an address
             is_service = bool(options.get(service_flag))
             target = target_of(() if is_only_name else words, options, is_service=is_service)
+
             names = [word for word in words if word != target.bootstrap]
             if is_required and not names:
                 raise click.UsageError(f"Missing argument {name}.")
             if len(names) > len(name.split()):
                 raise click.UsageError(f"Unexpected argument {names[-1]!r}.")
+
             if is_change:
                 target.announce()
             with reporting_failures(target):
@@ -81,7 +86,7 @@ def cluster_options(
 
 @contextmanager
 def reporting_failures(target: TargetCluster) -> Iterator[None]:
-    """Convert the errors of a client to a ClickException that says what to do."""
+    """Convert client errors into a ClickException that tells the user what to do next."""
     try:
         yield
     except (CallTimedOut, Disconnected, NodesUnknown):
@@ -104,7 +109,10 @@ def run_connected(
     *,
     is_service: bool = False,
 ) -> Result:
-    """Connect to a cluster, and return the result of `work`. A service in a container waits for a broker."""
+    """Connect to a cluster, run `work`, and return its result.
+
+    A service that runs in a container waits for a broker to become available.
+    """
     settings = ClientProperties(_TIMEOUTS | target.properties()).settings("ottla-cli")
 
     async def run() -> Result:

@@ -1,4 +1,4 @@
-"""The steps of a single change: show its effect, ask, make it, and report it."""
+"""Walks the user through a single change: previews it, asks for confirmation, and reports the result."""
 
 import json
 from collections.abc import Awaitable, Callable
@@ -18,7 +18,7 @@ change_options = combined(
 
 
 class Confirmation(NamedTuple):
-    """A command with the `change_options`."""
+    """The values of a command's `change_options`, which control how a change is confirmed."""
 
     target: TargetCluster
     dry_run: bool
@@ -34,18 +34,21 @@ class Confirmation(NamedTuple):
         done: str,
         is_risky: bool = True,
     ) -> None:
-        """Call `make` if the user agrees. JSON has the `fields` instead of the `effect` and of `done`.
+        """Show the `effect`, call `make` if the user agrees, and print `done`.
 
-        A change that is not risky is made without asking.
+        With `--json`, `fields` is printed instead. If `is_risky` is false, the change is made without asking.
         """
         is_agreed = self.yes or not is_risky
         check_json_needs_no_prompt(as_json=self.as_json, yes=is_agreed, dry_run=self.dry_run)
+
         if not self.as_json:
             print(render(effect), flush=True)
+
         if not self.dry_run:
             if not is_agreed:
                 confirm(f"Make this change at {self.target.bootstrap}?")
             await make()
+
         if self.as_json:
             status = "planned" if self.dry_run else "done"
             print(json.dumps({"status": status, "cluster": self.target.bootstrap, **fields}, indent=2))

@@ -1,4 +1,4 @@
-"""The node that runs in this container: its properties file, and its address for commands."""
+"""Finds the properties file and the address of the node that runs in this container."""
 
 import os
 import tempfile
@@ -14,26 +14,30 @@ _CONFIG: Final = Path("/opt/kafka/config/server.properties")
 
 
 def config_path() -> Path:
-    """Return Kafka's path, or a temporary one if it is not writable or the user has mounted a file there."""
+    """Return Kafka's usual config path, or a temporary one if it is read-only or the user mounted it."""
     if os.access(_CONFIG.parent, os.W_OK) and _CONFIG not in mount_sources():
         return _CONFIG
     return Path(tempfile.gettempdir(), _CONFIG.name)
 
 
 def inter_broker_address() -> str | None:
-    """Return the inter-broker listener of this container's broker, if it is plaintext.
+    """Return the address of this container's inter-broker listener, if that listener is plaintext.
 
-    Other listeners often advertise ports of the host, which a container can't reach. Raises ConfigException.
+    The other listeners often advertise ports on the host, which can't be reached from inside the container.
+    Raises ConfigException if the node's configuration is invalid.
     """
     path = config_path()
     if not path.exists():
         return None
+
     config = node_config(file_properties(str(path)))
     if "broker" not in config.roles:
         return None
+
     name = inter_broker_listener(config.values, config.protocols)
     listener = next(listener for listener in config.listeners if listener.name == name)
     if listener.security_protocol.name != "PLAINTEXT":
         return None
+
     host = "localhost" if listener.host in ("", "0.0.0.0", "::") else listener.host
     return f"[{host}]:{listener.port}" if ":" in host else f"{host}:{listener.port}"

@@ -1,4 +1,4 @@
-"""Starts a container's node, or its standby, from the backup that the variables OTTLA_RESTORE_* name."""
+"""Starts a container's node or standby from the backup named by the OTTLA_RESTORE_* variables."""
 
 import asyncio
 import re
@@ -31,9 +31,10 @@ from ottla.server.node.storage.log_directories import load_log_directories
 
 
 class ContainerRestore:
-    """The restore that a container's variables describe. Raises BackupError.
+    """A restore that is configured by a container's environment variables.
 
-    The cluster id follows from the variables alone, so later starts don't need the backup.
+    The cluster id is derived from the variables alone, so later restarts don't need access to the backup.
+    Failures raise BackupError.
     """
 
     def __init__(self, variables: Mapping[str, str]) -> None:
@@ -48,16 +49,17 @@ class ContainerRestore:
         )
 
     def run(self, config: NodeConfig, disk: Disk) -> None:
-        """Restore the node's directories if all are empty, unless the restored cluster has moved on."""
+        """Restore the node's directories if they are all empty, unless the restored cluster has moved on."""
         node = NodeToRestore(config, disk)
-        found = load_log_directories(disk, node.directories)
-        for directory, meta in found.formatted.items():
+        log_dirs = load_log_directories(disk, node.directories)
+        for directory, meta in log_dirs.formatted.items():
             if meta.cluster_id != self.cluster_id:
                 raise BackupError(
                     f"{directory} belongs to cluster {meta.cluster_id}, and a restore never overwrites "
                     "data. Use empty volumes, or undo your change to the OTTLA_RESTORE_* variables."
                 )
-        if not found.formatted:
+
+        if not log_dirs.formatted:
             share_one_arena()
             asyncio.run(self._restore_if_needed(node))
 
@@ -76,29 +78,34 @@ class ContainerRestore:
         warn_about_point(
             manifest, keeps_expired=self._keeps_expired, option="OTTLA_RESTORE_KEEP_EXPIRED=true"
         )
+
         click.echo(f"Restoring the state as of {time_text(manifest.point_ms)} ...")
         cluster = NewCluster(
             manifest, self._brokers, self._label, history=history, keeps_expired=self._keeps_expired
         )
         old_id = (repository or stage.checkpoint).cluster_id
         await check_history(cluster, [node], mirror_of=old_id, only_warns=bool(stage.held.times()))
+
         raise_open_files_limit()
         with lock([node]):
             await restore_nodes(repository, cluster, [node], _ProgressLog())
+
         click.echo(ends_text(manifest))
         if cluster.is_tiered:
             click.echo(HAND_OVER)
 
     async def _find_point(self, stage: StagedLogs) -> tuple[Repository | None, Manifest, MirroredHistory]:
-        """Open the backup only if no standby has left the restore point in the node's directories."""
+        """Find the restore point, opening the backup only if a standby hasn't already staged it locally."""
         if stage.holds(self._point_ms):
             manifest = stage.held.point(self._point_ms).manifest
             return None, manifest, stage.held.history(manifest)
+
         if times := stage.held.times():
             window = f"{time_text(times[0])} to {time_text(times[-1])}"
             click.echo(f"OTTLA_RESTORE_AT is not one of the standby's intact points, from {window}.")
         if not self._url:
             raise BackupError("This node must be restored. Set OTTLA_RESTORE_URL.")
+
         repository = await open_backup(self._url, self._key_file)
         manifest = await find_point(repository, self._point_ms)
         if manifest.point_ms != self._point_ms:  # nodes could choose different points of a running backup
@@ -108,13 +115,17 @@ class ContainerRestore:
 
 
 def standby_arguments(variables: Mapping[str, str], config: NodeConfig) -> list[str] | None:
-    """Return the arguments of `ottla standby run`, if the container runs a standby. Raises BackupError."""
+    """Return the arguments for `ottla standby run`, or None if this container isn't a standby.
+
+    Raises BackupError if the variables are incomplete or conflict with each other.
+    """
     if not _flag(variables, "OTTLA_RESTORE_FOLLOW"):
         return None
     if not variables.get("OTTLA_RESTORE_URL"):
         raise BackupError("A standby needs OTTLA_RESTORE_URL.")
     if variables.get("OTTLA_RESTORE_AT"):
         raise BackupError("To promote the standby to OTTLA_RESTORE_AT, remove OTTLA_RESTORE_FOLLOW.")
+
     options = {
         "brokers": ",".join(map(str, _brokers(variables.get("OTTLA_RESTORE_BROKERS", "")))),
         "window": variables.get("OTTLA_RESTORE_WINDOW"),
@@ -126,7 +137,7 @@ def standby_arguments(variables: Mapping[str, str], config: NodeConfig) -> list[
 
 
 class _ProgressLog:
-    """Prints a line for each percent."""
+    """Reports progress by printing a line whenever the percentage increases."""
 
     def __init__(self) -> None:
         self._percent = 0
@@ -146,7 +157,7 @@ def _quorum_options(config: NodeConfig, stage: Stage) -> FormatOptions:
 
 def _point_ms(text: str) -> int:
     try:
-        point_ms = parse_time(text, now_ms=0, zone=UTC)  # 0 for a relative time, such as 15m
+        point_ms = parse_time(text, now_ms=0, zone=UTC)  # a relative time, such as 15m, gives 0
     except ReadRefused:
         point_ms = 0
     if not point_ms:

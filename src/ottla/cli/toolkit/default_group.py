@@ -1,4 +1,4 @@
-"""A group of subcommands with a default, so that `ottla topics` means `ottla topics show`."""
+"""A click group with a default subcommand, so that `ottla topics` means `ottla topics show`."""
 
 from itertools import pairwise, takewhile
 
@@ -7,7 +7,7 @@ from click.shell_completion import CompletionItem
 
 
 class DefaultGroup(click.Group):
-    """A group whose first subcommand is the default. Options may precede the name of a subcommand."""
+    """A group whose first subcommand is the default. Options may come before the subcommand's name."""
 
     @property
     def _default(self) -> click.Command:
@@ -16,6 +16,7 @@ class DefaultGroup(click.Group):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if args in (["-h"], ["--help"]) or (ctx.resilient_parsing and not args):
             return super().parse_args(ctx, args)
+
         options = [option for option in self._default.params if isinstance(option, click.Option)]
         with_value = {name for option in options if not option.is_flag for name in option.opts}
         for index, (previous, word) in enumerate(pairwise(["", *takewhile(lambda word: word != "--", args)])):

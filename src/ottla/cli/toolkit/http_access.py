@@ -1,4 +1,4 @@
-"""Options of the commands that call a REST interface: its URL and the user's credentials."""
+"""The URL and credential options for commands that call a REST API."""
 
 import os
 import sys
@@ -20,7 +20,7 @@ service_url_options = combined(REGISTRY.option, CONNECT.option, _user_option)
 
 
 class HttpEndpoint(NamedTuple):
-    """An HTTP service of a cluster, and how to authenticate to it."""
+    """One of a cluster's HTTP services, and the user to authenticate as."""
 
     target: TargetCluster
     service: Service
@@ -31,7 +31,7 @@ class HttpEndpoint(NamedTuple):
         return self.target.address(self.service)
 
     def password(self) -> str:
-        """Return the user's password from the environment, or ask for it."""
+        """Read the user's password from the environment, or prompt for it."""
         if "OTTLA_PASSWORD" not in os.environ and not sys.stdin.isatty():
             raise click.UsageError(
                 "Without a terminal, --user needs the password in the variable OTTLA_PASSWORD."

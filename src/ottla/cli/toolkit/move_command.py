@@ -1,4 +1,4 @@
-"""What `rebalance` and `decommission` share: plan, ask, move, and clean up after an interruption."""
+"""The workflow behind `rebalance` and `decommission`: plan, confirm, move, and clean up if interrupted."""
 
 import asyncio
 import json
@@ -32,8 +32,8 @@ _RATES: Final = range(10**3, 10**15)
 
 
 def _parse_rate(_: click.Context, __: click.Parameter, text: str) -> int:
-    found = re.fullmatch(r"(\d{1,15}(?:\.\d+)?) ?([kmg]?)b?(?:/s)?", text.lower())
-    if not found or (rate := int(float(found[1]) * _FACTORS[found[2]])) not in _RATES:
+    match = re.fullmatch(r"(\d{1,15}(?:\.\d+)?) ?([kmg]?)b?(?:/s)?", text.lower())
+    if not match or (rate := int(float(match[1]) * _FACTORS[match[2]])) not in _RATES:
         raise click.BadParameter(f"{text!r} is not a rate of at least 1kB, such as 50MB or 50000000.")
     return rate
 
@@ -55,7 +55,7 @@ move_options = combined(
 
 @dataclass(frozen=True, slots=True)
 class MoveCommand:
-    """A command with the `move_options`."""
+    """A command that moves replicas, configured by the values of its `move_options`."""
 
     target: TargetCluster
     goal: Goal
@@ -68,6 +68,7 @@ class MoveCommand:
     def run(self) -> None:
         if self.as_json and not (self.yes or self.dry_run):
             raise click.UsageError("--json can't ask for confirmation. Add --yes or --dry-run.")
+
         try:
             layout = run_connected(self.target, _fetch_layout)
             moves = self._cancel(layout) if self.cancel else self._move(layout)
@@ -75,6 +76,7 @@ class MoveCommand:
             raise click.ClickException(str(error)) from None
         except asyncio.CancelledError:
             raise click.exceptions.Exit(128 + signal.SIGTERM) from None
+
         if self.as_json:
             status = "planned" if self.dry_run else "cancelled" if self.cancel else "done"
             print(json.dumps({"status": status, **plan_json(layout, moves)}, indent=2))
@@ -82,6 +84,7 @@ class MoveCommand:
     def _move(self, layout: Layout) -> list[Move]:
         moves = plan_moves(layout, self.goal)
         leaving = sorted(self.goal.leaving & layout.brokers.keys())
+
         for broker in sorted(self.goal.leaving - layout.brokers.keys()):
             self._print([f"Broker {broker} is not registered, and has no replicas."])
         self._print(plan_screen(layout, moves, self.throttle) if moves else ["Nothing needs to move."])
@@ -89,13 +92,16 @@ class MoveCommand:
             self._print([f"To unregister: broker {join_with_and(leaving)}."])
         if self.dry_run:
             return moves
+
         if moves or leaving:
             if refusal := run_connected(self.target, lambda cluster: refusal_of_moves(cluster, moves)):
                 raise PlanningError(f"Nothing was changed. {refusal}")
             if not self.yes:
                 confirm("Carry out this plan?")
-        # Even an empty plan runs, to remove the throttle of a command that was killed.
+
+        # Run even an empty plan, to remove any throttle left behind by a command that was killed.
         run_connected(self.target, lambda cluster: reach_goal(cluster, self.goal, moves, self.throttle))
+
         for broker in leaving:
             self._print(
                 ["", f"Broker {broker} is empty and unregistered. If it restarts, it registers again."]
@@ -109,6 +115,7 @@ class MoveCommand:
         self._print(moves_screen(moves) if moves else ["No moves are in progress."])
         if self.dry_run:
             return moves
+
         if moves and not self.yes:
             confirm("Cancel these moves?")
         run_connected(self.target, lambda cluster: Mover(cluster, self.throttle).cancel(moves))
@@ -122,11 +129,12 @@ class MoveCommand:
 
 
 async def reach_goal(cluster: Cluster, goal: Goal, moves: Sequence[Move], bytes_per_s: int) -> None:
-    """Move replicas with a progress bar. After an error or a signal, cancel the unfinished moves."""
+    """Move replicas while showing a progress bar, cancelling unfinished moves on an error or a signal."""
     display = ProgressDisplay()
     mover = Mover(cluster, bytes_per_s, on_progress=display.show, on_notice=display.notify)
     moving = asyncio.ensure_future(mover.execute_plan(goal, moves))
     add_signal_handler(signal.SIGTERM, moving.cancel)
+
     try:
         with display.bar:
             await moving

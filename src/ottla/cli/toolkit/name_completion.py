@@ -1,4 +1,4 @@
-"""Shell completion of the names of topics, groups and users."""
+"""Shell completion for topic, group and user names."""
 
 from collections.abc import Awaitable, Callable
 

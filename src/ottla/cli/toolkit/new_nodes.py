@@ -1,4 +1,4 @@
-"""The options that name the nodes of a new cluster, for `ottla restore cluster` and `ottla standby`."""
+"""The options that describe a new cluster's nodes, for `ottla restore cluster` and `ottla standby`."""
 
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -25,7 +25,7 @@ from ottla.server.runtime.disk.local_disk import LocalDisk
 
 @dataclass(frozen=True)
 class NewNodes:
-    """Either the one node that the file `config` describes, or all nodes of `ottla start DIRECTORY`."""
+    """Either the single node configured by the `config` file, or all nodes for `ottla start DIRECTORY`."""
 
     directory: str
     count: int
@@ -39,12 +39,12 @@ class NewNodes:
 
     @property
     def brokers(self) -> list[int] | None:
-        """All brokers of the new cluster, or None for those of the backup."""
+        """The ids of all the new cluster's brokers, or None to reuse the ids from the backup."""
         return self.broker_ids if self.config else list(range(1, self.count + 1))
 
     @cached_property
     def local_nodes(self) -> list[LocalNode]:
-        """The nodes of a cluster for `ottla start --nodes`."""
+        """The nodes that `ottla start --nodes` would run, or an empty list for a single node."""
         if self.count == 1:
             return []
         return local_nodes(Path(self.directory), self.count, port=0, overrides=self._overrides())
@@ -58,7 +58,7 @@ class NewNodes:
 
     @contextmanager
     def on_disk(self) -> Iterator[list[NodeToRestore]]:
-        """Yield the nodes, and report the errors of their configurations and disks."""
+        """Yield the nodes to restore, reporting configuration and disk failures as command errors."""
         raise_open_files_limit()
         disk = LocalDisk(lambda path, error: click.echo(f"Can't remove {path}: {error}", err=True))
         quorum = FormatOptions(
@@ -67,6 +67,7 @@ class NewNodes:
             initial_controllers=self.initial_controllers,
             no_initial_controllers=self.no_initial_controllers,
         )
+
         try:
             with closing(disk):
                 yield [NodeToRestore(config, disk, quorum) for config in self._configs()]
@@ -137,7 +138,10 @@ _FORMAT_OPTIONS = (
 
 
 def node_options(*, formats: bool) -> Decorator:
-    """Add the options of `NewNodes`, which the command receives first. `formats` adds those of a quorum."""
+    """Add the options for `NewNodes`, which the command receives as its first argument.
+
+    If `formats` is true, the options for formatting a controller quorum are added too.
+    """
 
     def decorate(callback: Callback) -> Callback:
         @combined(*_LOCATION_OPTIONS, *(_FORMAT_OPTIONS if formats else ()))

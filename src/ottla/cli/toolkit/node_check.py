@@ -1,4 +1,4 @@
-"""Checks over the network whether a node accepts clients."""
+"""Checks over the network whether a node is accepting client connections."""
 
 import asyncio
 import ssl
@@ -20,7 +20,7 @@ _TIMEOUT_S = 5.0
 
 
 def check_node(node: str, command_config: str | None) -> int:
-    """Print the health of the node with this properties file or address, and return the exit code."""
+    """Print the health of a node, given as a properties file or an address, and return the exit code."""
     try:
         host, port, securities = _address(node)
         if command_config is not None:
@@ -33,33 +33,36 @@ def check_node(node: str, command_config: str | None) -> int:
     except (Disconnected, AuthenticationFailed) as error:
         sys.stderr.write(f"unhealthy: {error}\n")
         return 1
+
     sys.stdout.write(f"healthy: {host}:{port} responded in {took_ms} ms\n")
     return 0
 
 
-def _address(asked: str) -> tuple[str, int, list[Security]]:
-    """Return the address of a node, and the ways in which it may accept connections.
+def _address(node: str) -> tuple[str, int, list[Security]]:
+    """Return a node's host and port, and the security settings to try when connecting to it.
 
-    ApiVersions needs no authentication. The node's certificate is not checked, because nothing secret is
-    sent, and the certificate may not be for localhost.
+    An ApiVersions request doesn't need authentication. The node's certificate isn't verified, because nothing
+    secret is sent, and the certificate might not be valid for localhost.
     """
-    host, colon, port = asked.rpartition(":")
+    host, colon, port = node.rpartition(":")
     if colon and port.isdecimal():
         return host.strip("[]"), int(port), [PLAINTEXT, Security(_unverified)]
-    config = node_config(file_properties(asked))
+
+    config = node_config(file_properties(node))
     listener = config.listeners[0]
     # A listener on all interfaces can be reached as localhost.
     host = "localhost" if listener.host in ("", "0.0.0.0") else listener.host
     if not listener.security_protocol.is_encrypted:
         return host, listener.port, [PLAINTEXT]
+
     from ottla.net.tls.contexts import client_context
     from ottla.net.tls.settings import TlsError, TlsSettings
 
     try:
-        own = client_context(TlsSettings.read(listener_values(config.values, listener.name).value))
+        context = client_context(TlsSettings.read(listener_values(config.values, listener.name).value))
     except TlsError as error:
         raise ConfigException(f"Listener {listener.name} can't use TLS. {error}") from None
-    return host, listener.port, [Security(lambda: _unverified(own))]
+    return host, listener.port, [Security(lambda: _unverified(context))]
 
 
 def _unverified(context: ssl.SSLContext | None = None) -> ssl.SSLContext:
@@ -78,14 +81,14 @@ def _client_security(path: str) -> Security:
 
 
 async def _measure_first_response_ms(host: str, port: int, securities: Sequence[Security]) -> int:
-    """Return the time in ms until the node's first response, which arrives while the channel opens.
+    """Measure how many milliseconds the node takes to send its first response while the channel opens.
 
-    The next of `securities` is tried if the node closes the connection.
+    If the node closes the connection, try again with the next entry in `securities`.
     """
     security, *others = securities
     clock = Clock()
     channel = Channel(host, port, "health", security=security)
-    began = clock.mono_ms()
+    start_ms = clock.mono_ms()
     try:
         await channel.open(_TIMEOUT_S)
     except (Unreachable, ResponseTimedOut):
@@ -94,5 +97,6 @@ async def _measure_first_response_ms(host: str, port: int, securities: Sequence[
         if not others:
             raise
         return await _measure_first_response_ms(host, port, others)
+
     channel.abort()
-    return clock.mono_ms() - began
+    return clock.mono_ms() - start_ms

@@ -1,4 +1,4 @@
-"""The steps that a restore of nodes, a promotion and a drill share."""
+"""The steps that are common to restoring nodes, promoting a standby and running a drill."""
 
 import json
 from collections.abc import Sequence
@@ -28,14 +28,14 @@ HAND_OVER: Final = "Until the hand-over, the cluster is a drill and doesn't modi
 def cluster_at(
     new: NewNodes, point: Manifest, history: MirroredHistory, *, keeps_expired: bool
 ) -> NewCluster:
-    """Return the cluster that the options and a restore point describe."""
+    """Describe the new cluster that results from applying the options to a restore point."""
     brokers = new.brokers or point.restore_point.brokers
     label = new.label if new.config else token_hex()
     return NewCluster(point, brokers, label, history=history, keeps_expired=keeps_expired)
 
 
 def require_exact_point(cluster: NewCluster, nodes: Sequence[NodeToRestore], at_ms: int | None) -> None:
-    """Raise BackupError if other machines, with the same options, could choose another restore point."""
+    """Raise BackupError if other machines given the same options could pick a different restore point."""
     config = nodes[0].config
     others = {*cluster.brokers, *config.voters} - {node.config.node_id for node in nodes}
     is_alone = not others and "controller" in config.roles and len(config.bootstrap_servers) <= 1
@@ -49,7 +49,7 @@ def require_exact_point(cluster: NewCluster, nodes: Sequence[NodeToRestore], at_
 async def check_history(
     cluster: NewCluster, nodes: Sequence[NodeToRestore], *, mirror_of: str, only_warns: bool
 ) -> None:
-    """Raise BackupError, or warn, if a broker will not be able to read the mirror of the old cluster."""
+    """Raise BackupError, or just warn, if a broker won't be able to read the old cluster's mirror."""
     for node in nodes:
         if problem := await TierCheck(node, mirror_of).problem(cluster):
             if not only_warns:
@@ -60,7 +60,10 @@ async def check_history(
 async def write_nodes(
     repository: Repository | None, cluster: NewCluster, nodes: Sequence[NodeToRestore]
 ) -> None:
-    """Stop the standby of the directories, and restore the nodes. A refusal leaves the standby running."""
+    """Stop any standby that is using the directories, and restore the nodes.
+
+    If the restore is rejected, the standby keeps running.
+    """
     await check_restore(repository, cluster, nodes)
     warn_about_point(cluster.manifest, keeps_expired=cluster.keeps_expired, option="--keep-expired")
     with await lock_for_restore(nodes), progress_bar("Restoring") as progress:
@@ -68,9 +71,10 @@ async def write_nodes(
 
 
 def conclude(new: NewNodes, cluster: NewCluster, *, as_json: bool, damages: Sequence[str] = ()) -> None:
-    """Write the properties of local nodes, and print the result with the next steps."""
+    """Write the local nodes' properties files, and print the result along with the next steps."""
     if new.local_nodes:
         prepare(new.local_nodes)
+
     point = cluster.manifest
     time = time_text(point.point_ms)
     lines = [f"Restored the state as of {time}.", ends_text(point)]
@@ -80,6 +84,7 @@ def conclude(new: NewNodes, cluster: NewCluster, *, as_json: bool, damages: Sequ
         lines.append(f"The node belongs to the new cluster {cluster.id}. All nodes must show this id.")
     else:
         lines += [f"The new cluster has the id {cluster.id}.", f"Start the new cluster: {new.start_command}"]
+
     fields = {
         "time": time,
         "clusterId": cluster.id,

@@ -1,4 +1,4 @@
-"""Socket activation for `ottla start`: a service's process starts at the first connection to its port."""
+"""Socket activation for `ottla start`, which launches a service when a client first connects to it."""
 
 import asyncio
 import errno
@@ -13,20 +13,24 @@ _log = logging.getLogger("kafka.server.KafkaRaftServer")
 
 
 def serve_on_demand(command: str, port: int, arguments: Sequence[str]) -> bool:
-    """Listen on localhost for a command that takes `--socket`. Returns False if the port is taken."""
+    """Listen on localhost, and launch `command` with `--socket` when the first client connects.
+
+    Returns False if the port is already in use.
+    """
     sockets: list[socket.socket] = []
     for family, host in ((socket.AF_INET, "127.0.0.1"), (socket.AF_INET6, "::1")):
         try:
             sockets.append(socket.create_server((host, port), family=family))
         except OSError as error:
-            if not sockets or error.errno == errno.EADDRINUSE:  # a machine may lack IPv6
+            if not sockets or error.errno == errno.EADDRINUSE:  # tolerate a machine without IPv6
                 _log.warning(
                     "The %s can't listen on port %d. Choose another with --%s-port.", command, port, command
                 )
                 for listener in sockets:
                     listener.close()
                 return False
-    descriptors = [listener.detach() for listener in sockets]  # open until this process ends
+
+    descriptors = [listener.detach() for listener in sockets]  # these stay open until this process exits
     _wait(descriptors, [sys.executable, "-m", "ottla", command, *arguments])
     return True
 
@@ -39,6 +43,7 @@ def _wait(descriptors: list[int], command: list[str]) -> None:
 
         for descriptor in descriptors:
             loop.remove_reader(descriptor)
+
         # The service exits when its standard input closes, which also happens if the node is killed.
         ours, theirs = socket.socketpair()
         with theirs:

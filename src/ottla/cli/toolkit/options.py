@@ -1,4 +1,4 @@
-"""Options and prompts that several commands have."""
+"""Options and prompts that are shared by several commands."""
 
 import signal
 import sys
@@ -14,12 +14,12 @@ Decorator = Callable[[Callback], Callback]
 
 
 def combined(*decorators: Decorator) -> Decorator:
-    """Return one decorator that adds several options, in this order."""
+    """Combine several option decorators into one, keeping the options in the given order."""
     return lambda callback: reduce(lambda inner, decorate: decorate(inner), reversed(decorators), callback)
 
 
 def pairs_option(*names: str, help: str) -> Decorator:  # noqa: A002
-    """Return a repeatable option KEY=VALUE. The command receives a list of pairs."""
+    """Create a repeatable KEY=VALUE option, which the command receives as a list of pairs."""
 
     def split(_: click.Context, __: click.Parameter, pairs: tuple[str, ...]) -> list[tuple[str, str]]:
         if invalid := [pair for pair in pairs if "=" not in pair]:
@@ -32,14 +32,14 @@ def pairs_option(*names: str, help: str) -> Decorator:  # noqa: A002
 
 
 def node_id_of(argument: str) -> int:
-    """Parse the argument ID."""
+    """Parse the ID argument as a node id."""
     if not argument.isdecimal():
         raise click.UsageError(f"ID must be the node.id of a node, such as 4, not {argument!r}.")
     return int(argument)
 
 
 def confirm(question: str) -> None:
-    """Ask before a change, and abort the command unless the user agrees."""
+    """Ask for confirmation, and abort the command unless the user agrees."""
     if not sys.stdin.isatty():
         raise click.ClickException("Nothing was changed. Without a terminal, add --yes.")
     with interruptible_prompt():
@@ -48,7 +48,7 @@ def confirm(question: str) -> None:
 
 @contextmanager
 def interruptible_prompt() -> Iterator[None]:
-    """Let Ctrl-C end a prompt, which asyncio's signal handler would not do."""
+    """Let Ctrl-C interrupt a prompt, which asyncio's signal handler would otherwise prevent."""
     handler = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         yield
@@ -57,20 +57,20 @@ def interruptible_prompt() -> Iterator[None]:
 
 
 def check_json_needs_no_prompt(*, as_json: bool, **waivers: bool) -> None:
-    """Refuse `--json` without one of the flags that make a confirmation needless, such as `yes`."""
+    """Reject `--json` unless it is combined with a flag that skips the confirmation, such as `--yes`."""
     if as_json and not any(waivers.values()):
         flags = " or ".join(f"--{name.replace('_', '-')}" for name in waivers)
         raise click.UsageError(f"--json can't ask for confirmation. Add {flags}.")
 
 
 FILE = click.Path(readable=False)
-"""A parameter type that shells complete as a path. The code that opens the file reports errors."""
+"""A parameter type that shells complete as a path. Errors are left to the code that opens the file."""
 _CONFIG_HELP = "Client properties: addresses, TLS and SASL."
 config_option = click.option(
     "--command-config", type=FILE, metavar="FILE", help=f"{_CONFIG_HELP} Default: $OTTLA_COMMAND_CONFIG."
 )
 explicit_config_option = click.option("--command-config", type=FILE, metavar="FILE", help=_CONFIG_HELP)
-"""The option for services and health checks, which ignore `OTTLA_COMMAND_CONFIG`."""
+"""The variant of `config_option` for services and health checks, which ignore `OTTLA_COMMAND_CONFIG`."""
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 override_option = pairs_option("--override", "overrides", help="Set a property, overriding FILE.")
 yes_option = click.option("--yes", is_flag=True, help="Do not ask for confirmation.")

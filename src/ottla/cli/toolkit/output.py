@@ -1,6 +1,6 @@
-"""Tables, colours and progress. Data is never cut, wrapped or read as markup.
+"""Tables, colours and progress bars. Data is never truncated, wrapped or interpreted as markup.
 
-`rich` is imported on first use, so that services and JSON output do not wait for it.
+`rich` is imported on first use, so that services and JSON output don't pay for loading it.
 """
 
 import sys
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from rich.text import Text
 
 EXIT_PROBLEMS: Final = 3
-"""The exit code of a command that worked and found problems."""
+"""The exit code for a command that ran successfully but found problems."""
 EXIT_UNKNOWN: Final = 1
-"""The exit code of a command that could not find out whether there are problems."""
+"""The exit code for a command that couldn't determine whether there are problems."""
 SEVERITY_STYLES: Final = {
     None: "green",
     Severity.CRITICAL: "red",
@@ -35,19 +35,19 @@ Screen = list["str | Text | Table"]
 
 
 def printable(text: str, keep: str = "") -> str:
-    """Escape the characters that could control a terminal, except the characters in `keep`."""
+    """Escape any characters that could control a terminal, except for those in `keep`."""
     return "".join(char if char.isprintable() or char in keep else ascii(char)[1:-1] for char in text)
 
 
 def styled(text: str, style: str, rest: str = "") -> "Text":
-    """Return `text` in a style of `rich`, such as `bold red`, followed by `rest` without a style."""
+    """Return `text` in a `rich` style such as `bold red`, followed by the unstyled `rest`."""
     from rich.text import Text
 
     return Text.assemble((printable(text), style), printable(rest))
 
 
 def wrapped(paragraph: str, prefix: str) -> list[str]:
-    """Return a paragraph after `prefix`: as indented lines for a terminal, and as one line for a pipe."""
+    """Format a paragraph after `prefix`, wrapping and indenting it only if the output is a terminal."""
     return textwrap.wrap(
         printable(paragraph),
         100 if sys.stdout.isatty() else _UNLIMITED,
@@ -59,7 +59,7 @@ def wrapped(paragraph: str, prefix: str) -> list[str]:
 
 
 def table(titles: Sequence[str], rows: Iterable[Sequence[object]]) -> "Table":
-    """Return a table whose numeric columns are right-aligned. None is an empty cell."""
+    """Build a table with its numeric columns right-aligned. None is shown as an empty cell."""
     from rich.table import Table
     from rich.text import Text
 
@@ -67,6 +67,7 @@ def table(titles: Sequence[str], rows: Iterable[Sequence[object]]) -> "Table":
     for row in rows:
         cells = ("" if cell is None else cell for cell in row)
         result.add_row(*(cell if isinstance(cell, Text) else Text(printable(str(cell))) for cell in cells))
+
     for column in result.columns:
         column.no_wrap = True
         if all(str(cell)[:1] in "0123456789?" for cell in column.cells):
@@ -75,12 +76,13 @@ def table(titles: Sequence[str], rows: Iterable[Sequence[object]]) -> "Table":
 
 
 def render(screen: Screen) -> str:
-    """Return the lines of a screen as one string, with colours if standard output is a terminal."""
+    """Render a screen as a single string, with colours if standard output is a terminal."""
     from rich.console import Console
 
     console = Console(width=_UNLIMITED, height=_UNLIMITED, markup=False)
-    if console.legacy_windows:  # it would show the escape sequences of colours as text
+    if console.legacy_windows:  # it would print colour escape sequences literally
         console = Console(width=_UNLIMITED, height=_UNLIMITED, markup=False, color_system=None)
+
     lines = []
     for part in screen:
         if isinstance(part, str):
@@ -101,7 +103,10 @@ def progress(text: str) -> "Status":
 
 @contextmanager
 def progress_bar(text: str) -> Iterator[Callable[[int, int], None]]:
-    """Show a bar if standard error is a terminal. Yields a function for the completed and total work."""
+    """Show a progress bar if standard error is a terminal.
+
+    Yields a function that updates the bar, given the completed and total amounts of work.
+    """
     from rich.console import Console
     from rich.markup import escape
     from rich.progress import Progress
@@ -112,7 +117,7 @@ def progress_bar(text: str) -> Iterator[Callable[[int, int], None]]:
 
 
 def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:
-    """Return a suggestion with its command, in a form that the user can run."""
+    """Format a suggestion, followed by its command in a form that the user can run."""
     if suggestion is None:
         return ""
     text, command = suggestion
@@ -125,7 +130,7 @@ def number_text(number: int | None) -> str:
 
 
 def size_text(size: int) -> str:
-    """Format a number of bytes with a unit and at most three digits."""
+    """Format a size in bytes using a suitable unit and at most three digits."""
     amount = float(size)
     unit = 0
     while amount >= 999.5 and unit < len(_UNITS) - 1:
@@ -135,9 +140,10 @@ def size_text(size: int) -> str:
 
 
 def time_text(time_ms: int | None, *, with_ms: bool = False) -> str:
-    """Format a time in the zone of this machine, with the zone's name. An unknown time is a dash."""
+    """Format a time in the local time zone, including the zone's name. An unknown time becomes a dash."""
     if time_ms is None or time_ms < 0:
         return "-"
+
     fraction = f".{time_ms % 1000:03}" if with_ms else ""
     try:
         return f"{datetime.fromtimestamp(time_ms // 1000).astimezone():%Y-%m-%d %H:%M:%S{fraction} %Z}"

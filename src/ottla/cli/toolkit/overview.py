@@ -1,4 +1,4 @@
-"""Prints a state, such as that of all topics: as tables or JSON, once or repeatedly."""
+"""Displays some part of a cluster's state as tables or JSON, either once or repeatedly."""
 
 import asyncio
 import json
@@ -28,7 +28,7 @@ view_options = combined(
 
 @dataclass(frozen=True)  # with slots, `Overview[State](…)` raises a TypeError on Python 3.11 and early 3.12
 class Overview(Generic[State]):
-    """How a command presents a state."""
+    """Defines how a command displays the state that it fetches."""
 
     screen: Callable[[State], Screen]
     as_json: Callable[[State], Any]
@@ -44,13 +44,14 @@ class Overview(Generic[State]):
     async def show(
         self, fetch: Callable[[], Awaitable[State]], *, watch: bool, interval: float | None, as_json: bool
     ) -> int:
-        """Print the state as the `view_options` ask, and return the exit code."""
+        """Print the state as requested by the `view_options`, and return the exit code."""
         if not watch and interval is None:
             state = await fetch()
             print(json.dumps(self.as_json(state), indent=2) if as_json else render(self.screen(state)))
             if self.has_problems(state):
                 return EXIT_PROBLEMS
             return EXIT_UNKNOWN if self.is_unknown(state) else 0
+
         try:
             while True:
                 state = await fetch()

@@ -1,4 +1,4 @@
-"""Names a missing permission, because Kafka's errors don't say which one it is."""
+"""Tells the user which permission is missing, because Kafka's errors don't say."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -16,14 +16,14 @@ from ottla.protocol.errors import AuthorizationFailed
 
 
 async def require_cluster_permission(cluster: Cluster, operation: Operation) -> None:
-    """Raise a ClickException with the command that grants the permission, unless the user has it."""
+    """If the user lacks a cluster permission, raise a ClickException that shows how to grant it."""
     if operation not in await cluster.call(cluster_permissions()):
         raise click.ClickException(missing_permission(cluster, operation, subject="This command"))
 
 
 @contextmanager
 def explaining_denial(target: TargetCluster, topic: str, operation: Operation) -> Iterator[None]:
-    """Convert a denied operation on a topic to a ClickException with the command that allows it."""
+    """Convert a topic authorization failure into a ClickException that shows how to grant access."""
     try:
         yield
     except AuthorizationFailed:
@@ -32,18 +32,20 @@ def explaining_denial(target: TargetCluster, topic: str, operation: Operation) -
         if not isinstance(error.__cause__, AuthorizationFailed):
             raise
     except NotFound:
-        # Brokers don't list a topic that the user may not describe, so it looks as if it didn't exist.
+        # Brokers hide topics that the user isn't allowed to describe, so a denied topic looks like a missing
+        # one.
         if not run_connected(target, lambda cluster: cluster.call(hidden_topics([topic]))):
             raise
     else:
         return
+
     raise click.ClickException(describe_denial(target, topic, operation))
 
 
 def describe_denial(
     target: TargetCluster, topic: str, operation: Operation, *, subject: str = "This command"
 ) -> str:
-    """Return a message that names a permission on a topic, and the command that grants it."""
+    """Return a message that names the missing topic permission and the command that grants it."""
 
     async def describe(cluster: Cluster) -> str:
         return missing_permission(cluster, operation, topic, subject=subject)

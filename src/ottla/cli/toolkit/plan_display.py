@@ -1,4 +1,4 @@
-"""Shows a plan of moves, and their progress."""
+"""Displays a plan of replica moves, and its progress while it runs."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -77,6 +77,7 @@ def moves_screen(moves: Sequence[Move]) -> Screen:
         )
         for move in largest
     ]
+
     hidden = len(moves) - len(largest)
     more = [f"and {hidden} more. --dry-run --json lists all."] if hidden else []
     return [table(("PARTITION", "FROM", "TO", "COPY", ""), rows), *more, ""]
@@ -92,7 +93,7 @@ def _loads(layout: Layout, changes: Mapping[TopicPartition, Replicas]) -> dict[i
 
 
 class ProgressDisplay:
-    """Progress on standard error: a bar on a terminal, and otherwise a line whenever moves complete."""
+    """Reports progress on standard error: a bar on a terminal, or otherwise a line as moves complete."""
 
     def __init__(self) -> None:
         self._console = Console(stderr=True, markup=False, highlight=False, soft_wrap=True)
@@ -107,9 +108,11 @@ class ProgressDisplay:
             f"{progress.moves_done} of {progress.moves} partitions, "
             f"{size_text(progress.bytes_done)} of {size_text(progress.bytes)}"
         )
-        # Each move counts as one more byte, so that the bar also advances for empty partitions.
+
+        # Count each move as one extra byte, so that the bar also advances for empty partitions.
         done = progress.bytes_done + progress.moves_done
         self.bar.update(self._task, description=text, completed=done, total=progress.bytes + progress.moves)
+
         if self.bar.disable and progress.moves_done != self._moves_done:
             self._console.print(text)
         self._moves_done = progress.moves_done

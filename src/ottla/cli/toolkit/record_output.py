@@ -1,4 +1,4 @@
-"""The output formats of `tail`. Each converts the records of one step to bytes for standard output."""
+"""The output formats for `tail`. Each converts a batch of records into bytes for standard output."""
 
 import sys
 from collections.abc import Iterator, Sequence
@@ -27,7 +27,7 @@ _NO_LINE_BREAKS: Final = str.maketrans("", "", "\r\n")
 
 
 def as_json(records: Sequence[DisplayRecord]) -> Iterator[bytes]:
-    """Yield each whole record as a line of JSON, which is UTF-8 in any locale."""
+    """Yield each record in full as a line of JSON, encoded as UTF-8 regardless of the locale."""
     for record in records:
         _check_decoded(record.key)
         _check_decoded(record.value)
@@ -35,7 +35,7 @@ def as_json(records: Sequence[DisplayRecord]) -> Iterator[bytes]:
 
 
 def as_values(records: Sequence[DisplayRecord], paths: Sequence[str]) -> Iterator[bytes]:
-    """Yield each complete value, or its fields separated by tabs."""
+    """Yield each record's full value or, if `paths` is given, those fields separated by tabs."""
     for record in records:
         value = record.value
         _check_decoded(value)
@@ -48,7 +48,8 @@ def as_values(records: Sequence[DisplayRecord], paths: Sequence[str]) -> Iterato
             data = value.text.translate(_NO_LINE_BREAKS).encode(errors="replace")
         else:
             data = value.data or b""
-        if sys.stdout.isatty():  # a record must not control the terminal
+
+        if sys.stdout.isatty():  # don't let record data control the terminal
             data = _encoded(visible(data.decode(errors="backslashreplace").replace("\r", "\n")))
         yield data + b"\n"
 
@@ -62,7 +63,7 @@ def as_blocks(
 
 
 class FieldTable:
-    """A table that is printed while it is read. A column widens when a longer value arrives."""
+    """A table that is printed as records arrive, widening its columns to fit longer values."""
 
     def __init__(self, paths: Sequence[str], *, shows_topic: bool) -> None:
         self._paths = paths
@@ -75,6 +76,7 @@ class FieldTable:
         rows = list(map(self._cells, records))
         for row in rows:
             self._widths = list(map(max, self._widths, map(len, row)))
+
         if rows and not self._has_started:
             self._has_started = True
             yield _encoded(click.style(self._line(self._titles), bold=True) + "\n")
@@ -97,7 +99,7 @@ class FieldTable:
 
 
 def _check_decoded(content: Content | None) -> None:
-    """Fail during a registry outage. Otherwise a program would mistake undecoded bytes for the data."""
+    """Fail during a registry outage, so that scripts don't mistake undecoded bytes for the real data."""
     if content and content.problem in REGISTRY_PROBLEMS:
         raise click.ClickException(f"{content.problem} {_WITHOUT_REGISTRY}")
 
@@ -119,6 +121,7 @@ def _block(record: DisplayRecord, word: Word | None, *, shows_topic: bool) -> st
     if record.key is not None:
         title += f"  {click.style('key', dim=True)} {click.style(one_line(record.key, _LINE_MAX), bold=True)}"
     title += _dead_letter_mark(record)
+
     lines = [
         click.style(
             f"{one_line(Content('text', name), _LINE_MAX)}: "
@@ -136,6 +139,7 @@ def _block(record: DisplayRecord, word: Word | None, *, shows_topic: bool) -> st
 def _value_lines(value: Content | None, word: Word | None) -> list[str]:
     if value is None:
         return [click.style("(no value: a tombstone)", dim=True)]
+
     text = one_line(value, _LINE_MAX)
     is_cut = False
     if not value.is_json or text.endswith("…"):
@@ -144,7 +148,8 @@ def _value_lines(value: Content | None, word: Word | None) -> list[str]:
     parts = [(_COLOURS.get(kind), part) for kind, part in tokens(text)] if value.is_json else [(None, text)]
     text = "".join(_styled(part, colour, word) for colour, part in parts)
 
-    # The match can be escaped, in binary data, or in the part that was cut off.
+    # Show an excerpt if the match isn't visible because it is escaped, in binary data, or in the truncated
+    # part.
     is_highlighted = word and any(word.pattern.search(part) for _, part in parts)
     if word and not is_highlighted and (found := word.excerpt(value, _AROUND_MATCH, _AROUND_MATCH)):
         text += f"\nMatch: {found.before}{click.style(found.match, reverse=True)}{found.after}"
@@ -164,8 +169,8 @@ def _styled(text: str, colour: str | None, word: Word | None) -> str:
         return click.style(part, colour) if colour and part else part
 
     styled = []
-    at = 0
-    for found in word.pattern.finditer(text) if word else ():
-        styled += [coloured(text[at : found.start()]), click.style(found[0], colour, reverse=True)]
-        at = found.end()
-    return "".join([*styled, coloured(text[at:])])
+    position = 0
+    for match in word.pattern.finditer(text) if word else ():
+        styled += [coloured(text[position : match.start()]), click.style(match[0], colour, reverse=True)]
+        position = match.end()
+    return "".join([*styled, coloured(text[position:])])

@@ -9,7 +9,7 @@ from ottla.overview.records.registered import Schemas
 
 
 def record_schemas(target: TargetCluster) -> Schemas:
-    """Return the schemas of the target's registry, if it has one."""
+    """Return a `Schemas` object that uses the target's schema registry, if it has one."""
     if target.find(REGISTRY) is None:
         return Schemas(None)
 

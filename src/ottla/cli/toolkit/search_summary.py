@@ -8,7 +8,7 @@ from ottla.overview.text import fill
 
 
 class SearchSummary:
-    """What a search has scanned and found."""
+    """Tracks how much a search has scanned, and how many matches it has found."""
 
     def __init__(self, search: Search) -> None:
         self._search = search
@@ -18,13 +18,13 @@ class SearchSummary:
         self._older_hint = ""
 
     def note_start(self, timeline: Timeline) -> None:
-        """Record whether a search that starts at a time or an offset skips older records."""
+        """Note whether the search skips older records because it starts at a given time or offset."""
         if any(unread.low for cursor in timeline.cursors.values() for unread in cursor.ranges.values()):
             option = "--offset" if self._search.since_ms is None else "--since"
             self._older_hint = f"Older matches may exist, because records before {option} were not searched."
 
     def note_end(self, timeline: Timeline) -> None:
-        """Record how far the search has read."""
+        """Note how far the search got, and whether it left any records unread."""
         self._scanned = sum(cursor.total - cursor.remaining for cursor in timeline.cursors.values())
         self._topics = len(timeline.cursors)
         if timeline.remaining:
@@ -34,7 +34,7 @@ class SearchSummary:
             )
 
     def totals(self, *, has_gaps: bool) -> Iterator[str]:
-        """Say how much was searched. `has_gaps` is true if a notice has reported unsearched records."""
+        """Summarize how much was searched. Pass `has_gaps` if a notice has reported skipped records."""
         records = fill("{n} record|about {n:,} records", {"n": self._scanned})
         topics = fill("{n} topic|{n:,} topics", {"n": self._topics})
         matches = fill("{n} match|{n:,} matches", {"n": self.matches})
@@ -48,7 +48,7 @@ class SearchSummary:
             yield "The search reached the oldest record."
 
     def missing_fields(self, timeline: Timeline) -> Iterator[str]:
-        """Name the fields that never occurred, and the topics in which a condition could never match."""
+        """Report fields that never appeared, and topics in which a condition could never have matched."""
         found_paths = {topic: timeline.found_paths[topic] for topic in sorted(timeline.fetched_topics)}
         if not found_paths:
             return

@@ -1,4 +1,4 @@
-"""What the commands of HTTP services share: options, properties, and shutdown on a signal."""
+"""The options, configuration and signal handling shared by the commands that run HTTP services."""
 
 import asyncio
 import logging
@@ -36,7 +36,7 @@ from ottla.web.cluster_wait import serve_when_cluster_is_ready
 
 
 def service_options(port: int) -> Decorator:
-    """Return the options of a service whose default port is `port`."""
+    """Add the options for a service that listens on `port` by default."""
     return combined(
         click.argument("file", required=False, type=FILE),
         BROKERS.option,
@@ -52,30 +52,33 @@ def service_options(port: int) -> Decorator:
 
 
 socket_option = click.option("--socket", "sockets", type=int, multiple=True, hidden=True)
-"""The file descriptors of the listening sockets that `ottla start` passes on."""
+"""The hidden option through which `ottla start` passes the file descriptors of its listening sockets."""
 
 
 def service_target(
     options: dict[str, Any], properties: dict[str, str], keys: dict[Service, str]
 ) -> TargetCluster:
-    """Resolve the addresses of a service, whose own `properties` and overrides can have them under `keys`."""
+    """Resolve the addresses that a service should use.
+
+    `keys` names the settings under which the service's own `properties` and overrides may give them.
+    """
     own = properties | dict(options["overrides"])
     configured = {service: own[key].strip() or NONE for service, key in keys.items() if key in own}
     return resolve_target(dict(options), configured, is_service=True)
 
 
 class ServiceCommand(NamedTuple):
-    """A command that runs a service for any Kafka cluster."""
+    """A command that runs a service, which can be used with any Kafka cluster."""
 
     title: str
     """The service's name in messages, such as "The console"."""
     client_prefix: str
     """The prefix of the properties that configure the service's Kafka clients."""
     running: Callable[[dict[str, str], list[socket.socket]], AbstractAsyncContextManager[str]]
-    """Takes properties and the sockets of `ottla start`, and yields the URL."""
+    """Starts the service, given its properties and any sockets from `ottla start`, and yields its URL."""
 
     def run(self, options: dict[str, Any], settings: dict[str, str | None]) -> None:
-        """Serve until a signal arrives. `settings` has the properties from the command's own options."""
+        """Serve until a signal arrives. `settings` holds the properties set by the command's own options."""
         logging.addLevelName(logging.WARNING, "WARN")
         level = logging.WARNING if options["sockets"] else logging.INFO
         logging.basicConfig(
@@ -83,6 +86,7 @@ class ServiceCommand(NamedTuple):
         )
         dump_stacks_on_sigquit()
         raise_open_files_limit()
+
         try:
             with suppress(asyncio.CancelledError):
                 asyncio.run(self._serve(self._properties(options, settings), options["sockets"]))
@@ -94,8 +98,10 @@ class ServiceCommand(NamedTuple):
         keys = {service: service.key for service in (REGISTRY, CONNECT) if service.parameter in options}
         keys[BROKERS] = self.client_prefix + BROKERS.key
         target = service_target(options, properties, keys)
+
         properties |= {self.client_prefix + key: value for key, value in target.properties().items()}
         properties |= {key: target.find(service) or "" for service, key in keys.items()}
+
         given = settings | {
             keys[BROKERS]: target.bootstrap,
             "listeners": None if options["port"] is None else f"http://localhost:{options['port']}",
@@ -106,7 +112,7 @@ class ServiceCommand(NamedTuple):
     async def _serve(self, properties: dict[str, str], descriptors: list[int]) -> None:
         """Serve until a signal arrives.
 
-        A child of `ottla start` also exits when its standard input closes.
+        A service launched by `ottla start` also exits when its standard input is closed.
         """
         task = asyncio.current_task()
         loop = asyncio.get_running_loop()
@@ -120,6 +126,7 @@ class ServiceCommand(NamedTuple):
         on_stop_signal(stop)
         if descriptors:
             loop.add_reader(sys.stdin, stop)
+
         await serve_when_cluster_is_ready(lambda: self._serve_forever(properties, descriptors))
 
     async def _serve_forever(self, properties: dict[str, str], descriptors: list[int]) -> None:

@@ -1,4 +1,4 @@
-"""Runs a standby for `ottla standby run`, and stops it for its promotion."""
+"""Runs a standby for `ottla standby run`, and stops it when it is promoted."""
 
 import asyncio
 import os
@@ -28,20 +28,20 @@ from ottla.web.server import serving
 from ottla.web.service import Service
 
 _PROMOTION: Final = f"{STAGING}/promote"
-"""A restore creates this file to stop the standby that has locked the directories."""
+"""A restore creates this file to ask the standby that holds the directory locks to stop."""
 _CHECK_INTERVAL_S: Final = 0.1
 _STOP_WITHIN_S: Final = 60
 
 
 class _Status:
-    """The metrics and the health of a standby."""
+    """Serves a standby's metrics and health checks."""
 
     def __init__(self, standby: Standby) -> None:
         self._standby = standby
         self._started_ms = wall_ms()
 
     def routes(self) -> list[Route]:
-        """The same paths as a node has, so that the same probes and scrapes work."""
+        """Return the same routes that a node serves, so that the same probes and scrape configs work."""
         handlers = {"/metrics": self._get_metrics, "/health": self._get_health, "/ready": self._get_ready}
         return [Route("GET", path, handler) for path, handler in handlers.items()]
 
@@ -72,19 +72,22 @@ class _Status:
 
 
 async def follow(standby: Standby, node: NodeToRestore, metrics: Listener | None) -> None:
-    """Run a standby until a signal or a promotion stops it. `node` is its first node."""
+    """Run a standby until it is stopped by a signal or a promotion. `node` is its first node."""
     directory = node.config.metadata_log_dir
     status = _Status(standby)
     with suppress(FileNotFoundError):
         os.remove(f"{directory}/{_PROMOTION}")
+
     async with AsyncExitStack() as stack:
         if metrics is not None:
             service = Service(name="The standby's metrics", listeners=[metrics])
             await stack.enter_async_context(serving(service, status.routes()))
         await stack.enter_async_context(reporting_health(status.problem))
+
         until_first_point = stack.enter_context(ExitStack())
         running = asyncio.create_task(standby.run(until_first_point.enter_context(progress_bar("Copying"))))
         on_stop_signal(lambda _: running.cancel())
+
         has_point = False
         while not (await asyncio.wait([running], timeout=_CHECK_INTERVAL_S))[0]:
             if standby.point and not has_point:
@@ -95,13 +98,14 @@ async def follow(standby: Standby, node: NodeToRestore, metrics: Listener | None
             if os.path.exists(f"{directory}/{_PROMOTION}") and not running.cancelling():
                 click.echo("The standby is stopping for promotion.")
                 running.cancel()
+
     if not running.cancelled():
         running.result()
     await standby.close()
 
 
 def lock(nodes: Sequence[NodeToRestore]) -> DirectoryLocks:
-    """Create and lock the directories of nodes. Raises StorageError and OSError."""
+    """Create and lock the nodes' directories, raising StorageError or OSError on failure."""
     directories = [directory for node in nodes for directory in node.directories]
     for directory in directories:
         nodes[0].disk.make_dir(directory)
@@ -109,7 +113,10 @@ def lock(nodes: Sequence[NodeToRestore]) -> DirectoryLocks:
 
 
 async def lock_for_restore(nodes: Sequence[NodeToRestore]) -> DirectoryLocks:
-    """Lock directories. If a standby has them, ask it to stop first. Raises StorageError and OSError."""
+    """Lock the nodes' directories, first asking any standby that holds them to stop.
+
+    Raises StorageError or OSError on failure.
+    """
     directory = nodes[0].config.metadata_log_dir
     deadline_s = asyncio.get_running_loop().time() + _STOP_WITHIN_S
     while True:

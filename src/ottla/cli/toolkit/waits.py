@@ -1,4 +1,4 @@
-"""Prints where readers wait."""
+"""Reports the records that readers are blocked on."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -11,7 +11,7 @@ from ottla.overview.readers import wait_finding
 
 
 def wait_lines(reports: Iterable[WaitReport], target: TargetCluster) -> Screen:
-    """Return a paragraph for each wait, with the command that skips its record."""
+    """Describe each blocked record in a paragraph, along with the command that skips it."""
     config = ("--command-config", target.command_config) if target.command_config else ()
     lines: Screen = []
     for report in reports:

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-acls.sh`."""
+"""Ottla's version of `kafka-acls.sh`."""

@@ -19,44 +19,47 @@ _ANY_PERMISSION = (None, None, ANY, ANY)
 
 async def add(cluster: Cluster, rules: Rules) -> None:
     for pattern, permissions in rules.items():
-        present = await _call(cluster, describe_acls(_any_of(pattern)))
+        existing = await _call(cluster, describe_acls(_filter_for(pattern)))
         added = []
         for permission in sorted(permissions):
-            if Acl._make((*pattern, *permission)) in present:
+            if Acl._make((*pattern, *permission)) in existing:
                 sys.stdout.write(f"Acl (pattern={pattern}, entry={permission}) already exists.\n")
             else:
                 added.append(permission)
+
         if added:
-            sys.stdout.write(f"Adding ACLs for resource `{pattern}`: \n {_listed(added)}\n\n")
+            sys.stdout.write(f"Adding ACLs for resource `{pattern}`: \n {_as_lines(added)}\n\n")
             await _call(cluster, create_acls([Acl._make((*pattern, *permission)) for permission in added]))
 
 
 async def remove(cluster: Cluster, rules: Rules, *, confirmed: bool) -> None:
-    """Remove ACLs. If the command line has no permissions, remove all ACLs of the resources."""
+    """Remove the given ACLs, or all of a resource's ACLs if the command line names no permissions."""
     for pattern, permissions in rules.items():
         if permissions:
-            question = f"remove ACLs: \n {_listed(sorted(permissions))}\n from resource filter `{pattern}`"
+            question = f"remove ACLs: \n {_as_lines(sorted(permissions))}\n from resource filter `{pattern}`"
             filters = [AclFilter._make((*pattern, *permission)) for permission in permissions]
         else:
             question = f"delete all ACLs for resource filter `{pattern}`"
-            filters = [_any_of(pattern)]
+            filters = [_filter_for(pattern)]
+
         if confirmed or _is_confirmed(f"Are you sure you want to {question}? (y/n)"):
             await _call(cluster, delete_acls(filters))
 
 
 async def list_(cluster: Cluster, patterns: Sequence[Pattern], principals: Sequence[str]) -> None:
-    """Print the ACLs of the resources. Empty `patterns` or `principals` match everything."""
-    filters = [_any_of(pattern) for pattern in patterns] or [AclFilter(ANY, None, ANY, *_ANY_PERMISSION)]
-    found = {acl for filter_ in filters for acl in await _call(cluster, describe_acls(filter_))}
+    """Print the matching ACLs. An empty `patterns` or `principals` matches everything."""
+    filters = [_filter_for(pattern) for pattern in patterns] or [AclFilter(ANY, None, ANY, *_ANY_PERMISSION)]
+    acls = {acl for filter_ in filters for acl in await _call(cluster, describe_acls(filter_))}
+
     if not principals:
-        _print(found)
+        _print(acls)
     for principal in dict.fromkeys(principals):
         sys.stdout.write(f"ACLs for principal `{principal}`\n")
-        _print({acl for acl in found if acl.principal == principal})
+        _print({acl for acl in acls if acl.principal == principal})
 
 
-def _any_of(pattern: Pattern) -> AclFilter:
-    """Return the filter for all ACLs of some resources."""
+def _filter_for(pattern: Pattern) -> AclFilter:
+    """Return a filter that matches every ACL on the resources in `pattern`."""
     return AclFilter._make((*pattern, *_ANY_PERMISSION))
 
 
@@ -65,11 +68,12 @@ def _print(acls: set[Acl]) -> None:
     for acl in sorted(acls):
         pattern = Pattern(ResourceType(acl.resource_type), acl.resource_name, acl.pattern_type)
         by_pattern.setdefault(pattern, []).append(Permission(*acl[3:]))
+
     for pattern, permissions in by_pattern.items():
-        sys.stdout.write(f"Current ACLs for resource `{pattern}`:\n{_listed(permissions)}\n\n")
+        sys.stdout.write(f"Current ACLs for resource `{pattern}`:\n{_as_lines(permissions)}\n\n")
 
 
-def _listed(permissions: Sequence[Permission]) -> str:
+def _as_lines(permissions: Sequence[Permission]) -> str:
     return "\n".join(f"\t{permission}" for permission in permissions)
 
 

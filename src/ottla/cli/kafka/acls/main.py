@@ -39,18 +39,22 @@ def _check_arguments(usage: Usage, options: Options) -> None:
     if servers == controllers:
         number = "Only one" if servers else "One"
         usage.end(f"{number} of --bootstrap-server or --bootstrap-controller must be specified")
+
     if sum(options.has(action) for action in _ACTIONS) != 1:
         usage.end("Command must include exactly one action: --list, --add, --remove. ")
+
     principals_and_hosts = ("allow-host", "allow-principal", "deny-host", "deny-principal")
     usage.exclude(options, "list", "producer", "consumer", *principals_and_hosts)
     for role in ("producer", "consumer"):
         usage.exclude(options, role, "operation", "deny-principal", "deny-host")
+
     if options.has("principal") and not options.has("list"):
         usage.end("The --principal option is only available if --list is set")
     if options.has("producer") and not options.has("topic"):
         usage.end("With --producer you must specify a --topic")
     if options.has("idempotent") and not options.has("producer"):
         usage.end("The --idempotent option is only available if --producer is set")
+
     is_only_consumer = options.has("consumer") and not options.has("producer")
     if (options.has("consumer") and not (options.has("topic") and options.has("group"))) or (
         is_only_consumer and (options.has("cluster") or options.has("transactional-id"))
@@ -91,7 +95,7 @@ def _run_action(usage: Usage, options: Options) -> None:
 
 
 def _check_pattern_type(usage: Usage, options: Options) -> None:
-    """Exit if the pattern type is only possible in filters."""
+    """Exit if the pattern type is one that is only valid in filters."""
     name = options.choice("resource-pattern-type")
     if name is not None and name not in PatternType.__members__:
         usage.end(f"A '--resource-pattern-type' value of '{name}' is not valid when adding acls.")

@@ -1,4 +1,4 @@
-"""Finds resources and permissions in a command line of kafka-acls."""
+"""Extracts the resources and permissions from a kafka-acls command line."""
 
 from collections.abc import Iterable
 from itertools import product
@@ -40,7 +40,7 @@ _ROLES: Final = {"producer": _TO_PRODUCE, "consumer": _TO_CONSUME}
 
 
 class Pattern(NamedTuple):
-    """The resources of an ACL, or a filter for them."""
+    """The resources that an ACL applies to, or a filter that selects resources."""
 
     resource_type: ResourceType
     name: str
@@ -56,7 +56,7 @@ _CLUSTER: Final = Pattern(ResourceType.CLUSTER, CLUSTER.name, PatternType.LITERA
 
 
 class Permission(NamedTuple):
-    """An operation that an ACL allows or denies to a principal from a host."""
+    """A rule that allows or denies an operation for a principal connecting from a given host."""
 
     principal: str
     host: str
@@ -75,31 +75,33 @@ Rules = dict[Pattern, set[Permission]]
 
 
 def patterns(options: Options) -> list[Pattern]:
-    """Return the resources in the command line."""
+    """Return the resource patterns given on the command line."""
     words = {name: number for number, name in PATTERN_TYPE_NAMES.items()}
     pattern_type = words[options.choice("resource-pattern-type") or PatternType.LITERAL.name]
-    found = [
+
+    resources = [
         Pattern(resource_type, name.strip(), pattern_type)
         for option, resource_type in _RESOURCE_OPTIONS.items()
         for name in options.texts(option)
     ]
     if pattern_type == PatternType.LITERAL and (options.has("cluster") or options.has("idempotent")):
-        found.append(_CLUSTER)
-    return found
+        resources.append(_CLUSTER)
+    return resources
 
 
 def rules(usage: Usage, options: Options) -> Rules:
     """Return the permissions for each resource. Exits if the permissions are invalid."""
-    found = patterns(options)
-    if not found:
+    resources = patterns(options)
+    if not resources:
         usage.end(
             "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or "
             "--delegation-token <Delegation Token ID>"
         )
+
     roles = [role for name, role in _ROLES.items() if options.has(name)]
     if roles:
         wanted: Rules = {}
-        for role, pattern in product(roles, found):
+        for role, pattern in product(roles, resources):
             if pattern.resource_type in role:
                 permissions = _permissions(options, role[pattern.resource_type])
                 wanted[pattern] = wanted.get(pattern, set()) | permissions
@@ -108,7 +110,8 @@ def rules(usage: Usage, options: Options) -> Rules:
     else:
         names = [name.strip().upper() for name in options.texts("operation")]
         operations = [_OPERATIONS.get(name, _UNKNOWN) for name in names] or [ALL_OPERATIONS]
-        wanted = dict.fromkeys(found, _permissions(options, operations))
+        wanted = dict.fromkeys(resources, _permissions(options, operations))
+
     for pattern, permissions in wanted.items():
         _check_operations(usage, pattern.resource_type, permissions)
     return wanted

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-broker-api-versions.sh`."""
+"""Ottla's version of `kafka-broker-api-versions.sh`."""

@@ -43,28 +43,30 @@ def _cluster(options: Options) -> Cluster:
 
 async def _print_versions(cluster: Cluster) -> int:
     try:
-        for node in await _nodes(cluster):
+        for node in await _discover_brokers(cluster):
             sys.stdout.write(await api_versions_text(cluster, node))
     finally:
         await cluster.close()
     return 0
 
 
-async def _nodes(cluster: Cluster) -> list[NodeAddress]:
-    """Return all brokers. Retries until one responds."""
+async def _discover_brokers(cluster: Cluster) -> list[NodeAddress]:
+    """Return all brokers, retrying until the metadata lists at least one."""
     from ottla.client.core.cluster_view import metadata_request
 
     while True:
         try:
             cluster.view.update(await cluster.request(ANYONE, metadata_request(None)))
         except Disconnected:
-            raise JavaException(f"Request METADATA failed on brokers [{_bootstrap(cluster)}]") from None
+            raise JavaException(
+                f"Request METADATA failed on brokers [{_format_bootstrap_nodes(cluster)}]"
+            ) from None
         if cluster.view.nodes:
             return list(cluster.view.nodes.values())
         await asyncio.sleep(_PAUSE_S)
 
 
-def _bootstrap(cluster: Cluster) -> str:
+def _format_bootstrap_nodes(cluster: Cluster) -> str:
     return ", ".join(
         f"{node.host}:{node.port} (id: {node.id} rack: null isFenced: false)" for node in cluster.bootstrap
     )

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-cluster.sh`."""
+"""Ottla's version of `kafka-cluster.sh`."""

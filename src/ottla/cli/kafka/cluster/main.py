@@ -34,6 +34,7 @@ def _parse(arguments: list[str]) -> Namespace:
     parser = ToolParser("kafka-cluster", description="The Kafka cluster tool.")
     subparsers = parser.add_subparsers(dest="command", required=True)
     commands = {name: subparsers.add_parser(name, help=about) for name, about in _COMMANDS.items()}
+
     for command in commands.values():
         _add_connection_options(command)
     for name, node in (("unregister", "broker"), ("unregister-controller", "controller")):
@@ -41,13 +42,14 @@ def _parse(arguments: list[str]) -> Namespace:
     commands["list-endpoints"].add_argument(
         "--include-fenced-brokers", action="store_true", help="Also list the fenced brokers."
     )
-    given = parser.parse(with_full_command(arguments, commands))
-    if given.config is not None and given.command_config is not None:
+
+    args = parser.parse(with_full_command(arguments, commands))
+    if args.config is not None and args.command_config is not None:
         raise JavaException(
             "--config and --command-config cannot be specified together.",
             "net.sourceforge.argparse4j.inf.ArgumentParserException",
         )
-    return given
+    return args
 
 
 def _add_connection_options(command: ToolParser) -> None:
@@ -58,31 +60,32 @@ def _add_connection_options(command: ToolParser) -> None:
     command.add_argument("--command-config", "-c", help="Config properties file for the Admin client.")
 
 
-def _run_action(given: Namespace) -> int:
+def _run_action(args: Namespace) -> int:
     from ottla.cli.kafka.cluster import report
     from ottla.cli.shared.client_properties import read_properties
     from ottla.cli.shared.cluster_connection import with_admin
 
-    if given.config is not None:
+    if args.config is not None:
         sys.stdout.write(
             "Option --config has been deprecated and will be removed in a future version. "
             "Use --command-config instead.\n"
         )
-    config = given.config or given.command_config
+
+    config = args.config or args.command_config
     properties = {} if config is None else read_properties(config)
-    controllers = given.bootstrap_controller
+    controllers = args.bootstrap_controller
 
     async def run_action(cluster: Cluster) -> int:
-        if given.command == "cluster-id":
+        if args.command == "cluster-id":
             await report.print_cluster_id(cluster)
-        elif given.command == "unregister":
-            await report.unregister(cluster, given.id)
-        elif given.command == "unregister-controller":
-            await report.unregister(cluster, given.id, controller=True)
-        elif given.command == "api-versions":
+        elif args.command == "unregister":
+            await report.unregister(cluster, args.id)
+        elif args.command == "unregister-controller":
+            await report.unregister(cluster, args.id, controller=True)
+        elif args.command == "api-versions":
             await report.print_api_versions(cluster)
         else:
-            fenced = given.include_fenced_brokers
+            fenced = args.include_fenced_brokers
             if fenced and controllers is not None:
                 raise IllegalArgument(
                     "The option --include-fenced-brokers is only supported with --bootstrap-server option"
@@ -90,5 +93,5 @@ def _run_action(given: Namespace) -> int:
             await report.list_endpoints(cluster, fenced=fenced)
         return 0
 
-    bootstrap = given.bootstrap_server if controllers is None else controllers
+    bootstrap = args.bootstrap_server if controllers is None else controllers
     return with_admin(bootstrap or "", properties, run_action, uses_controllers=controllers is not None)

@@ -1,4 +1,4 @@
-"""The actions of `kafka-cluster`."""
+"""Implements the `kafka-cluster` subcommands."""
 
 import sys
 from operator import attrgetter
@@ -22,16 +22,16 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _HOST_WIDTH = 100
 _RACK_WIDTH = 10
-"""Column widths of an empty table."""
+"""The column widths to use when the table is empty."""
 
 
 async def print_cluster_id(cluster: Cluster) -> None:
-    described = await _described(cluster)
+    described = await _describe_cluster(cluster)
     sys.stdout.write(f"Cluster ID: {described.id}\n")
 
 
 async def unregister(cluster: Cluster, node: int, *, controller: bool = False) -> None:
-    """Remove the registration of a broker or controller that will not return."""
+    """Unregister a broker or controller that has been permanently removed."""
     kind = "controller" if controller else "broker"
     try:
         await cluster.call(unregister_controller(node) if controller else unregister_broker(node))
@@ -39,8 +39,8 @@ async def unregister(cluster: Cluster, node: int, *, controller: bool = False) -
         sys.stdout.write(f"The target cluster does not support the {kind} unregistration API.\n")
     except (ApiError, CallTimedOut) as error:
         if isinstance(error, ApiError):
-            who = f"[AdminClient clientId={cluster.settings.client_id}]"
-            text = f"{who} Unregister {kind} request for {kind} ID {node} failed: {error}"
+            prefix = f"[AdminClient clientId={cluster.settings.client_id}]"
+            text = f"{prefix} Unregister {kind} request for {kind} ID {node} failed: {error}"
             log("ERROR", text, "org.apache.kafka.clients.admin.KafkaAdminClient")
         raise execution_failure(error) from error
     else:
@@ -49,7 +49,7 @@ async def unregister(cluster: Cluster, node: int, *, controller: bool = False) -
 
 async def print_api_versions(cluster: Cluster) -> None:
     """Print the API versions of each broker, or of each controller with `--bootstrap-controller`."""
-    described = await _described(cluster)
+    described = await _describe_cluster(cluster)
     for node in sorted(described.nodes, key=attrgetter("id")):
         sys.stdout.write(await api_versions_text(cluster, node))
 
@@ -57,35 +57,39 @@ async def print_api_versions(cluster: Cluster) -> None:
 async def list_endpoints(cluster: Cluster, *, fenced: bool) -> None:
     """Print the brokers, or the controllers with `--bootstrap-controller`.
 
-    `fenced` includes fenced brokers.
+    Fenced brokers are included only if `fenced` is true.
     """
-    described = await _described(cluster, fenced=fenced)
-    hosts = max((len(node.host) for node in described.nodes), default=_HOST_WIDTH)
-    racks = max((len(node.rack) for node in described.nodes if node.rack is not None), default=_RACK_WIDTH)
+    described = await _describe_cluster(cluster, fenced=fenced)
+    host_width = max((len(node.host) for node in described.nodes), default=_HOST_WIDTH)
+    rack_width = max(
+        (len(node.rack) for node in described.nodes if node.rack is not None), default=_RACK_WIDTH
+    )
 
     def row(id_: object, host: str, port: object, rack: str, *rest: str) -> str:
         last = "".join(f" {cell:10}" for cell in rest[:-1]) + f" {rest[-1]:15}"
-        return f"{id_!s:10} {host:{hosts}} {port!s:10} {rack:{racks}}{last}\n"
+        return f"{id_!s:10} {host:{host_width}} {port!s:10} {rack:{rack_width}}{last}\n"
 
     state = () if cluster.uses_controllers else ("STATE",)
     sys.stdout.write(row("ID", "HOST", "PORT", "RACK", *state, "ENDPOINT_TYPE"))
     for node in described.nodes:
         sys.stdout.write(
-            row(node.id, node.host, node.port, node.rack or "null", *_kind(cluster, described, node))
+            row(
+                node.id, node.host, node.port, node.rack or "null", *_state_and_type(cluster, described, node)
+            )
         )
 
 
-def _kind(cluster: Cluster, described: DescribedCluster, node: NodeAddress) -> tuple[str, ...]:
+def _state_and_type(cluster: Cluster, described: DescribedCluster, node: NodeAddress) -> tuple[str, ...]:
     if cluster.uses_controllers:
         return ("controller",)
     return ("fenced" if node.id in described.fenced else "unfenced", "broker")
 
 
-async def _described(cluster: Cluster, *, fenced: bool = False) -> DescribedCluster:
+async def _describe_cluster(cluster: Cluster, *, fenced: bool = False) -> DescribedCluster:
     call = describe_cluster(CONTROLLERS if cluster.uses_controllers else BROKERS, fenced=fenced)
     try:
         if not cluster.uses_controllers:
-            await cluster.refresh([], name=call.name)  # controllers do not support Metadata
+            await cluster.refresh([], name=call.name)  # controllers don't support Metadata requests
         return await cluster.call(call)
     except (ApiError, CallTimedOut, UnsupportedVersion) as error:
         raise execution_failure(error) from error

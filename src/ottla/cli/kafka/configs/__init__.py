@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-configs.sh`."""
+"""Ottla's version of `kafka-configs.sh`."""

@@ -22,21 +22,23 @@ class Changes(NamedTuple):
 
 
 def changes(options: Options) -> Changes:
-    """Return the changes in the command line. Raises IllegalArgument, JavaException."""
+    """Parse the requested changes. Raises IllegalArgument or JavaException if they are invalid."""
     file = options.text("add-config-file")
     text = options.text("add-config")
     added = {} if file is None else read_properties(file)
     if text is not None:
-        added |= _pairs(text)
+        added |= _parse_pairs(text)
+
     for key in added:
         if not _KEY.fullmatch(key):
             raise IllegalArgument(f"Invalid character found for config key: {key}")
+
     words = [word for value in options.texts("delete-config") for word in value.split(",")]
     return Changes(added, [word.strip() for word in words if word])
 
 
-def _pairs(text: str) -> dict[str, str]:
-    """Parse `k1=v1,k2=[v1,v2]`. Values with commas need brackets."""
+def _parse_pairs(text: str) -> dict[str, str]:
+    """Parse `k1=v1,k2=[v1,v2]`. A value that contains commas must be in brackets."""
     pairs = [_EQUALS.split(part) for part in dropped_end(_COMMA.split(text))]
     if any(len(pair) != 2 for pair in pairs):
         raise IllegalArgument(

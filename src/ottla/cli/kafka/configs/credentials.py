@@ -25,10 +25,11 @@ _RANDOM_BYTES = 32
 
 async def describe_scram(cluster: Cluster, users: list[str]) -> None:
     try:
-        found = await cluster.call(describe_credentials(users))
+        credentials_by_user = await cluster.call(describe_credentials(users))
     except (ApiError, CallTimedOut, UnsupportedVersion) as error:
         raise execution_failure(error) from error
-    for user, credentials in found.items():
+
+    for user, credentials in credentials_by_user.items():
         if isinstance(credentials, ErrorCode):
             reason = f"ExecutionException: {execution_failure(ApiError(credentials))}"
             text = f"Error retrieving SCRAM credential configs for user-principal '{user}': {reason}"
@@ -40,21 +41,23 @@ async def describe_scram(cluster: Cluster, users: list[str]) -> None:
 
 async def alter_scram(cluster: Cluster, user: str, changes: Changes) -> None:
     try:
-        added = [_credential(mechanism, value) for mechanism, value in changes.added.items()]
+        added = [_parse_credential(mechanism, value) for mechanism, value in changes.added.items()]
         await cluster.call(alter_credentials(user, added, changes.deleted))
     except (ApiError, CallTimedOut, UnsupportedVersion) as error:
         raise execution_failure(error) from error
 
 
-def _credential(mechanism: str, value: str) -> Credential:
-    found = _CREDENTIAL.fullmatch(value)
-    if found is None:
-        # Kafka shows the name of the enum here, which has underscores.
+def _parse_credential(mechanism: str, value: str) -> Credential:
+    match = _CREDENTIAL.fullmatch(value)
+    if match is None:
+        # Kafka prints the enum's name here, which uses underscores instead of hyphens.
         property_ = f"{mechanism.replace('-', '_')}={value}"
         raise IllegalArgument(f"Invalid credential property {without_passwords(property_)}")
-    iterations = ITERATIONS_MIN if found[1] in (None, "-1") else int(found[1])
+
+    iterations = ITERATIONS_MIN if match[1] in (None, "-1") else int(match[1])
     if iterations < ITERATIONS_MIN:
         raise IllegalArgument(
             f"Iterations {iterations} is less than the minimum {ITERATIONS_MIN} required for {mechanism}"
         )
-    return salted_credential(mechanism, found[2], os.urandom(_RANDOM_BYTES), iterations)
+
+    return salted_credential(mechanism, match[2], os.urandom(_RANDOM_BYTES), iterations)

@@ -1,4 +1,4 @@
-"""Finds the entities in a command line of kafka-configs, and validates their combination."""
+"""Extracts the entities from a kafka-configs command line, and checks that they can be combined."""
 
 import re
 import socket
@@ -37,17 +37,18 @@ _INTEGER = re.compile(r"[+-]?[0-9]+")
 
 
 class Entities(NamedTuple):
-    """Entity types and names in the given order. The name "" means the default of the type."""
+    """Entity types and names, in command-line order. An empty name stands for the type's default."""
 
     types: list[str]
     names: list[str]
 
 
 def parse_entities(usage: Usage, options: Options) -> Entities:
-    """Return the entities. Exits or raises IllegalArgument for the same errors as Kafka's tool."""
+    """Parse the entities, exiting or raising IllegalArgument in the same cases as Kafka's tool."""
     if options.has("alter") == options.has("describe"):
         usage.end("Command must include exactly one action: --describe, --alter")
     usage.exclude(options, "describe", "alter", "add-config", "delete-config")
+
     entities = Entities(_types(options), _names(options))
     _check_types(options, entities)
     _check_names(options, entities)
@@ -70,11 +71,12 @@ def _names(options: Options) -> list[str]:
 
 
 def _check_types(options: Options, entities: Entities) -> None:
-    twice = [kind for at, kind in enumerate(entities.types) if kind in entities.types[:at]]
-    if twice:
-        raise IllegalArgument(f"Duplicate entity type(s) specified: {','.join(twice)}")
+    duplicates = [kind for index, kind in enumerate(entities.types) if kind in entities.types[:index]]
+    if duplicates:
+        raise IllegalArgument(f"Duplicate entity type(s) specified: {','.join(duplicates)}")
     if not options.has("bootstrap-server") and not options.has("bootstrap-controller"):
         raise IllegalArgument("Either --bootstrap-server or --bootstrap-controller must be specified.")
+
     for kind in entities.types:
         if kind not in _TYPES:
             raise IllegalArgument(
@@ -85,8 +87,9 @@ def _check_types(options: Options, entities: Entities) -> None:
         raise IllegalArgument("At least one entity type must be specified")
     if len(entities.types) > 1 and set(entities.types) != {USERS, CLIENTS}:
         raise IllegalArgument("Only 'users' and 'clients' entity types may be specified together")
-    general = any(options.has(f"entity-{word}") for word in ("name", "type", "default"))
-    if general and any(options.has(flag) for flag in (*_FLAGS, *_DEFAULTS)):
+
+    uses_entity_options = any(options.has(f"entity-{word}") for word in ("name", "type", "default"))
+    if uses_entity_options and any(options.has(flag) for flag in (*_FLAGS, *_DEFAULTS)):
         raise IllegalArgument(
             "--entity-{type,name,default} should not be used in conjunction with specific entity flags"
         )
@@ -97,6 +100,7 @@ def _check_names(options: Options, entities: Entities) -> None:
         raise IllegalArgument("Only one of --bootstrap-server or --bootstrap-controller can be specified")
     if not any(entities.names):
         return
+
     kind = entities.types[0]
     if BROKERS in entities.types or BROKER_LOGGERS in entities.types:
         for option in ("entity-name", "broker", "broker-logger"):
@@ -105,6 +109,7 @@ def _check_names(options: Options, entities: Entities) -> None:
                 raise IllegalArgument(
                     f"The entity name for {kind} must be a valid integer broker id, but it is: {broker}"
                 )
+
     if IPS in entities.types:
         for option in ("entity-name", "ip"):
             ip = options.text(option)
@@ -132,6 +137,7 @@ def _check_alter(options: Options, entities: Entities) -> None:
     elif not any(entities.names):
         listed = ",".join(entities.types)
         raise IllegalArgument(f"An entity name must be specified with --alter of {listed}")
+
     if options.has("add-config") and options.has("add-config-file"):
         raise IllegalArgument("Only one of --add-config or --add-config-file must be specified")
     if not any(options.has(name) for name in ("add-config", "add-config-file", "delete-config")):

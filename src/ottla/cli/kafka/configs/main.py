@@ -1,4 +1,4 @@
-"""`ottla configs`: describe and alter configurations of topics, brokers and clients (kafka-configs.sh)."""
+"""`ottla configs`: describe and alter topic, broker and client configurations (kafka-configs.sh)."""
 
 import sys
 
@@ -92,6 +92,7 @@ async def _alter(cluster: Cluster, options: Options, entities: Entities) -> None
         from ottla.cli.kafka.configs.resources import alter_resource
 
         await alter_resource(cluster, kind, name, wanted)
+
     if name:
         sys.stdout.write(f"Completed updating config for {kind[:-1]} {name}.\n")
     else:

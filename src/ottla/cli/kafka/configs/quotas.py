@@ -1,4 +1,4 @@
-"""Describes and alters quotas of users, clients and IP addresses, and SCRAM credentials."""
+"""Describes and alters SCRAM credentials, and the quotas for users, clients and IP addresses."""
 
 import sys
 from itertools import zip_longest
@@ -19,24 +19,27 @@ from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _KINDS = {kinds.USERS: USER, kinds.CLIENTS: CLIENT_ID, kinds.IPS: IP}
-_SHOWN = {USER: "user-principal", CLIENT_ID: "client-id", IP: "ip"}
+_DISPLAY_NAMES = {USER: "user-principal", CLIENT_ID: "client-id", IP: "ip"}
 _ERRORS = (ApiError, CallTimedOut, UnsupportedVersion)
 
 
 async def describe_quotas_of(cluster: Cluster, entities: Entities) -> None:
-    found = await _quotas(cluster, entities)
-    for entity in hash_order(found, _entity_hash, len(found)):
+    quotas_by_entity = await _fetch_quotas(cluster, entities)
+    for entity in hash_order(quotas_by_entity, _entity_hash, len(quotas_by_entity)):
         names = dict(entity)
-        values = found[entity]
+        values = quotas_by_entity[entity]
         parts = [
-            f"the default {_SHOWN[kind]}" if names[kind] is None else f"{_SHOWN[kind]} '{names[kind]}'"
-            for kind in _SHOWN
+            f"the default {_DISPLAY_NAMES[kind]}"
+            if names[kind] is None
+            else f"{_DISPLAY_NAMES[kind]} '{names[kind]}'"
+            for kind in _DISPLAY_NAMES
             if kind in names
         ]
         quotas = ", ".join(
             f"{key}={double_text(values[key])}" for key in hash_order(values, capacity=len(values))
         )
         sys.stdout.write(f"Quota configs for {', '.join(parts)} are {quotas}\n")
+
     if kinds.USERS in entities.types and kinds.CLIENTS not in entities.types and "" not in entities.names:
         await describe_scram(cluster, entities.names)
 
@@ -52,10 +55,12 @@ async def alter_quotas_of(cluster: Cluster, entities: Entities, changes: Changes
             )
         await _alter(cluster, entities, changes)
         return
+
     if kind == kinds.CLIENTS or len(entities.types) == 2:
         _check_client_quotas(changes)
     else:
         _check_user_configs(entities, changes)
+
     if any(key in CLIENT_QUOTAS for key in (*changes.added, *changes.deleted)):
         await _alter(cluster, entities, changes)
     else:
@@ -74,15 +79,16 @@ def _check_client_quotas(changes: Changes) -> None:
 
 
 def _check_user_configs(entities: Entities, changes: Changes) -> None:
-    known = {*CLIENT_QUOTAS, *MECHANISMS}
-    added = [key for key in changes.added if key not in known]
-    deleted = [key for key in changes.deleted if key not in known]
+    supported = {*CLIENT_QUOTAS, *MECHANISMS}
+    added = [key for key in changes.added if key not in supported]
+    deleted = [key for key in changes.deleted if key not in supported]
     for keys, done in ((added, "added"), (deleted, "deleted")):
         if keys:
             raise IllegalArgument(
                 f"Only quota and SCRAM credential configs can be {done} for 'users' using "
                 f"--bootstrap-server. Unexpected config names: {','.join(keys)}"
             )
+
     altered = {*changes.added, *changes.deleted}
     if altered.intersection(MECHANISMS):
         if "" in entities.names:
@@ -100,17 +106,19 @@ def _check_user_configs(entities: Entities, changes: Changes) -> None:
 async def _alter(cluster: Cluster, entities: Entities, changes: Changes) -> None:
     if len(entities.types) != len(entities.names):
         raise IllegalArgument("Exactly one entity name must be specified for every entity type")
-    found = await _quotas(cluster, entities)
-    present = next(iter(found.values()), {})
-    missing = [key for key in changes.deleted if key not in present]
+
+    quotas_by_entity = await _fetch_quotas(cluster, entities)
+    current = next(iter(quotas_by_entity.values()), {})
+    missing = [key for key in changes.deleted if key not in current]
     if missing:
         raise JavaException(
             f"Invalid config(s): {','.join(missing)}",
             "org.apache.kafka.common.errors.InvalidConfigurationException",
         )
+
     pairs = zip(entities.types, entities.names, strict=True)
     entity: Entity = tuple((_KINDS[kind], name or None) for kind, name in pairs)
-    values: dict[str, float | None] = {key: _number(key, value) for key, value in changes.added.items()}
+    values: dict[str, float | None] = {key: _parse_quota(key, value) for key, value in changes.added.items()}
     values |= dict.fromkeys(changes.deleted)
     try:
         await cluster.call(alter_quotas(entity, values))
@@ -118,12 +126,13 @@ async def _alter(cluster: Cluster, entities: Entities, changes: Changes) -> None
         raise execution_failure(error) from error
 
 
-async def _quotas(cluster: Cluster, entities: Entities) -> dict[Entity, dict[str, float]]:
+async def _fetch_quotas(cluster: Cluster, entities: Entities) -> dict[Entity, dict[str, float]]:
     components = []
     for kind, name in zip_longest(entities.types, entities.names):
         if kind is None:
             raise IllegalArgument("More entity names specified than entity types")
         components.append(ClientQuotaFilterComponent(_KINDS[kind], name))
+
     try:
         return await cluster.call(describe_quotas(components))
     except _ERRORS as error:
@@ -131,11 +140,11 @@ async def _quotas(cluster: Cluster, entities: Entities) -> dict[Entity, dict[str
 
 
 def _entity_hash(entity: Entity) -> int:
-    """Return the same as `ClientQuotaEntity.hashCode`."""
+    """Compute the same hash as `ClientQuotaEntity.hashCode`."""
     return 31 + sum(string_hash(kind) ^ (0 if name is None else string_hash(name)) for kind, name in entity)
 
 
-def _number(key: str, value: str) -> float:
+def _parse_quota(key: str, value: str) -> float:
     try:
         return parse_double(value)
     except ValueError:

@@ -1,4 +1,4 @@
-"""Describes and alters configurations of topics, brokers, loggers, client metrics and groups."""
+"""Describes and alters topic, broker, logger, client metrics and group configurations."""
 
 import sys
 from collections.abc import Iterable
@@ -45,12 +45,15 @@ async def describe_resources(cluster: Cluster, kind: str, name: str | None, *, e
     Only dynamic settings are shown, unless `everything` is set.
     """
     if name is not None and not everything and not await _exists(cluster, kind, name):
-        sys.stdout.write(f"The {_one(kind)} '{name}' doesn't exist and doesn't have dynamic config.\n")
+        sys.stdout.write(f"The {_singular(kind)} '{name}' doesn't exist and doesn't have dynamic config.\n")
         return
+
     names = [name] if name is not None else await _all_names(cluster, kind)
     for entity in names:
         if entity:
-            sys.stdout.write(f"{'All' if everything else 'Dynamic'} configs for {_one(kind)} {entity} are:\n")
+            sys.stdout.write(
+                f"{'All' if everything else 'Dynamic'} configs for {_singular(kind)} {entity} are:\n"
+            )
         else:
             sys.stdout.write(f"Default configs for {kind} in the cluster are:\n")
         for entry in await _entries(cluster, kind, entity, everything=everything):
@@ -59,13 +62,14 @@ async def describe_resources(cluster: Cluster, kind: str, name: str | None, *, e
 
 async def alter_resource(cluster: Cluster, kind: str, name: str, changes: Changes) -> None:
     if kind == kinds.BROKER_LOGGERS:
-        known = {entry.name for entry in await _entries(cluster, kind, name, everything=False)}
-        unknown = [key for key in (*changes.deleted, *changes.added) if key not in known]
+        loggers = {entry.name for entry in await _entries(cluster, kind, name, everything=False)}
+        unknown = [key for key in (*changes.deleted, *changes.added) if key not in loggers]
         if unknown:
             raise JavaException(
                 f"Invalid broker logger(s): {','.join(unknown)}",
                 "org.apache.kafka.common.errors.InvalidConfigurationException",
             )
+
     try:
         await cluster.call(
             alter_configs(ConfigResource(_RESOURCES[kind], name), changes.added, changes.deleted)
@@ -89,6 +93,7 @@ async def _exists(cluster: Cluster, kind: str, name: str) -> bool:
         return not name or any(str(node.id) == name for node in nodes)
     if kind == kinds.CLIENT_METRICS:
         return name in await cluster.call(list_config_resources(ConfigResourceType.CLIENT_METRICS))
+
     if any(group.id == name for group in await all_groups(cluster)):
         return True
     configured = await _configured_groups(cluster)
@@ -102,6 +107,7 @@ async def _all_names(cluster: Cluster, kind: str) -> list[str]:
         return [str(node.id) for node in await _nodes(cluster)] + [""]
     if kind == kinds.CLIENT_METRICS:
         return await cluster.call(list_config_resources(ConfigResourceType.CLIENT_METRICS))
+
     groups = [group.id for group in await all_groups(cluster)]
     return list(dict.fromkeys([*groups, *(await _configured_groups(cluster) or ())]))
 
@@ -113,7 +119,7 @@ async def _nodes(cluster: Cluster) -> list[NodeAddress]:
 
 
 async def _configured_groups(cluster: Cluster) -> list[str] | None:
-    """Return the groups with a configuration, or None if the cluster cannot list them."""
+    """Return the groups that have their own configuration, or None if the cluster can't list them."""
     try:
         return await cluster.call(list_config_resources(ConfigResourceType.GROUP))
     except UnsupportedVersion:
@@ -127,36 +133,39 @@ async def _configured_groups(cluster: Cluster) -> list[str] | None:
 async def _entries(cluster: Cluster, kind: str, name: str, *, everything: bool) -> Iterable[ConfigEntry]:
     if kind == kinds.TOPICS:
         _check_topic(name)
+
     source = _DYNAMIC.get(kind)
     if kind == kinds.BROKERS:
         source = ConfigSource.DYNAMIC_BROKER_CONFIG if name else ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
+
     resource = ConfigResource(_RESOURCES[kind], name)
     try:
         entries = (await cluster.call(describe_configs([resource], synonyms=True)))[resource]
     except (ApiError, CallTimedOut, UnsupportedVersion) as error:
         raise execution_failure(error) from error
+
     shown = [entry for entry in entries if everything or source is None or entry.source == source]
     return sorted(shown, key=lambda entry: entry.name)
 
 
 def _check_topic(name: str) -> None:
-    refusal = topic_name_error(name)
-    if refusal is not None:
-        raise JavaException(refusal, "org.apache.kafka.common.errors.InvalidTopicException")
+    reason = topic_name_error(name)
+    if reason is not None:
+        raise JavaException(reason, "org.apache.kafka.common.errors.InvalidTopicException")
 
 
 def _line(entry: ConfigEntry) -> str:
     synonyms = ", ".join(
-        f"{synonym.source.name}:{synonym.name}={_text(synonym.value)}" for synonym in entry.synonyms
+        f"{synonym.source.name}:{synonym.name}={_or_null(synonym.value)}" for synonym in entry.synonyms
     )
     sensitive = "true" if entry.sensitive else "false"
-    return f"  {entry.name}={_text(entry.value)} sensitive={sensitive} synonyms={{{synonyms}}}"
+    return f"  {entry.name}={_or_null(entry.value)} sensitive={sensitive} synonyms={{{synonyms}}}"
 
 
-def _text(value: str | None) -> str:
+def _or_null(value: str | None) -> str:
     return "null" if value is None else value
 
 
-def _one(kind: str) -> str:
-    """Return the singular as in Kafka's messages, for example `client-metric`."""
+def _singular(kind: str) -> str:
+    """Return the singular form that Kafka's messages use, such as `client-metric`."""
     return kind[:-1]

@@ -1,1 +1,1 @@
-"""connect-distributed.sh."""
+"""Ottla's version of `connect-distributed.sh`."""

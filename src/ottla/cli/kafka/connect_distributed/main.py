@@ -1,4 +1,4 @@
-"""`ottla connect-distributed`: run a Connect worker of a group (connect-distributed.sh)."""
+"""`ottla connect-distributed`: run a Connect worker in distributed mode (connect-distributed.sh)."""
 
 import sys
 
@@ -6,10 +6,11 @@ USAGE = "USAGE: connect-distributed.sh [-daemon] connect-distributed.properties\
 
 
 def run(arguments: list[str]) -> int:
-    """Return 0 after a clean shutdown, 1 if the worker could not start."""
+    """Run the worker. Return 0 after a clean shutdown, or 1 if it failed to start."""
     if len(arguments) != 1 or "--help" in arguments:
         sys.stdout.write(USAGE)
         return 1
+
     from ottla.server.node.system.garbage_collection import frozen_objects
 
     with frozen_objects():

@@ -1,1 +1,1 @@
-"""connect-standalone.sh."""
+"""Ottla's version of `connect-standalone.sh`."""

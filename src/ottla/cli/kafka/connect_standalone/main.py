@@ -9,10 +9,11 @@ USAGE = (
 
 
 def run(arguments: list[str]) -> int:
-    """Return 0 after a clean shutdown, 1 if the worker could not start."""
+    """Run the worker. Return 0 after a clean shutdown, or 1 if it failed to start."""
     if not arguments or "--help" in arguments:
         sys.stdout.write(USAGE)
         return 1
+
     from ottla.server.node.system.garbage_collection import frozen_objects
 
     with frozen_objects():

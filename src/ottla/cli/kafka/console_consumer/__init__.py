@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-console-consumer.sh`."""
+"""Ottla's version of `kafka-console-consumer.sh`."""

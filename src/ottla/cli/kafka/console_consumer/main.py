@@ -30,7 +30,7 @@ _TERMINATING = (
     NoOffsetForPartition,
     OffsetOutOfRange,
 )
-"""Errors that are logged and end the tool, but with exit code 0."""
+"""Errors that are logged and stop the tool, although it still exits with code 0."""
 _NEW_PROTOCOL = (
     "The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try it "
     "out. See https://kafka.apache.org/documentation/#consumer_rebalance_protocol\n"
@@ -45,6 +45,7 @@ def run(arguments: list[str]) -> int:
     except JavaException as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
         return 1
+
     try:
         return _consume(options)
     except (JavaException, ConfigException, OptionFailure) as error:
@@ -62,7 +63,7 @@ def _consume(options: ConsumerOptions) -> int:
 
 
 class _Session:
-    """Reads and prints records."""
+    """A single run of the console consumer, which polls for records and prints them."""
 
     def __init__(self, options: ConsumerOptions) -> None:
         self._options = options
@@ -85,7 +86,7 @@ class _Session:
         try:
             return self._options.topic or java_pattern(self._options.include or "")
         except JavaException:
-            self._recommend_protocol()  # Kafka's tool parses the pattern later
+            self._recommend_protocol()  # Kafka's tool prints this before it parses the pattern
             raise
 
     def _recommend_protocol(self) -> None:
@@ -112,12 +113,13 @@ class _Session:
             except _TERMINATING as error:
                 log("ERROR", "Error processing message, terminating consumer process: ", _LOGGER, error)
                 return
+
             for record in records:
                 if not self._print(record):
                     return
 
     def _print(self, record: RawRecord) -> bool:
-        """Print a record. Return False if standard output was closed."""
+        """Print a record, returning False if standard output has been closed."""
         try:
             return self.printer.print(record)
         except JavaException as error:

@@ -1,4 +1,4 @@
-"""Parses the command line of the console consumer into consumer properties."""
+"""Converts the console consumer's command line into consumer properties."""
 
 import re
 import sys
@@ -14,16 +14,18 @@ _LONG_MAX = 2**63 - 1
 
 
 class ConsumerOptions(ConsoleConsumerOptions):
-    """The parsed command line of the console consumer."""
+    """The console consumer's parsed command line."""
 
     def __init__(self, arguments: list[str], entropy: Entropy) -> None:
         about = "This tool helps to read data from Kafka topics and outputs it to standard output."
         super().__init__(Usage(__file__), arguments, about)
         self._check_required()
+
         from_file, given = self._given_properties("consumer.config")
         group = self._group(from_file, given, old_config="consumer.config")
         if group is not None and self.partition is not None:
             self._usage.end("Options group and partition cannot be specified together.")
+
         self.properties = self._properties(from_file | given, group, entropy)
         self.offset = self._offset()
         self.timeout_ms = self._timeout_ms()
@@ -59,8 +61,9 @@ class ConsumerOptions(ConsoleConsumerOptions):
         given.setdefault("client.id", "console-consumer")
         if self._options.has("isolation-level"):
             given["isolation.level"] = self._options.text("isolation-level") or ""
+
         if group is None:
-            # The group has a random name and is never used again, so it must not store offsets.
+            # The group's name is random and will never be reused, so there is no point in committing offsets.
             given["group.id"] = f"console-consumer-{entropy.below(100_000)}"
             given.setdefault("enable.auto.commit", "false")
         else:
@@ -80,12 +83,13 @@ class ConsumerOptions(ConsoleConsumerOptions):
             raise ToolExit(1)
 
     def _offset(self) -> int:
-        """Return the start position for `--partition`: an offset, or a negative timestamp of ListOffsets."""
+        """Return where to start for `--partition`: an offset, or a special ListOffsets timestamp."""
         text = self._options.text("offset")
         if text is None:
             return EARLIEST if self._options.has("from-beginning") else LATEST
         if text.lower() in ("earliest", "latest"):
             return EARLIEST if text.lower() == "earliest" else LATEST
+
         if not _OFFSET.fullmatch(text) or not 0 <= int(text) <= _LONG_MAX:
             self._usage.end(
                 f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', "

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-console-producer.sh`."""
+"""Ottla's version of `kafka-console-producer.sh`."""

@@ -12,7 +12,7 @@ _KAFKA_EXCEPTION = "org.apache.kafka.common.KafkaException"
 
 
 class Line(NamedTuple):
-    """A parsed record."""
+    """The record parsed from one line of input."""
 
     key: bytes | None
     value: bytes | None
@@ -20,7 +20,7 @@ class Line(NamedTuple):
 
 
 class LineReader:
-    """Parses lines according to the reader properties.
+    """Parses input lines as configured by the reader properties.
 
     Raises JavaException for invalid properties or lines.
     """
@@ -39,17 +39,18 @@ class LineReader:
         self._line_number = 0
 
     def read(self, line: str) -> Line:
-        """Parse a line, which must not include its line end."""
+        """Parse a line whose line ending has already been removed."""
         self._line_number += 1
         headers = self._part(self._parse_headers, line, 0, self._headers_delimiter, "headers delimiter")
-        at = 0 if headers is None else len(headers) + len(self._headers_delimiter)
-        key = self._part(self._parse_key, line, at, self._key_separator, "key separator")
-        at += 0 if key is None else len(key) + len(self._key_separator)
-        return Line(self._bytes(key), self._bytes(line[at:]), self._headers(headers))
+        position = 0 if headers is None else len(headers) + len(self._headers_delimiter)
+        key = self._part(self._parse_key, line, position, self._key_separator, "key separator")
+        position += 0 if key is None else len(key) + len(self._key_separator)
+        return Line(self._bytes(key), self._bytes(line[position:]), self._headers(headers))
 
     def _part(self, enabled: bool, line: str, start: int, separator: str, name: str) -> str | None:
         if not enabled:
             return None
+
         end = line.find(separator, start)
         if end >= 0:
             return line[start:end]
@@ -74,6 +75,7 @@ class LineReader:
                 f"No header key separator found in pair '{pair}' on line number {self._line_number}",
                 _KAFKA_EXCEPTION,
             )
+
         if name == self._null_marker:
             raise JavaException(
                 f"Header keys should not be equal to the null marker '{self._null_marker}' "
@@ -87,7 +89,8 @@ class LineReader:
         separator = self._headers_separator
         key_separator = self._headers_key_separator
         marker = self._null_marker
-        for one, other, names in (
+
+        for first, second, names in (
             (delimiter, separator, "headers.delimiter and headers.separator"),
             (delimiter, key_separator, "headers.delimiter and headers.key.separator"),
             (separator, key_separator, "headers.separator and headers.key.separator"),
@@ -96,7 +99,7 @@ class LineReader:
             (delimiter, marker, "null.marker and headers.delimiter"),
             (key_separator, marker, "null.marker and headers.key.separator"),
         ):
-            if one == other:
+            if first == second:
                 raise JavaException(f"{names} may not be equal", _KAFKA_EXCEPTION)
 
 

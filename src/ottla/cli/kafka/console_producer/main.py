@@ -35,7 +35,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _produce(options: ProducerOptions) -> None:
-    reader = LineReader(options.reader_properties()).read if options.reads_lines else _registered(options)
+    reader = LineReader(options.reader_properties()).read if options.reads_lines else _schema_reader(options)
     properties = options.properties()
     if "transactional.id" in properties.given:
         raise JavaException(
@@ -44,11 +44,12 @@ def _produce(options: ProducerOptions) -> None:
             "java.lang.IllegalStateException",
         )
     is_idempotent(properties)
+
     asyncio.run(_Session(options, properties.given, reader).run())
 
 
-def _registered(options: ProducerOptions) -> Callable[[str], Line]:
-    """Return a reader that encodes JSON with registered schemas.
+def _schema_reader(options: ProducerOptions) -> Callable[[str], Line]:
+    """Return a reader that encodes JSON input using registered schemas.
 
     Keys are encoded only if `key.schema*` is set.
     """
@@ -56,9 +57,11 @@ def _registered(options: ProducerOptions) -> Callable[[str], Line]:
 
     if (kind := kind_of(options.reader_class, "Reader")) is None:
         raise JavaException(options.reader_class, "java.lang.ClassNotFoundException")
+
     properties = options.reader_properties()
     reader = LineReader(properties)
     registered = RegisteredJson(properties)
+
     for part in ("key", "value") if any(name.startswith("key.schema") for name in properties) else ("value",):
         registered.prepare(kind, options.topic, part)
 
@@ -70,7 +73,7 @@ def _registered(options: ProducerOptions) -> Callable[[str], Line]:
 
 
 class _Session:
-    """Reads lines and sends them."""
+    """A single run of the console producer, which sends each input line as a record."""
 
     def __init__(
         self, options: ProducerOptions, properties: dict[str, str], reader: Callable[[str], Line]
@@ -86,7 +89,7 @@ class _Session:
                 async for line in lines(self._print_prompt):
                     await self._send(client, self._reader(line))
             except JavaException as failure:
-                # An invalid line is reported before the records of earlier lines are flushed.
+                # Report the invalid line now, before the records from earlier lines are flushed.
                 sys.stderr.write(stack_trace(failure))
                 raise ToolExit(1) from failure
 
@@ -101,23 +104,23 @@ class _Session:
             if self._options.sync:
                 await client.send(topic, line.value, key=line.key, headers=line.headers)
             else:
-                complain = partial(_complain_if_failed, topic, line)
+                on_delivery = partial(_log_if_failed, topic, line)
                 await client.enqueue(
-                    topic, line.value, key=line.key, headers=line.headers, on_delivery=complain
+                    topic, line.value, key=line.key, headers=line.headers, on_delivery=on_delivery
                 )
         except ApiError as error:
             if self._options.sync:
                 trace = stack_trace(error)
                 raise JavaException(trace.rstrip("\n"), "java.util.concurrent.ExecutionException") from error
-            _complain(topic, line, error)
+            _log_send_error(topic, line, error)
 
 
-def _complain_if_failed(topic: str, line: Line, result: RecordMetadata | ApiError) -> None:
+def _log_if_failed(topic: str, line: Line, result: RecordMetadata | ApiError) -> None:
     if isinstance(result, ApiError):
-        _complain(topic, line, result)
+        _log_send_error(topic, line, result)
 
 
-def _complain(topic: str, line: Line, error: ApiError) -> None:
+def _log_send_error(topic: str, line: Line, error: ApiError) -> None:
     key = _size(line.key)
     value = _size(line.value)
     message = f"Error when sending message to topic {topic} with key: {key}, value: {value} with error:"

@@ -1,4 +1,4 @@
-"""Parses the command line of the console producer into producer properties."""
+"""Converts the console producer's command line into producer properties."""
 
 import sys
 
@@ -21,8 +21,8 @@ _MERGED = (
     ("metadata.max.age.ms", "metadata-expiry-ms", "300000"),
     ("max.block.ms", "max-block-ms", "60000"),
 )
-"""Properties with the options that also set them, and their defaults (`maybeMergeOptions`)."""
-_TWO_NAMES = (
+"""Properties that an option can also set, as (property, option, default). See `maybeMergeOptions`."""
+_RENAMED = (
     ("command-config", "producer.config"),
     ("command-property", "producer-property"),
     ("reader-property", "property"),
@@ -30,7 +30,7 @@ _TWO_NAMES = (
 
 
 class ProducerOptions:
-    """The parsed command line. Exits for the same errors as Kafka's tool."""
+    """The console producer's parsed command line, validated in the same way as by Kafka's tool."""
 
     def __init__(self, arguments: list[str]) -> None:
         self._usage = Usage(__file__)
@@ -38,11 +38,13 @@ class ProducerOptions:
         self._usage.help_or_version(
             options, arguments, "This tool helps to read data from standard input and publish it to Kafka."
         )
+
         self._usage.require(options, "topic")
-        for new, old in _TWO_NAMES:
+        for new, old in _RENAMED:
             if options.has(new) and options.has(old):
                 self._usage.end(f"Options --{new} and --{old} cannot be specified together.")
-        for new, old in (_TWO_NAMES[1], _TWO_NAMES[0], _TWO_NAMES[2]):
+
+        for new, old in (_RENAMED[1], _RENAMED[0], _RENAMED[2]):
             if options.has(old):
                 _warn(f"--{old} is deprecated and will be removed in a future version. Use --{new} instead.")
         if options.has("max-partition-memory-bytes"):
@@ -50,9 +52,10 @@ class ProducerOptions:
                 "--max-partition-memory-bytes is deprecated and will be removed in Apache Kafka 5.0. "
                 "Use --batch-size instead."
             )
-        fault = bootstrap_error(self.bootstrap)
-        if fault is not None:
-            self._usage.end(fault)
+
+        error = bootstrap_error(self.bootstrap)
+        if error is not None:
+            self._usage.end(error)
 
     @property
     def sync(self) -> bool:
@@ -80,10 +83,11 @@ class ProducerOptions:
         return properties | key_values(self._texts("reader-property", "property"))
 
     def properties(self) -> ClientProperties:
-        """Return the producer properties. Raises ConfigException, OptionFailure."""
+        """Return the producer properties. Raises ConfigException or OptionFailure if they are invalid."""
         config = self._text("command-config", "producer.config")
         given = {} if config is None else read_properties(config)
         given |= key_values(self._texts("command-property", "producer-property"))
+
         given["compression.type"] = self._codec()
         given.setdefault("client.id", "console-producer")
         for name, option, default in _MERGED:

@@ -10,26 +10,29 @@ _CHUNK = 65_536
 
 
 async def lines(before_each: Callable[[], None]) -> AsyncIterator[str]:
-    """Yield lines without their ends: a line feed, a carriage return, or both.
+    """Yield each line without its line ending, which may be LF, CR or CRLF.
 
-    `before_each` is called before waiting for a line, to print a prompt.
+    `before_each` is called before waiting for each line, so that the caller can print a prompt.
     """
     chunks = _Chunks()
     rest = b""
-    skip_feed = False
+    ended_with_cr = False
+
     before_each()
     while True:
         chunk = await chunks.next()
-        if skip_feed and chunk.startswith(b"\n"):
+        if ended_with_cr and chunk.startswith(b"\n"):
             chunk = chunk[1:]
-            skip_feed = False
+            ended_with_cr = False
             if not chunk:
                 continue
-        *whole, rest = (rest + chunk).replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
-        skip_feed = chunk.endswith(b"\r")
-        for line in whole:
+
+        *complete_lines, rest = (rest + chunk).replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
+        ended_with_cr = chunk.endswith(b"\r")
+        for line in complete_lines:
             yield line.decode("utf-8", "replace")
             before_each()
+
         if not chunk:
             if rest:
                 yield rest.decode("utf-8", "replace")
@@ -38,24 +41,24 @@ async def lines(before_each: Callable[[], None]) -> AsyncIterator[str]:
 
 
 class _Chunks:
-    """Reads chunks on request, in a thread that does not keep the process alive."""
+    """Reads standard input on demand, in a daemon thread so that a blocked read doesn't delay exit."""
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
-        self._asked: SimpleQueue[asyncio.Future[bytes]] = SimpleQueue()
+        self._pending_reads: SimpleQueue[asyncio.Future[bytes]] = SimpleQueue()
         threading.Thread(target=self._read, daemon=True).start()
 
     async def next(self) -> bytes:
-        """Return the next bytes, or b"" at the end."""
+        """Return the next chunk, or b"" at the end of the input."""
         future: asyncio.Future[bytes] = self._loop.create_future()
-        self._asked.put(future)
+        self._pending_reads.put(future)
         return await future
 
     def _read(self) -> None:
-        # Unlike `os.read`, a file object returns UTF-8 from a console of Windows.
+        # Use a file object because, unlike `os.read`, it returns UTF-8 from a Windows console.
         with open(_STDIN, "rb", buffering=0, closefd=False) as stdin:
             while True:
-                future = self._asked.get()
+                future = self._pending_reads.get()
                 chunk = stdin.read(_CHUNK)
                 self._loop.call_soon_threadsafe(_settle, future, chunk)
                 if not chunk:

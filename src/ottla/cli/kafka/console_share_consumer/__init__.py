@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-console-share-consumer.sh`."""
+"""Ottla's version of `kafka-console-share-consumer.sh`."""

@@ -1,4 +1,4 @@
-"""`ottla console-share-consumer`: print records of a share group (kafka-console-share-consumer.sh)."""
+"""`ottla console-share-consumer`: print records from a share group (kafka-console-share-consumer.sh)."""
 
 import sys
 from typing import Final
@@ -19,7 +19,7 @@ from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 _LOGGER: Final = "org.apache.kafka.tools.consumer.ConsoleShareConsumer"
 _TIMEOUT: Final = "org.apache.kafka.common.errors.TimeoutException"
 _TERMINATING: Final = (ApiError, CallTimedOut, CorruptBatch, JavaException, InvalidRecord)
-"""Errors that are logged and end the tool, but with exit code 0."""
+"""Errors that are logged and stop the tool, although it still exits with code 0."""
 
 
 def run(arguments: list[str]) -> int:
@@ -30,6 +30,7 @@ def run(arguments: list[str]) -> int:
     except JavaException as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
         return 1
+
     try:
         return run_until_terminated(_print_all(options, Printer(options.formatter)))
     except (ConfigException, JavaException) as error:
@@ -50,6 +51,7 @@ async def _print_all(options: ShareConsumerOptions, printer: Printer) -> None:
                 except _TERMINATING as error:
                     log("ERROR", "Error processing message, terminating consumer process: ", _LOGGER, error)
                     return
+
                 for record in records:
                     if not _process(client, options, printer, record):
                         return
@@ -63,7 +65,7 @@ def _process(
     printer: Printer,
     record: RawRecord,
 ) -> bool:
-    """Print and acknowledge a record. Return False if standard output was closed."""
+    """Print and acknowledge a record, returning False if standard output has been closed."""
     try:
         is_open = printer.print(record)
     except JavaException as error:
@@ -72,5 +74,6 @@ def _process(
         log("ERROR", "Error processing message, rejecting this message: ", _LOGGER, error)
         client.acknowledge(record, Acknowledgement.REJECT)
         return True
+
     client.acknowledge(record, options.acknowledgement)
     return is_open

@@ -1,4 +1,4 @@
-"""Parses the command line of the console share consumer."""
+"""Parses the console share consumer's command line."""
 
 from typing import Final
 
@@ -12,7 +12,7 @@ _ABOUT: Final = (
 
 
 class ShareConsumerOptions(ConsoleConsumerOptions):
-    """The parsed command line of the console share consumer."""
+    """The console share consumer's parsed command line."""
 
     def __init__(self, arguments: list[str]) -> None:
         super().__init__(Usage(__file__), arguments, _ABOUT)
@@ -23,6 +23,7 @@ class ShareConsumerOptions(ConsoleConsumerOptions):
         usage.require(options, "bootstrap-server")
         if options.has("reject") and options.has("release"):
             usage.end("At most one of --reject and --release may be specified.")
+
         from_file, given = self._given_properties("consumer-config")
         group = self._group(from_file, given, old_config="consumer-config") or "console-share-consumer"
         self.properties = from_file | given | {"bootstrap.servers": self.bootstrap, "group.id": group}
@@ -30,7 +31,7 @@ class ShareConsumerOptions(ConsoleConsumerOptions):
 
     @property
     def timeout_ms(self) -> int | None:
-        """How long to wait for a record, or None for no limit. Raises OptionFailure."""
+        """How long to wait for a record, or None to wait forever. Raises OptionFailure if invalid."""
         return self._timeout_ms()
 
     @property
@@ -42,5 +43,5 @@ class ShareConsumerOptions(ConsoleConsumerOptions):
 
     @property
     def rejects_errors(self) -> bool:
-        """Whether to reject a record that can't be printed, instead of ending the tool."""
+        """Whether to reject a record that can't be printed, rather than exit."""
         return self._options.has("reject-message-on-error")

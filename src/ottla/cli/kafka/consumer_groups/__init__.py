@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-consumer-groups.sh`."""
+"""Ottla's version of `kafka-consumer-groups.sh`."""

@@ -1,4 +1,4 @@
-"""`kafka-consumer-groups --delete`."""
+"""Implements `kafka-consumer-groups --delete`."""
 
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups

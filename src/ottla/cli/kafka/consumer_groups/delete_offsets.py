@@ -1,4 +1,4 @@
-"""`kafka-consumer-groups --delete-offsets`."""
+"""Implements `kafka-consumer-groups --delete-offsets`."""
 
 import sys
 
@@ -35,16 +35,18 @@ async def delete_offsets(cluster: Cluster, options: Options, timeout_ms: int) ->
 
 
 async def delete_offsets_of(cluster: Cluster, group: str, topics: list[str], timeout_ms: int) -> None:
-    """Delete the offsets of topics, which are written as `topic` or `topic:0,1`."""
-    whole = [text for text in topics if ":" not in text]
+    """Delete a group's offsets for the given topics, each written as `topic` or `topic:0,1`."""
+    whole_topics = [text for text in topics if ":" not in text]
     partitions = {name for text in topics if ":" in text for name in named_partitions(text)}
     outcome: Outcome = {}
-    view = await cluster.refresh(whole) if whole else cluster.view
-    for topic in whole:
-        known = view.topics[topic]
-        partitions |= {TopicPartition(topic, index) for index in known.partitions}
-        if known.error:
-            outcome[TopicPartition(topic, _WHOLE_TOPIC)] = ErrorCode(known.error)
+
+    view = await cluster.refresh(whole_topics) if whole_topics else cluster.view
+    for topic in whole_topics:
+        metadata = view.topics[topic]
+        partitions |= {TopicPartition(topic, index) for index in metadata.partitions}
+        if metadata.error:
+            outcome[TopicPartition(topic, _WHOLE_TOPIC)] = ErrorCode(metadata.error)
+
     code = await _delete(cluster, group, partitions, outcome, timeout_ms)
     sys.stdout.write(_headline(group, code) + _table(outcome))
 
@@ -60,6 +62,7 @@ async def _delete(
         return error.code
     except CallTimedOut as error:
         raise execution_failure(error) from error
+
     outcome.update(deleted)
     return next((code for code in deleted.values() if code is not ErrorCode.NONE), ErrorCode.NONE)
 

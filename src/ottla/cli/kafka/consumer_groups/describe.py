@@ -1,4 +1,4 @@
-"""`kafka-consumer-groups --describe`: chooses the reports, and prints notes about a group's state."""
+"""Implements `kafka-consumer-groups --describe`, choosing the report and noting each group's state."""
 
 import sys
 
@@ -26,12 +26,13 @@ _REBALANCING = frozenset(
 
 
 async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -> None:
-    """Describe groups. Prints nothing if one of them cannot be described."""
+    """Describe the chosen groups. If any group can't be described, nothing is printed."""
     ids = sorted(await chosen_groups(cluster, options, timeout_ms))
     try:
         groups = [await described_group(cluster, id_, timeout_ms) for id_ in dict.fromkeys(ids)]
     except (ApiError, CallTimedOut, NotAConsumerGroup) as error:
         raise execution_failure(error) from error
+
     verbose = options.has("verbose")
     for group in groups:
         if options.has("members"):
@@ -51,7 +52,7 @@ async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -
 
 
 def _print_state_note(group: DescribedGroup, *, rows: int) -> bool:
-    """Print a note about the group's state, if needed. Return whether to print the report too."""
+    """Print a note if the group isn't stable, and return whether its report should be printed."""
     if group.state is GroupState.DEAD:
         print_error(f"Consumer group '{group.id}' does not exist.")
     elif group.state is GroupState.EMPTY:
@@ -63,4 +64,5 @@ def _print_state_note(group: DescribedGroup, *, rows: int) -> bool:
             f"Expected a valid consumer group state, but found '{group.state.value}'.",
             "org.apache.kafka.common.KafkaException",
         )
+
     return group.state is not GroupState.DEAD and rows > 0

@@ -1,4 +1,4 @@
-"""`kafka-consumer-groups --list`, and the groups for `--group` and `--all-groups`."""
+"""Implements `kafka-consumer-groups --list`, and resolves `--group` and `--all-groups`."""
 
 import sys
 
@@ -10,7 +10,7 @@ from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.java.hash_order import hash_order
 
 _WIDTH_MIN = 15
-_OF_CONSUMERS = ("", "consumer")
+_CONSUMER_PROTOCOL_TYPES = ("", "consumer")
 _TYPES = (GroupType.CLASSIC, GroupType.CONSUMER)
 _STATES = (
     GroupState.PREPARING_REBALANCE,
@@ -30,9 +30,11 @@ async def print_groups(cluster: Cluster, options: Options, timeout_ms: int) -> N
         for group in await _consumer_groups(cluster, (), _TYPES, timeout_ms):
             sys.stdout.write(f"{group.id}\n")
         return
-    types = _types(options.text("type"))
-    states = _states(options.text("state"))
+
+    types = _parse_types(options.text("type"))
+    states = _parse_states(options.text("state"))
     groups = await _consumer_groups(cluster, states, types, timeout_ms)
+
     width = max((max(_WIDTH_MIN, len(group.id)) for group in groups), default=_WIDTH_MIN) + 10
     rows = [
         ("GROUP", "TYPE", "STATE"),
@@ -46,7 +48,7 @@ async def print_groups(cluster: Cluster, options: Options, timeout_ms: int) -> N
 
 
 async def chosen_groups(cluster: Cluster, options: Options, timeout_ms: int) -> list[str]:
-    """Return the groups in the command line, or all groups."""
+    """Return the groups named on the command line, or every consumer group with `--all-groups`."""
     if not options.has("all-groups"):
         return options.texts("group")
     return [group.id for group in await _consumer_groups(cluster, (), _TYPES, timeout_ms)]
@@ -56,11 +58,11 @@ async def _consumer_groups(
     cluster: Cluster, states: tuple[GroupState, ...], types: tuple[GroupType, ...], timeout_ms: int
 ) -> list[GroupListing]:
     listed = await all_groups(cluster, states, types, timeout_ms)
-    groups = {group.id: group for group in listed if group.protocol_type in _OF_CONSUMERS}
+    groups = {group.id: group for group in listed if group.protocol_type in _CONSUMER_PROTOCOL_TYPES}
     return [groups[id_] for id_ in hash_order(groups)]
 
 
-def _states(text: str | None) -> tuple[GroupState, ...]:
+def _parse_states(text: str | None) -> tuple[GroupState, ...]:
     if not text:
         return ()
     states = tuple(GroupState.parse(word.strip()) for word in text.split(","))
@@ -70,7 +72,7 @@ def _states(text: str | None) -> tuple[GroupState, ...]:
     return states
 
 
-def _types(text: str | None) -> tuple[GroupType, ...]:
+def _parse_types(text: str | None) -> tuple[GroupType, ...]:
     if not text:
         return ()
     types = tuple(GroupType.parse(word.strip()) for word in text.lower().split(","))

@@ -93,6 +93,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     )
     if not options.has("validate-regex"):
         usage.require(options, "bootstrap-server")
+
     if options.has("describe"):
         _check_describe(usage, options)
     if options.has("delete"):
@@ -103,6 +104,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
         usage.end("Option [delete-offsets] takes the following options: [group], [topic]")
     if options.has("reset-offsets"):
         _check_reset(usage, options)
+
     usage.exclude(options, "group", "all-groups", "list")
     usage.exclude(options, "topic", "list", "describe")
     if sum(options.has(action) for action in _ACTIONS) != 1:
@@ -129,6 +131,7 @@ def _check_reset(usage: Usage, options: Options) -> None:
             "--dry-run option explicitly if you are scripting this command and want to keep the current "
             "default behavior without prompting.\n"
         )
+
     _check_scope(usage, options, "reset-offsets")
     for scenario in _SCENARIOS:
         usage.exclude(options, scenario, *(other for other in _SCENARIOS if other != scenario))

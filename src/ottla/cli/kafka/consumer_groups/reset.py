@@ -1,4 +1,4 @@
-"""`kafka-consumer-groups --reset-offsets`."""
+"""Implements `kafka-consumer-groups --reset-offsets`."""
 
 import sys
 
@@ -25,6 +25,7 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
     resetter = _OffsetResetter(cluster, usage, options, timeout_ms)
     for group in hash_order(groups):
         plan[group] = await resetter.reset(group)
+
     plan = {group: plan[group] for group in hash_order(plan)}
     if options.has("export"):
         sys.stdout.write(plan_text(plan, with_group=len(options.texts("group")) != 1) + "\n")
@@ -33,7 +34,7 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
 
 
 class _OffsetResetter:
-    """Resets the offsets of groups according to a command line."""
+    """Resets group offsets as requested on the command line."""
 
     def __init__(self, cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
         self._cluster = cluster
@@ -43,9 +44,10 @@ class _OffsetResetter:
         self._scenarios = Scenarios(cluster, usage, options, timeout_ms)
 
     async def reset(self, group: str) -> dict[TopicPartition, int]:
-        """Return the new offsets of a group, and commit them with `--execute`."""
+        """Compute a group's new offsets, and commit them if `--execute` was given."""
         if not can_reset(group, await self._state(group)):
             return {}
+
         partitions = await self._partitions(group)
         await check_partitions(self._cluster, partitions)
         offsets = await self._scenarios.offsets(group, partitions)
@@ -76,7 +78,7 @@ class _OffsetResetter:
 
 
 def can_reset(group: str, state: GroupState) -> bool:
-    """Return whether a group is inactive. Otherwise, print an error."""
+    """Return whether a group is inactive, printing an error if it isn't."""
     is_inactive = state in (GroupState.EMPTY, GroupState.DEAD)
     if not is_inactive:
         print_error(
@@ -89,7 +91,7 @@ def can_reset(group: str, state: GroupState) -> bool:
 async def commit_plan(
     cluster: Cluster, group: str, offsets: dict[TopicPartition, int], timeout_ms: int
 ) -> None:
-    """Commit the new offsets of a group. Raises ApiError."""
+    """Commit a group's new offsets, raising ApiError if the broker rejects any of them."""
     if offsets:
         committed = {name: CommittedOffset(offset) for name, offset in offsets.items()}
         for code in (await cluster.call(commit_offsets(group, committed), timeout_ms)).values():
@@ -98,7 +100,7 @@ async def commit_plan(
 
 
 def plan_rows(plan: Plan) -> list[tuple[str, str, str, str]]:
-    """Return a title and the rows of a plan, or nothing if it has no groups."""
+    """Return a plan's header row and data rows, or an empty list if the plan has no groups."""
     rows = [("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")] if plan else []
     return rows + [
         (group, topic_partition.topic, str(topic_partition.partition), str(offset))
@@ -108,7 +110,7 @@ def plan_rows(plan: Plan) -> list[tuple[str, str, str, str]]:
 
 
 def plan_table(plan: Plan) -> str:
-    """Format the new offsets of groups."""
+    """Format the groups' new offsets as a table."""
     group_width = max(15, *(len(group) for group in plan), 0)
     topic_width = max(
         15, *(len(topic_partition.topic) for offsets in plan.values() for topic_partition in offsets), 0

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-consumer-perf-test.sh`."""
+"""Ottla's version of `kafka-consumer-perf-test.sh`."""

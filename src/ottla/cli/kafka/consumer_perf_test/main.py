@@ -43,6 +43,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     usage.require_one(options, "include", "topic")
     usage.require_one(options, "messages", "num-records")
     usage.exclude(options, "consumer.config", "command-config")
+
     for old, new in (("messages", "num-records"), ("consumer.config", "command-config")):
         if options.has(old):
             sys.stdout.write(f"Warning: --{old} is deprecated. Use --{new} instead.\n")
@@ -61,6 +62,7 @@ def _measure(options: Options) -> None:
     interval_ms = options.number("reporting-interval")
     if interval_ms is not None and interval_ms <= 0:
         raise IllegalArgument("Reporting interval must be greater than 0.")
+
     include = options.text("include")
     test = Test(
         topic=options.text("topic"),

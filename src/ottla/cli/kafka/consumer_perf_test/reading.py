@@ -1,4 +1,4 @@
-"""Measures the throughput of a consumer."""
+"""Measures a consumer's throughput."""
 
 import re
 import sys
@@ -18,7 +18,7 @@ MIB = 1024 * 1024
 
 
 class Test(NamedTuple):
-    """Parameters of the test."""
+    """The parameters for a performance test."""
 
     topic: str | None
     pattern: "re.Pattern[str] | None"
@@ -31,7 +31,7 @@ class Test(NamedTuple):
 
 
 class _RebalanceTimer(RebalanceListener):
-    """Measures the time in which the consumer has no partitions because the group rebalances."""
+    """Measures how long the consumer spends without partitions while its group rebalances."""
 
     def __init__(self, clock: Clock) -> None:
         self.clock = clock
@@ -53,8 +53,8 @@ class _RebalanceTimer(RebalanceListener):
 
 
 @dataclass(slots=True)
-class _Read:
-    """Totals of the records read so far."""
+class _Totals:
+    """Running totals for the records read so far."""
 
     at_ms: int
     records: int = 0
@@ -66,11 +66,12 @@ async def measure(test: Test) -> None:
     rebalances = _RebalanceTimer(clock)
     topics = test.pattern or test.topic or ()
     async with consumer(test.properties, "perf-consumer-client", topics, rebalances) as client:
-        began_ms = clock.mono_ms()
-        began = clock.now().wall_ms
+        start_ms = clock.mono_ms()
+        start_wall_ms = clock.now().wall_ms
         read = await _read_all(client, test, rebalances)
-        ended_ms = clock.mono_ms()
-        ended = clock.now().wall_ms
+        end_ms = clock.mono_ms()
+        end_wall_ms = clock.now().wall_ms
+
         if read.records < test.records:
             sys.stdout.write(
                 "WARNING: Exiting before consuming the expected number of records: timeout "
@@ -78,35 +79,38 @@ async def measure(test: Test) -> None:
                 "timeout.\n"
             )
         if not test.detailed:
-            times = f"{formatted(test.date_format, began)}, {formatted(test.date_format, ended)}"
-            sys.stdout.write(f"{times}, {_rates(read, _Read(0), ended_ms - began_ms, rebalances.total_ms)}\n")
+            times = (
+                f"{formatted(test.date_format, start_wall_ms)}, {formatted(test.date_format, end_wall_ms)}"
+            )
+            sys.stdout.write(f"{times}, {_rates(read, _Totals(0), end_ms - start_ms, rebalances.total_ms)}\n")
 
 
-async def _read_all(client: Consumer, test: Test, rebalances: _RebalanceTimer) -> _Read:
+async def _read_all(client: Consumer, test: Test, rebalances: _RebalanceTimer) -> _Totals:
     """Read until all records have arrived or the timeout expires."""
     clock = rebalances.clock
-    read = _Read(clock.mono_ms())
-    reported = _Read(read.at_ms)
+    read = _Totals(clock.mono_ms())
+    reported = _Totals(read.at_ms)
     while read.records < test.records and (records := await client.poll(timeout_ms=test.timeout_ms)):
         read.at_ms = clock.mono_ms()
         read.records += len(records)
         read.size += sum([size_of(record) for record in records])
+
         if read.at_ms - reported.at_ms >= test.interval_ms:
             if test.detailed:
                 _report(read, reported, rebalances, test.date_format)
             rebalances.recent_ms = 0
-            reported = _Read(read.at_ms, read.records, read.size)
+            reported = _Totals(read.at_ms, read.records, read.size)
     return read
 
 
-def _report(read: _Read, before: _Read, rebalances: _RebalanceTimer, date_format: str) -> None:
-    at = formatted(date_format, rebalances.clock.now().wall_ms)
-    sys.stdout.write(f"{at}, 0, {_rates(read, before, read.at_ms - before.at_ms, rebalances.recent_ms)}\n")
+def _report(read: _Totals, before: _Totals, rebalances: _RebalanceTimer, date_format: str) -> None:
+    now = formatted(date_format, rebalances.clock.now().wall_ms)
+    sys.stdout.write(f"{now}, 0, {_rates(read, before, read.at_ms - before.at_ms, rebalances.recent_ms)}\n")
     sys.stdout.flush()
 
 
-def _rates(read: _Read, before: _Read, elapsed_ms: int, joining_ms: int) -> str:
-    """Return the totals, and the rates since `before` with and without the time for rebalances."""
+def _rates(read: _Totals, before: _Totals, elapsed_ms: int, joining_ms: int) -> str:
+    """Format the totals and the rates since `before`, both including and excluding rebalance time."""
     mib = (read.size - before.size) / MIB
     records = read.records - before.records
     fetching_ms = elapsed_ms - joining_ms
@@ -117,10 +121,10 @@ def _rates(read: _Read, before: _Read, elapsed_ms: int, joining_ms: int) -> str:
 
 
 def per_s(amount: float, within_ms: int) -> str:
-    """Format an amount per second."""
+    """Format `amount` as a rate per second."""
     return f"{amount * 1000 / within_ms:.4f}" if within_ms > 0 else "0.0000"
 
 
 def size_of(record: RawRecord) -> int:
-    """Return the size of key and value in bytes."""
+    """Return the combined size of a record's key and value, in bytes."""
     return len(record.key or b"") + len(record.value or b"")

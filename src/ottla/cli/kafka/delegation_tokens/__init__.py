@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-delegation-tokens.sh`."""
+"""Ottla's version of `kafka-delegation-tokens.sh`."""

@@ -88,13 +88,14 @@ async def _create(cluster: Cluster, options: Options, owners: Sequence[Principal
         f"Calling create token operation with renewers :{_listed(renewers)} , max-life-time-period "
         f":{lifetime_ms}\n"
     )
+
     token = await cluster.call(create_token(renewers, lifetime_ms, next(iter(owners), None)))
     sys.stdout.write(f"Created delegation token with tokenId : {token.id}\n")
     _print([token])
 
 
 async def _change_expiry(cluster: Cluster, options: Options) -> None:
-    """Renew or expire a token. Unlike Kafka's tool, do not print its secret."""
+    """Renew or expire a token. Unlike Kafka's tool, this doesn't print the token's secret."""
     if options.has("renew"):
         action = "renew"
         option = "renew-time-period"
@@ -103,10 +104,12 @@ async def _change_expiry(cluster: Cluster, options: Options) -> None:
         action = "expire"
         option = "expiry-time-period"
         change = expire_token
+
     period_ms = options.number(option) or 0
     sys.stdout.write(
         f"Calling {action} token operation with hmac :[hidden] , {action}-time-period :{period_ms}\n"
     )
+
     try:
         hmac = b64decode(options.text("hmac") or "", validate=True)
     except Base64Error:
@@ -129,8 +132,8 @@ def _print(tokens: Sequence[DelegationToken]) -> None:
     for token in tokens:
         secret = b64encode(token.hmac).decode()
         dates = (token.issue_ms, token.expiry_ms, token.max_ms)
-        people = str(token.owner), str(token.requester), _listed(token.renewers)
-        sys.stdout.write(_ROW.format(token.id, secret, *people, *map(_date, dates)))
+        principals = str(token.owner), str(token.requester), _listed(token.renewers)
+        sys.stdout.write(_ROW.format(token.id, secret, *principals, *map(_date, dates)))
 
 
 def _listed(principals: Sequence[Principal]) -> str:

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-delete-records.sh`."""
+"""Ottla's version of `kafka-delete-records.sh`."""

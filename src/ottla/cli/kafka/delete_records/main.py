@@ -52,6 +52,7 @@ async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
     sys.stdout.write("Executing records delete operation\n")
     deleted, missing = await delete_before(cluster, offsets)
     log_refusals("DeleteRecords", cluster.settings.client_id, deleted)
+
     sys.stdout.write("Records delete operation completed:\n")
     for name in hash_order(offsets, partition_hash):
         result = deleted.get(name)
@@ -64,25 +65,28 @@ async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
 
 
 def _read_offsets(path: str) -> dict[TopicPartition, int]:
-    """Return the offset of each partition. Raises JavaException."""
-    found = _offsets(values.file_text(path))
-    twice = [str(name) for name in hash_order(found, partition_hash) if len(found[name]) > 1]
-    if twice:
-        text = f"Offset json file contains duplicate topic partitions: {','.join(twice)}"
+    """Read each partition's offset from the JSON file, raising JavaException if it is invalid."""
+    by_partition = _offsets(values.file_text(path))
+    duplicates = [
+        str(name) for name in hash_order(by_partition, partition_hash) if len(by_partition[name]) > 1
+    ]
+    if duplicates:
+        text = f"Offset json file contains duplicate topic partitions: {','.join(duplicates)}"
         raise JavaException(text, values.COMMAND)
-    return {name: offsets[0] for name, offsets in found.items()}
+    return {name: offsets[0] for name, offsets in by_partition.items()}
 
 
 def _offsets(text: str) -> dict[TopicPartition, list[int]]:
-    top = values.part(dict, values.value_of(text))
-    values.check_version(top)
-    if "partitions" not in top:
+    document = values.part(dict, values.value_of(text))
+    values.check_version(document)
+    if "partitions" not in document:
         raise JavaException("Missing partitions field", values.OPERATION)
-    found: dict[TopicPartition, list[int]] = {}
-    for entry in values.part(list, top["partitions"]):
-        of = values.part(dict, entry)
-        topic = values.text(values.field(of, "topic"))
-        partition = values.number(values.field(of, "partition"))
-        offset = values.number(values.field(of, "offset"), "Long")
-        found.setdefault(TopicPartition(topic, partition), []).append(offset)
-    return found
+
+    by_partition: dict[TopicPartition, list[int]] = {}
+    for entry in values.part(list, document["partitions"]):
+        fields = values.part(dict, entry)
+        topic = values.text(values.field(fields, "topic"))
+        partition = values.number(values.field(fields, "partition"))
+        offset = values.number(values.field(fields, "offset"), "Long")
+        by_partition.setdefault(TopicPartition(topic, partition), []).append(offset)
+    return by_partition

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-dump-log.sh`."""
+"""Ottla's version of `kafka-dump-log.sh`."""

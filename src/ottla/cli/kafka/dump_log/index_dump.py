@@ -1,4 +1,4 @@
-"""Prints offset and time indexes, and compares them with their log."""
+"""Prints offset indexes and time indexes, and verifies them against their log segment."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -21,7 +21,7 @@ Pairs = dict[str, list[tuple[int, int]]]
 
 @dataclass(frozen=True, slots=True)
 class IndexDump:
-    """Options for indexes, and the errors found so far by file."""
+    """Prints or verifies index files, collecting the errors that it finds in each file."""
 
     sanity_only: bool
     verify_only: bool
@@ -32,10 +32,11 @@ class IndexDump:
     not_found: Pairs = field(default_factory=dict)
 
     def dump_offsets(self, path: str) -> None:
-        """Print or check an index. Raises JavaException."""
+        """Print or verify an offset index. Raises JavaException if it is unreadable or corrupt."""
         base = base_offset_of(Path(path).name)
         log = SegmentFile(_sibling(path, ".log"), BYTES_MAX)
         entries = [(base + offset, position) for offset, position in _entries(path, _OFFSET_ENTRY)]
+
         if not entries:
             sys.stdout.write(f"{path} is empty.\n")
             return
@@ -43,7 +44,8 @@ class IndexDump:
             _check(path, "index", "offset", [offset for offset, _ in entries], base)
             sys.stdout.write(f"{path} passed sanity check.\n")
             return
-        for offset, position in _used(entries, base, lambda entry: entry[0]):
+
+        for offset, position in _used_entries(entries, base, lambda entry: entry[0]):
             found = next(log.batches(position, position + self.max_message_size), None)
             if found is None:
                 raise JavaException(None, "java.util.NoSuchElementException")
@@ -54,14 +56,15 @@ class IndexDump:
                 sys.stdout.write(f"offset: {offset} position: {position}\n")
 
     def dump_times(self, path: str) -> None:
-        """Print or check an index. Raises JavaException."""
+        """Print or verify a time index. Raises JavaException if it is unreadable or corrupt."""
         base = base_offset_of(Path(path).name)
         log = SegmentFile(_sibling(path, ".log"), BYTES_MAX)
         index = [
-            (base + relative_offset, at)
-            for relative_offset, at in _entries(_sibling(path, ".index"), _OFFSET_ENTRY)
+            (base + relative_offset, position)
+            for relative_offset, position in _entries(_sibling(path, ".index"), _OFFSET_ENTRY)
         ]
         entries = [(time, base + offset) for time, offset in _entries(path, _TIME_ENTRY)]
+
         if self.sanity_only:
             _check(
                 path,
@@ -72,9 +75,10 @@ class IndexDump:
             )
             sys.stdout.write(f"{path} passed sanity check.\n")
             return
+
         previous = NO_TIMESTAMP
-        for time, offset in _used(entries, base, lambda entry: entry[1]):
-            start = max((at for entry_offset, at in index if entry_offset <= offset), default=0)
+        for time, offset in _used_entries(entries, base, lambda entry: entry[1]):
+            start = max((position for entry_offset, position in index if entry_offset <= offset), default=0)
             self._compare(path, log, start, time, offset, previous)
             if not self.verify_only:
                 sys.stdout.write(f"timestamp: {time} offset: {offset}\n")
@@ -83,28 +87,31 @@ class IndexDump:
     def _compare(
         self, path: str, log: SegmentFile, start: int, time: int, offset: int, previous: int
     ) -> None:
-        found: tuple[int, BatchHeader] | None = None
-        for at, header in log.batches(start):
+        batch: tuple[int, BatchHeader] | None = None
+        for position, header in log.batches(start):
             if header.last_offset >= offset:
-                found = at, header
+                batch = position, header
                 break
-        if found is None or found[1].last_offset != offset:
+
+        if batch is None or batch[1].last_offset != offset:
             self.not_found.setdefault(_absolute(path), []).append(
-                (offset, found[1].last_offset if found else -1)
+                (offset, batch[1].last_offset if batch else -1)
             )
             return
-        newest = max((record.timestamp for record in records(log.buffer, *found)), default=NO_TIMESTAMP)
+
+        newest = max((record.timestamp for record in records(log.buffer, *batch)), default=NO_TIMESTAMP)
         if newest != time:
             self.wrong_times.setdefault(_absolute(path), []).append((time, newest))
         if previous >= time:
             self.out_of_order.setdefault(_absolute(path), []).append((time, previous))
 
     def print_errors(self) -> None:
-        """Print all errors to stderr."""
+        """Print the collected errors to stderr."""
         for path, offsets in self.mismatches.items():
             sys.stderr.write(f"Mismatches in :{path}\n")
             for offset in sorted(offsets, reverse=True):
                 sys.stderr.write(f"  Index offset: {offset}, log offset: {offsets[offset]}\n")
+
         for title, line, pairs in (
             ("Found timestamp mismatch in :", "  Index timestamp: {}, log timestamp: {}", self.wrong_times),
             (
@@ -125,40 +132,41 @@ class IndexDump:
 
 
 def _entries(path: str, layout: Struct) -> list[tuple[int, int]]:
-    """Return all entries. The index of an active segment also has preallocated, unused entries."""
+    """Read all entries, including the unused ones that are preallocated in an active segment's index."""
     data = read_bytes(path)
     return list(layout.iter_unpack(data[: len(data) // layout.size * layout.size]))
 
 
-def _used(
+def _used_entries(
     entries: list[tuple[int, int]], base: int, offset_of: Callable[[tuple[int, int]], int]
 ) -> Iterator[tuple[int, int]]:
-    """Yield the entries before the first unused one, which is zero."""
-    for at, entry in enumerate(entries):
-        if at and offset_of(entry) == base:
+    """Yield entries up to the first unused one, which is filled with zeros."""
+    for index, entry in enumerate(entries):
+        if index and offset_of(entry) == base:
             return
         yield entry
 
 
-def _check(path: str, kind: str, what: str, values: list[int], least: int) -> None:
-    """Do the same check as Kafka when it opens an index."""
-    if not values or values[-1] >= least:
+def _check(path: str, kind: str, what: str, values: list[int], minimum: int) -> None:
+    """Run the sanity check that Kafka runs when it opens an index."""
+    if not values or values[-1] >= minimum:
         return
+
     if what == "offset":
         text = (
             f"Corrupt index found, index file ({_absolute(path)}) has non-zero size but the last offset is "
-            f"{values[-1]} which is less than the base offset {least}"
+            f"{values[-1]} which is less than the base offset {minimum}"
         )
     else:
         text = (
             f"Corrupt {kind} found, {kind} file ({_absolute(path)}) has non-zero size but the last timestamp "
-            f"is {values[-1]} which is less than the first timestamp {least}"
+            f"is {values[-1]} which is less than the first timestamp {minimum}"
         )
     raise JavaException(text, _CORRUPT)
 
 
 def _sibling(path: str, suffix: str) -> str:
-    """Return the path of the same segment's file with another suffix."""
+    """Return the path of the file that belongs to the same segment but has the given suffix."""
     return str(Path(path).parent / (Path(path).name.split(".")[0] + suffix))
 
 

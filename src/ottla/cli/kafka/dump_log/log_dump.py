@@ -1,4 +1,4 @@
-"""Prints the batches and records of log segments and metadata snapshots."""
+"""Prints the batches and records in log segments and metadata snapshots."""
 
 import re
 import sys
@@ -40,7 +40,10 @@ _CONTROL_NAMES = {
 
 @dataclass(frozen=True, slots=True)
 class LogDump:
-    """Prints log files. `gaps` collects, by file, each offset before a gap and the offset after it."""
+    """Prints log files, noting any gaps in their offsets.
+
+    For each file, `gaps` maps the offset before a gap to the offset after it.
+    """
 
     deep: bool
     print_data: bool
@@ -50,34 +53,38 @@ class LogDump:
     gaps: dict[str, dict[int, int]] = field(default_factory=dict)
 
     def dump(self, path: str) -> None:
-        """Print a log file. Raises JavaException."""
+        """Print a log file, raising JavaException if it can't be read or decoded."""
         sys.stdout.write(_headline(PurePath(path).name))
         file = SegmentFile(path, self.max_bytes)
-        valid = 0
+
+        valid_bytes = 0
         last_offset = -1
         for position, header in file.batches():
             sys.stdout.write(_batch_line(file, position, header))
             if self.deep:
-                last_offset = self._records(file, position, header, last_offset, path)
-            valid = position + header.size
-        if valid < file.size and self.max_bytes == BYTES_MAX:
-            rest = file.size - valid
+                last_offset = self._print_records(file, position, header, last_offset, path)
+            valid_bytes = position + header.size
+
+        if valid_bytes < file.size and self.max_bytes == BYTES_MAX:
+            rest = file.size - valid_bytes
             sys.stdout.write(f"Found {rest} invalid bytes at the end of {PurePath(path).name}\n")
 
-    def _records(self, file: SegmentFile, position: int, header: BatchHeader, last: int, path: str) -> int:
+    def _print_records(
+        self, file: SegmentFile, position: int, header: BatchHeader, last: int, path: str
+    ) -> int:
         try:
             checksums = iter(() if header.magic == MAGIC else inner_checksums(file.buffer, position))
             for record in records(file.buffer, position, header):
                 if record.offset != last + 1:
                     self.gaps.setdefault(path, {})[last] = record.offset
                 last = record.offset
-                self._record(header, record, next(checksums, None))
+                self._print_record(header, record, next(checksums, None))
         except (InvalidRecord, CorruptBatch, UnsupportedCompression) as error:
             raise JavaException(str(error), "org.apache.kafka.common.InvalidRecordException") from None
         return last
 
-    def _record(self, header: BatchHeader, record: Record, checksum: tuple[int, bool] | None) -> None:
-        # Print the metadata first, because the parser may raise an error for the contents.
+    def _print_record(self, header: BatchHeader, record: Record, checksum: tuple[int, bool] | None) -> None:
+        # Print the metadata first, so that it still appears if the contents can't be parsed.
         sys.stdout.write("" if self.skip_metadata else _metadata(header, record, checksum))
         if self.print_data and not header.is_control:
             key, value = self.parser(record)
@@ -93,14 +100,15 @@ def _headline(name: str) -> str:
         return f"Log starting offset: {base_offset_of(name)}\n"
     if name == _BOOTSTRAP:
         return "KRaft bootstrap snapshot\n"
-    found = _SNAPSHOT.match(name)
-    if found is None:
+
+    match = _SNAPSHOT.match(name)
+    if match is None:
         raise JavaException("No value present", "java.util.NoSuchElementException")
-    return f"Snapshot end offset: {int(found[1])}, epoch: {int(found[2])}\n"
+    return f"Snapshot end offset: {int(match[1])}, epoch: {int(match[2])}\n"
 
 
 def base_offset_of(name: str) -> int:
-    """Return the base offset in a segment's file name. Raises JavaException."""
+    """Parse the base offset from a segment's file name, raising JavaException if it isn't a number."""
     stem = name.split(".")[0]
     if not _NUMBER.fullmatch(stem):
         raise JavaException(f'For input string: "{stem}"', "java.lang.NumberFormatException")
@@ -129,13 +137,14 @@ def _format_2_fields(header: BatchHeader) -> str:
 
 
 def _metadata(header: BatchHeader, record: Record, checksum: tuple[int, bool] | None) -> str:
-    """Format the metadata of a record. Only records in old formats have a `checksum`."""
+    """Format a record's metadata. Only records in the legacy formats have a `checksum`."""
     line = (
         f"| offset: {record.offset} {_time_name(header)}: {record.timestamp} keySize: {_size(record.key)} "
         f"valueSize: {_size(record.value)}"
     )
     if checksum is not None:
         return f"{line} isValid: {_flag(checksum[1])} crc: {checksum[0]}"
+
     sequence = header.base_sequence
     if sequence != NO_SEQUENCE:
         sequence = add_to_sequence(sequence, record.offset - header.base_offset)
@@ -175,15 +184,20 @@ def _flag(value: bool) -> str:
 
 
 def _control_text(record: Record) -> str:
-    """Return the text that follows the record's metadata. Raises InvalidRecord, ProtocolError."""
+    """Format a control record's details, which are printed after its metadata.
+
+    Raises InvalidRecord or ProtocolError if the record is malformed.
+    """
     kind = control_type(record)
     value = record.value or b""
     if kind in (ControlType.ABORT, ControlType.COMMIT):
         coordinator_epoch = int.from_bytes(value[2:6], "big", signed=True)
         return f" endTxnMarker: {kind.name} coordinatorEpoch: {coordinator_epoch}"
+
     name = _CONTROL_NAMES.get(kind)
     if name is None:
         type_id = int.from_bytes((record.key or b"")[2:4], "big", signed=True)
         return f" controlType: {kind.name}({type_id})"
+
     message = control_record_class(kind).read(Reader(value), 0)
     return name + json_text(message_json(message, 0))

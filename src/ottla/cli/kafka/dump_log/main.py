@@ -53,6 +53,7 @@ def _dump(options: Options) -> None:
         options.has("verify-index-only"),
         _MESSAGE_SIZE if size is None else size,
     )
+
     gaps: dict[str, dict[int, int]] = {}
     for path in (options.text("files") or "").rstrip(",").split(","):
         sys.stdout.write(f"Dumping {path}\n")
@@ -69,6 +70,7 @@ def _dump(options: Options) -> None:
             dump_transactions(path)
         else:
             sys.stderr.write(f"Ignoring unknown file {path}\n")
+
     sys.stdout.flush()
     indexes.print_errors()
     for path, pairs in gaps.items():

@@ -1,4 +1,4 @@
-"""Converts keys and values of records to text: plain, coordinator records and metadata records."""
+"""Formats the keys and values of ordinary records, coordinator records and metadata records."""
 
 from collections.abc import Callable
 from struct import Struct
@@ -17,7 +17,7 @@ from ottla.protocol.wire.metadata_records import decode_metadata_record
 from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion
 
 Parser = Callable[[Record], tuple[str | None, str | None]]
-"""Returns a record's key and value as strings. A part that is None is not printed."""
+"""Converts a record's key and value to strings. A part that is returned as None isn't printed."""
 _DECODERS: Final = "org.apache.kafka.tools.api."
 _FRAME_VERSION: Final = 1
 _INT = Struct(">i")
@@ -25,9 +25,9 @@ _LONG = Struct(">q")
 
 
 def decoders(key_class: str, value_class: str) -> Parser:
-    """Return a parser that uses Kafka's decoders.
+    """Return a parser that uses the equivalents of the named Kafka decoder classes.
 
-    Raises JavaException for a class that Ottla does not have.
+    Raises JavaException if Ottla doesn't implement one of the classes.
     """
     value = _decoder(value_class)
     key = _decoder(key_class)
@@ -42,7 +42,7 @@ def decoders(key_class: str, value_class: str) -> Parser:
 
 
 def coordinator_records(family: str) -> Parser:
-    """Return the parser for records of the `group`, `transaction` or `share` coordinator."""
+    """Return a parser for the records written by the `group`, `transaction` or `share` coordinator."""
 
     def parse(record: Record) -> tuple[str | None, str | None]:
         if record.key is None:
@@ -61,24 +61,27 @@ def coordinator_records(family: str) -> Parser:
 
 
 def metadata_records(record: Record) -> tuple[str | None, str | None]:
-    """Parse a record of the metadata log, which has no key."""
-    fault = _frame_error(record.value or b"")
-    if fault is not None:
-        return None, f"Error at {record.offset}, skipping. {fault}"
+    """Parse a record from the metadata log. These records don't have keys."""
+    frame_error = _frame_error(record.value or b"")
+    if frame_error is not None:
+        return None, f"Error at {record.offset}, skipping. {frame_error}"
+
     try:
         message, version = decode_metadata_record(record.value or b"")
     except (ProtocolError, UnsupportedVersion) as error:
         return None, f"Error at {record.offset}, skipping. {error}"
+
     kind = METADATA_RECORDS[message.KEY].module.upper()
     return None, json_text({"type": kind, "version": version, "data": message_json(message, version)})
 
 
 def _frame_error(value: bytes) -> str | None:
-    """Return Kafka's message for an invalid frame of a metadata record, or None."""
+    """Return Kafka's error message if a metadata record's frame is invalid, or None if it is valid."""
     try:
         version = Reader(value).unsigned_varint()
     except ProtocolError:
         return "Error while reading frame version"
+
     if version == _FRAME_VERSION:
         return None
     if version == 0:
@@ -97,6 +100,7 @@ def _coordinator_record(family: str, key: bytes, value: bytes | None) -> tuple[s
     key_text = json_text({"type": str(decoded.KEY), "data": message_json(decoded, 0)})
     if message is None:
         return key_text, "<DELETE>"
+
     data = value_json(message, version)
     if isinstance(message, GroupMetadataValue) and message.protocol_type == "consumer":
         for member, shown in zip(message.members, data["members"], strict=True):
@@ -106,7 +110,7 @@ def _coordinator_record(family: str, key: bytes, value: bytes | None) -> tuple[s
 
 
 def _replace(member: dict[str, Any], field: str, data: bytes, message: type[Message]) -> None:
-    """Replace an encoded subscription or assignment by its fields, if it can be decoded."""
+    """Replace an encoded subscription or assignment with its decoded fields, if it can be decoded."""
     source = Reader(data)
     try:
         version = source.int16()
@@ -116,12 +120,12 @@ def _replace(member: dict[str, Any], field: str, data: bytes, message: type[Mess
 
 
 def _decoder(class_name: str) -> Callable[[bytes], str]:
-    found = _BY_CLASS.get(class_name)
-    if found is None:
+    decoder = _BY_CLASS.get(class_name)
+    if decoder is None:
         raise JavaException("Failed to load decoder class") from JavaException(
             class_name, "java.lang.ClassNotFoundException"
         )
-    return found
+    return decoder
 
 
 def _number(layout: Struct) -> Callable[[bytes], str]:

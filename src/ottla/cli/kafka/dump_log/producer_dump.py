@@ -11,13 +11,14 @@ _ABORTED = Struct(">hqqqq")
 
 
 def dump_producers(path: str) -> None:
-    """Print the entries of the file. Raises JavaException."""
+    """Print the entries in a producer snapshot, raising JavaException if the file can't be read."""
     try:
         entries = decode(read_bytes(path))
     except SnapshotDamaged as error:
         nested = "Snapshot failed schema validation: " if "unknown file version" in str(error) else ""
         sys.stderr.write(f"{nested}{error}\n")
         return
+
     for entry in entries:
         start = entry.transaction_start
         transaction = "OptionalLong.empty" if start == NO_OFFSET else f"OptionalLong[{start}]"
@@ -37,7 +38,7 @@ def dump_producers(path: str) -> None:
 
 
 def dump_transactions(path: str) -> None:
-    """Print the entries of the file. Raises JavaException."""
+    """Print the entries in a transaction index, raising JavaException if the file can't be read."""
     data = read_bytes(path)
     for version, producer, first, last, stable in _ABORTED.iter_unpack(
         data[: len(data) // _ABORTED.size * _ABORTED.size]

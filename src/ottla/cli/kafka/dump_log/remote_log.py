@@ -1,4 +1,4 @@
-"""Converts the records of `__remote_log_metadata` to the text of Kafka's classes for them."""
+"""Formats `__remote_log_metadata` records the way Kafka's Java classes print them."""
 
 from typing import Any, Final
 
@@ -26,13 +26,14 @@ _PARTITION_STATES: Final = dict(
 
 
 def remote_log_records(record: Record) -> tuple[str | None, str | None]:
-    """Parse a record that lists or changes a copy of a segment. It has no key."""
+    """Parse a remote log metadata record. These records don't have keys."""
     try:
         message, _ = decode_metadata_record(record.value or b"", remote_log_record_class)
     except (ProtocolError, UnsupportedVersion) as error:
         return None, f"Error at offset {record.offset}, skipping. {error}"
+
     if isinstance(message, RemoteLogSegmentMetadataRecord):
-        return None, _added(message)
+        return None, _format_segment_metadata(message)
     if isinstance(message, RemoteLogSegmentMetadataUpdateRecord):
         return None, _java_text(
             "RemoteLogSegmentMetadataUpdate",
@@ -42,6 +43,7 @@ def remote_log_records(record: Record) -> tuple[str | None, str | None]:
             eventTimestampMs=message.event_timestamp_ms,
             brokerId=message.broker_id,
         )
+
     assert isinstance(message, RemotePartitionDeleteMetadataRecord), "the topic has three types of records"
     return None, _java_text(
         "RemotePartitionDeleteMetadata",
@@ -52,7 +54,7 @@ def remote_log_records(record: Record) -> tuple[str | None, str | None]:
     )
 
 
-def _added(message: RemoteLogSegmentMetadataRecord) -> str:
+def _format_segment_metadata(message: RemoteLogSegmentMetadataRecord) -> str:
     epochs = sorted((entry.leader_epoch, entry.offset) for entry in message.segment_leader_epochs)
     return _java_text(
         "RemoteLogSegmentMetadata",

@@ -1,4 +1,4 @@
-"""Reads the batches of a file without validating them."""
+"""Reads the batches in a segment file without validating them."""
 
 import mmap
 from collections.abc import Iterator
@@ -16,11 +16,14 @@ from ottla.protocol.records.batch import (
 from ottla.protocol.records.invalid_record import CorruptBatch
 
 _SIZE_MIN = 14
-"""The smallest record size in message format 0. Kafka checks the size before the format."""
+"""The smallest possible record in message format 0. Kafka checks the size before it checks the format."""
 
 
 class SegmentFile:
-    """The first `max_bytes` of a `.log` or `.checkpoint` file. Raises JavaException."""
+    """A view of the first `max_bytes` bytes of a `.log` or `.checkpoint` file.
+
+    The constructor raises JavaException if the file can't be read.
+    """
 
     def __init__(self, path: str, max_bytes: int) -> None:
         self._path = path
@@ -34,9 +37,9 @@ class SegmentFile:
         self.size = min(size, max_bytes)
 
     def batches(self, start: int = 0, end: int | None = None) -> Iterator[tuple[int, BatchHeader]]:
-        """Yield position and header of each complete batch from `start` on.
+        """Yield the position and header of each complete batch, beginning at `start`.
 
-        Raises JavaException for an invalid size.
+        Raises JavaException if a batch's size is invalid.
         """
         position = start
         end = self.size if end is None else min(end, self.size)
@@ -50,6 +53,7 @@ class SegmentFile:
                 )
             if position + LOG_OVERHEAD + length > end:
                 return
+
             yield position, self._header_at(position, length)
             position += LOG_OVERHEAD + length
 
@@ -60,6 +64,7 @@ class SegmentFile:
                 f"in file {self._path}.",
                 "org.apache.kafka.common.errors.CorruptRecordException",
             )
+
         try:
             return read_any_header(self.buffer, position)
         except CorruptBatch as error:

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-e2e-latency.sh`."""
+"""Ottla's version of `kafka-e2e-latency.sh`."""

@@ -1,4 +1,4 @@
-"""`ottla e2e-latency`: measure the time of a record from producer to consumer (kafka-e2e-latency.sh)."""
+"""`ottla e2e-latency`: measure the latency from producer to consumer (kafka-e2e-latency.sh)."""
 
 import asyncio
 import sys
@@ -22,7 +22,7 @@ _NOT_NEGATIVE: Final = ("record-size", "record-key-size", "record-header-key-siz
 def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
-        named = _named(arguments)
+        named = _to_named_options(arguments)
         options = usage.parse_or_end(named)
         _check(usage, options, named)
         _measure(options)
@@ -34,8 +34,8 @@ def run(arguments: list[str]) -> int:
     return 0
 
 
-def _named(arguments: list[str]) -> list[str]:
-    """Convert the positional arguments of older versions to named ones."""
+def _to_named_options(arguments: list[str]) -> list[str]:
+    """Convert the positional arguments that older versions accepted into named options."""
     if not arguments or any(f"--{name}" in arguments for name in _REQUIRED):
         return arguments
     if len(arguments) not in (len(_REQUIRED), len(_POSITIONS)):
@@ -44,6 +44,7 @@ def _named(arguments: list[str]) -> list[str]:
             f"Usage: {' '.join(_REQUIRED)} [optional] command-config\n"
         )
         raise ToolExit(1)
+
     sys.stdout.write(
         "WARNING: Positional argument usage is deprecated and will be removed in Apache Kafka 5.0. Please "
         f"use named arguments instead: {', '.join(f'--{name}' for name in _POSITIONS)}\n"
@@ -54,6 +55,7 @@ def _named(arguments: list[str]) -> list[str]:
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     usage.help_or_version(options, arguments, _ABOUT)
     usage.require(options, *_REQUIRED)
+
     if options.text("producer-acks") not in ("1", "all"):
         usage.end(
             "Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. Please "
@@ -81,6 +83,7 @@ def _measure(options: Options) -> None:
     config = options.text("command-config")
     given = {} if config is None else read_properties(config)
     given["bootstrap.servers"] = options.text("bootstrap-server") or ""
+
     shape = Shape(
         number("record-key-size"),
         number("record-size"),

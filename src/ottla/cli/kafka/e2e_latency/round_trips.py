@@ -1,4 +1,4 @@
-"""Measures the end-to-end latency of single records."""
+"""Measures end-to-end latency, one record at a time."""
 
 import asyncio
 import sys
@@ -28,7 +28,7 @@ _LONG_MAX: Final = (1 << 63) - 1
 
 
 class Shape(NamedTuple):
-    """Sizes of a record's parts in bytes. A header value of size -1 is null."""
+    """The sizes of a record's parts, in bytes. A header value size of -1 means a null value."""
 
     key: int
     value: int
@@ -47,6 +47,7 @@ async def measure(given: Mapping[str, str], acks: str, topic: str, count: int, s
     group = f"test-group-{Clock().now().wall_ms}"
     reading = {"group.id": group, "enable.auto.commit": "false", "auto.offset.reset": "latest"}
     writing = {"linger.ms": "0", "max.block.ms": str(_LONG_MAX), "acks": acks}
+
     async with (
         administrator(given) as cluster,
         consumer({**given, **reading}, f"consumer-{group}-1", ()) as reader,
@@ -56,18 +57,20 @@ async def measure(given: Mapping[str, str], acks: str, topic: str, count: int, s
         reader.assign(positions)
         for name, offset in positions.items():
             reader.seek(name, offset)
-        taken_ms = []
+
+        latencies_ms = []
         for index in range(count):
-            taken_ms.append(await _round_trip(writer, reader, topic, shape, positions))
+            latencies_ms.append(await _round_trip(writer, reader, topic, shape, positions))
             if index % _PROGRESS_EVERY == 0:
-                sys.stdout.write(f"{index}\t{taken_ms[-1]}\n")
-        _report(taken_ms)
+                sys.stdout.write(f"{index}\t{latencies_ms[-1]}\n")
+
+        _report(latencies_ms)
         read = {name: CommittedOffset(offset) for name, offset in positions.items()}
         await cluster.call(commit_offsets(group, read))
 
 
 async def _ends(cluster: Cluster, topic: str) -> dict[TopicPartition, int]:
-    """Return the log end offsets of the topic, which is created if needed."""
+    """Return the topic's log end offsets, creating the topic first if necessary."""
     if topic not in {listed.name for listed in await cluster.call(list_topics())}:
         sys.stdout.write(
             f'Topic "{topic}" does not exist. Will create topic with 1 partition(s) and replication factor '
@@ -78,17 +81,18 @@ async def _ends(cluster: Cluster, topic: str) -> dict[TopicPartition, int]:
         except ApiError as error:
             sys.stdout.write(f"Creation of topic {topic} failed\n")
             raise runtime_failure(execution_failure(error)) from error
+
     names = [TopicPartition(topic, index) for index in await _partitions(cluster, topic)]
-    found = (await find_offsets(cluster, dict.fromkeys(names, LATEST))).complete()
-    return {name: found[name].offset for name in names}
+    results = (await find_offsets(cluster, dict.fromkeys(names, LATEST))).complete()
+    return {name: results[name].offset for name in names}
 
 
 async def _partitions(cluster: Cluster, topic: str) -> list[int]:
-    """Wait until the broker knows the topic, and return its partitions."""
+    """Wait until the topic appears in the broker's metadata, and return its partitions."""
     while True:
-        found = (await cluster.refresh([topic])).partitions_of(topic)
-        if found:
-            return list(found)
+        partitions = (await cluster.refresh([topic])).partitions_of(topic)
+        if partitions:
+            return list(partitions)
         await asyncio.sleep(cluster.settings.retry_backoff_ms / 1000)
 
 
@@ -99,24 +103,26 @@ async def _round_trip(
     shape: Shape,
     positions: dict[TopicPartition, int],
 ) -> float:
-    """Send a record, read it and return the time in ms.
+    """Send a record, read it back, and return the elapsed time in milliseconds.
 
-    Raises JavaException if it does not arrive unchanged.
+    Raises JavaException if the record doesn't arrive, or arrives altered.
     """
     sent = _record(shape)
     clock = asyncio.get_running_loop().time
-    began = clock()
+
+    start = clock()
     await writer.send(topic, sent.value, key=sent.key, headers=sent.headers)
     records = await reader.poll(timeout_ms=_TIMEOUT_MS)
     if not records:
         raise JavaException(f"poll() timed out before finding a result (timeout:[{_TIMEOUT_MS}ms])")
-    taken_ms = (clock() - began) * 1000
+    latency_ms = (clock() - start) * 1000
+
     record = records[0]
     positions[TopicPartition(topic, record.partition)] = record.offset + 1
     _check(sent, record)
     if len(records) > 1:
         raise JavaException(f"Only one result was expected during this test. We found [{len(records)}]")
-    return taken_ms
+    return latency_ms
 
 
 def _record(shape: Shape) -> _Sent:
@@ -137,16 +143,17 @@ def _check(sent: _Sent, record: RawRecord) -> None:
                 f"The message {what} read [{read.decode(errors='replace')}] did not match the message {what} "
                 f"sent [{wanted.decode()}]"
             )
+
     if len(record.headers) != len(sent.headers):
         raise JavaException("Header count mismatch between sent and received messages")
-    for was, is_ in zip(sent.headers, record.headers, strict=True):
-        if was != is_:
+    for expected, actual in zip(sent.headers, record.headers, strict=True):
+        if expected != actual:
             raise JavaException(
-                f"The message header read [{is_}] did not match the message header sent [{was}]"
+                f"The message header read [{actual}] did not match the message header sent [{expected}]"
             )
 
 
 def _report(taken_ms: list[float]) -> None:
     sys.stdout.write(f"Avg latency: {sum(taken_ms) / len(taken_ms):.4f} ms\n")
-    middle, most, nearly_all = percentiles([int(latency_ms) for latency_ms in taken_ms], 0.5, 0.99, 0.999)
-    sys.stdout.write(f"Percentiles: 50th = {middle}, 99th = {most}, 99.9th = {nearly_all}\n")
+    p50, p99, p999 = percentiles([int(latency_ms) for latency_ms in taken_ms], 0.5, 0.99, 0.999)
+    sys.stdout.write(f"Percentiles: 50th = {p50}, 99th = {p99}, 99.9th = {p999}\n")

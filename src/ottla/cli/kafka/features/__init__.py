@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-features.sh`."""
+"""Ottla's version of `kafka-features.sh`."""

@@ -1,4 +1,4 @@
-"""`ottla features`: show and change the feature levels of a cluster (kafka-features.sh)."""
+"""`ottla features`: show and change a cluster's feature levels (kafka-features.sh)."""
 
 import sys
 from argparse import Namespace
@@ -46,6 +46,7 @@ def _parser() -> ToolParser:
     commands["describe"].add_argument(
         "--node-id", type=int32, help="The node to ask. Default: any broker or controller."
     )
+
     for verb in ("upgrade", "downgrade"):
         commands[verb].add_argument(
             "--metadata", help=f"(DEPRECATED) The level to {verb} the metadata to, such as 3.3-IV3."
@@ -58,6 +59,7 @@ def _parser() -> ToolParser:
     commands["disable"].add_argument(
         "--feature", action="append", default=[], help="A feature flag to disable."
     )
+
     for verb in ("downgrade", "disable"):
         commands[verb].add_argument(
             "--unsafe", action="store_true", help="Proceed even if it may destroy metadata forever."
@@ -66,6 +68,7 @@ def _parser() -> ToolParser:
         commands[verb].add_argument(
             "--dry-run", action="store_true", help="Validate the change, but do not perform it."
         )
+
     commands["version-mapping"].add_argument(
         "--release-version", help="3.3-IV3 or later. Default: the latest stable one."
     )
@@ -73,38 +76,38 @@ def _parser() -> ToolParser:
     return parser
 
 
-def _execute(parser: ToolParser, given: Namespace) -> int:
+def _execute(parser: ToolParser, args: Namespace) -> int:
     from ottla.cli.kafka.features.tables import dependency_lines, mapping_lines
 
-    if given.command == "version-mapping":
-        sys.stdout.writelines(f"{line}\n" for line in mapping_lines(given.release_version))
+    if args.command == "version-mapping":
+        sys.stdout.writelines(f"{line}\n" for line in mapping_lines(args.release_version))
         return 0
-    if given.command == "feature-dependencies":
-        for feature in given.feature:
+    if args.command == "feature-dependencies":
+        for feature in args.feature:
             sys.stdout.writelines(f"{line}\n" for line in dependency_lines(feature))
         return 0
-    return _run_action(parser, given)
+    return _run_action(parser, args)
 
 
-def _run_action(parser: ToolParser, given: Namespace) -> int:
+def _run_action(parser: ToolParser, args: Namespace) -> int:
     from ottla.cli.kafka.features.report import describe
     from ottla.cli.kafka.features.update import update
     from ottla.cli.shared.client_properties import read_properties
     from ottla.cli.shared.cluster_connection import with_admin
 
-    config = given.command_config
+    config = args.command_config
     properties = {} if config is None else read_properties(config)
-    controllers = given.bootstrap_controller
-    bootstrap = given.bootstrap_server if controllers is None else controllers
+    controllers = args.bootstrap_controller
+    bootstrap = args.bootstrap_server if controllers is None else controllers
     if bootstrap is None:
         parser.error("You must specify either --bootstrap-controller or --bootstrap-server.")
 
     async def run_action(cluster: Cluster) -> int:
-        if given.command != "describe":
-            await update(cluster, given)
+        if args.command != "describe":
+            await update(cluster, args)
             return 0
         try:
-            await describe(cluster, given.node_id)
+            await describe(cluster, args.node_id)
         except (ApiError, CallTimedOut, UnsupportedVersion) as error:
             raise execution_failure(error) from error
         return 0

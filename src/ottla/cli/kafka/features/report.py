@@ -1,4 +1,4 @@
-"""`kafka-features describe`."""
+"""Implements `kafka-features describe`."""
 
 import sys
 
@@ -12,6 +12,7 @@ async def describe(cluster: Cluster, node: int | None) -> None:
     """Print the features as reported by `node`, or by any node if it is None."""
     if node is not None and node < 0:
         raise IllegalArgument(f"Invalid node id {node}: must be non-negative.")
+
     features = await cluster.call(describe_features(node))
     epoch = "-" if features.epoch is None else features.epoch
     for name, (low, high) in sorted(features.supported.items()):

@@ -1,4 +1,4 @@
-"""Default feature levels of releases, and their dependencies, as `kafka-features` prints them."""
+"""Formats each release's default feature levels, and feature dependencies, for `kafka-features`."""
 
 from collections.abc import Iterator
 
@@ -14,7 +14,10 @@ _METADATA = metadata_version.FEATURE
 
 
 def mapping_lines(release: str | None) -> list[str]:
-    """Return the output of `version-mapping` for a release, or for the latest. Raises JavaException."""
+    """Return the `version-mapping` output for a release, or for the latest release if it is None.
+
+    Raises JavaException if the release is unknown.
+    """
     try:
         return list(version_mapping(release))
     except StorageError as error:
@@ -22,13 +25,13 @@ def mapping_lines(release: str | None) -> list[str]:
 
 
 def default_levels(release: str) -> dict[str, int]:
-    """Return the default level of every feature in a release. Raises JavaException."""
+    """Return each feature's default level in a release, raising JavaException if the release is unknown."""
     pairs = (line.partition("=") for line in mapping_lines(release))
     return {feature: int(level.split()[0]) for feature, _, level in pairs}
 
 
 def dependency_lines(argument: str) -> Iterator[str]:
-    """Yield the output of `feature-dependencies` for `feature=level`. Raises JavaException."""
+    """Yield the `feature-dependencies` output for `feature=level`, raising JavaException if it is invalid."""
     feature, level = name_and_level(argument)
     if feature != _METADATA and feature in SUPPORTED and level not in SUPPORTED[feature]:
         raise JavaException(f"No feature:{feature} with feature level {level}")
@@ -45,7 +48,7 @@ def shown_level(feature: str, level: int) -> str:
 
 
 def name_and_level(argument: str) -> tuple[str, int]:
-    """Parse `feature=level`. Raises JavaException."""
+    """Parse `feature=level`, raising JavaException if it is malformed."""
     name, equals, level = argument.partition("=")
     if not equals:
         raise JavaException(f"Can't parse feature=level string {argument}: equals sign not found.")

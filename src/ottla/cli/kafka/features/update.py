@@ -1,4 +1,4 @@
-"""`kafka-features upgrade`, `downgrade` and `disable`."""
+"""Implements the `upgrade`, `downgrade` and `disable` subcommands of `kafka-features`."""
 
 import sys
 from argparse import Namespace
@@ -18,13 +18,15 @@ Outcome = Mapping[str, ApiError | CallTimedOut | UnsupportedVersion | None]
 
 
 async def update(cluster: Cluster, given: Namespace) -> None:
-    """Change feature levels and print the results. Raises JavaException for invalid or refused levels."""
+    """Change feature levels and print the results. Raises JavaException if any is invalid or rejected."""
     levels = _levels(given)
     if not levels:
         raise JavaException(f"You must specify at least one feature to {given.command}")
+
     outcome = await _outcome(cluster, given, levels)
     for feature in sorted(levels):
         sys.stdout.write(_result_text(given, feature, levels[feature], outcome[feature]))
+
     failed = sum(error is not None for error in outcome.values())
     if failed:
         raise JavaException(f"{failed} out of {len(levels)} operation(s) failed.")
@@ -50,6 +52,7 @@ def _levels(given: Namespace) -> dict[str, int]:
     features = given.feature
     if given.command == "disable":
         return _distinct([(feature, 0) for feature in features])
+
     release = given.release_version
     metadata = given.metadata
     if release is not None:
@@ -57,6 +60,7 @@ def _levels(given: Namespace) -> dict[str, int]:
             raise JavaException("Can not specify `release-version` with other feature flags.")
         levels = default_levels(release)
         return levels if given.command != "upgrade" else {feature: at for feature, at in levels.items() if at}
+
     first = []
     if metadata is not None:
         sys.stdout.write(" `metadata` flag is deprecated and may be removed in a future release.\n")

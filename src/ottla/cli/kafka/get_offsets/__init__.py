@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-get-offsets.sh`."""
+"""Ottla's version of `kafka-get-offsets.sh`."""

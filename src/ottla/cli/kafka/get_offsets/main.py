@@ -1,4 +1,4 @@
-"""`ottla get-offsets`: show offsets of partitions, by time (kafka-get-offsets.sh)."""
+"""`ottla get-offsets`: look up partition offsets by time (kafka-get-offsets.sh)."""
 
 import sys
 from typing import Final
@@ -50,7 +50,7 @@ def _run(arguments: list[str]) -> int:
     from ottla.cli.shared.cluster_connection import with_admin
 
     options = _options(arguments)
-    at = _timestamp(options.text("time") or "latest")
+    timestamp = _timestamp(options.text("time") or "latest")
     wanted = partition_filter(
         options.text("topic-partitions"), options.text("topic"), options.text("partitions")
     )
@@ -58,7 +58,9 @@ def _run(arguments: list[str]) -> int:
     properties = {**({} if config is None else read_properties(config)), "client.id": "GetOffsetShell"}
 
     async def run_action(cluster: Cluster) -> int:
-        await report_offsets(cluster, wanted, at, exclude_internal=options.has("exclude-internal-topics"))
+        await report_offsets(
+            cluster, wanted, timestamp, exclude_internal=options.has("exclude-internal-topics")
+        )
         return 0
 
     return with_admin(options.text("bootstrap-server") or "", properties, run_action)
@@ -68,27 +70,29 @@ def _options(arguments: list[str]) -> Options:
     usage = Usage(__file__)
     if not arguments:
         usage.end(_ABOUT)
+
     try:
         options = usage.parse(arguments)
     except OptionFailure as failure:
         raise TerseFailure(str(failure)) from None
+
     usage.help_or_version(options, arguments, _ABOUT)
     usage.require(options, "bootstrap-server")
-    fault = bootstrap_error(options.text("bootstrap-server") or "")
-    if fault is not None:
-        usage.end(fault)
+    error = bootstrap_error(options.text("bootstrap-server") or "")
+    if error is not None:
+        usage.end(error)
     if options.has("topic-partitions") and (options.has("topic") or options.has("partitions")):
         raise TerseFailure("--topic-partitions cannot be used with --topic or --partitions")
     return options
 
 
 def _timestamp(text: str) -> int:
-    """Parse a timestamp: a name like `latest`, or a number. Raises TerseFailure."""
+    """Parse a timestamp given as a number or as a name such as `latest`. Raises TerseFailure if invalid."""
     if text in _TIMES:
         return _TIMES[text]
     if not is_number(text, LONG):
-        known = " / ".join(f"{value} or {word}" for word, value in _TIMES.items())
+        choices = " / ".join(f"{value} or {word}" for word, value in _TIMES.items())
         raise TerseFailure(
-            f"Malformed time argument {text}. Please use {known}, or a specified long format timestamp"
+            f"Malformed time argument {text}. Please use {choices}, or a specified long format timestamp"
         )
     return int(text)

@@ -1,4 +1,4 @@
-"""Selects partitions by `topic:partition` patterns, or by a regular expression and a list of numbers."""
+"""Selects partitions using `topic:partition` patterns, or a topic regex and a list of partitions."""
 
 import re
 from collections.abc import Callable
@@ -14,7 +14,7 @@ _RULE: Final = re.compile(r"([^:,]*)(?::(?:([0-9]*)|(?:([0-9]*)-([0-9]*))))?")
 
 
 class Rule(NamedTuple):
-    """A pattern for topics, and a condition for partition numbers."""
+    """A topic pattern, combined with a condition on the partition number."""
 
     topics: IncludeList
     has_partition: Callable[[int], bool]
@@ -41,10 +41,11 @@ class PartitionFilter(NamedTuple):
 def partition_filter(rules: str | None, topic: str | None, partitions: str | None) -> PartitionFilter:
     """Create a filter from `--topic-partitions`, or from `--topic` and `--partitions`.
 
-    Raises JavaException.
+    Raises JavaException if any of them is invalid.
     """
     if rules is not None:
         return PartitionFilter([_rule(text) for text in split(rules, ",")])
+
     wanted = _numbers(partitions or "")
     return PartitionFilter(
         [
@@ -66,12 +67,13 @@ def _numbers(text: str) -> set[int]:
 
 
 def _rule(text: str) -> Rule:
-    found = _RULE.fullmatch(text)
-    if found is None:
+    match = _RULE.fullmatch(text)
+    if match is None:
         raise runtime_failure(TerseFailure(f"Invalid rule specification: {text}"))
-    topics = IncludeList(found[1] or ".*")
-    if found[2]:
-        return Rule(topics, number(found[2]).__eq__)
-    lowest = number(found[3]) if found[3] else 0
-    end = number(found[4]) if found[4] else None
+
+    topics = IncludeList(match[1] or ".*")
+    if match[2]:
+        return Rule(topics, number(match[2]).__eq__)
+    lowest = number(match[3]) if match[3] else 0
+    end = number(match[4]) if match[4] else None
     return Rule(topics, lambda partition: lowest <= partition and (end is None or partition < end))

@@ -1,4 +1,4 @@
-"""Prints the offsets of partitions."""
+"""Prints the offsets that `kafka-get-offsets` looks up."""
 
 import sys
 
@@ -18,15 +18,20 @@ _NO_SUCH_OFFSET = -1
 async def report_offsets(
     cluster: Cluster, wanted: PartitionFilter, timestamp: int, *, exclude_internal: bool
 ) -> None:
-    """Print the offsets of all matching partitions at `timestamp`. Raises JavaException."""
+    """Print each matching partition's offset at `timestamp`.
+
+    Raises JavaException if the topics can't be listed, or if no partition matches.
+    """
     try:
         partitions = await _matching(cluster, wanted, exclude_internal=exclude_internal)
     except (ApiError, CallTimedOut) as error:
         raise execution_failure(error) from error
     if not partitions:
         raise TerseFailure("Could not match any topic-partitions with the specified filters")
+
     found, missing = await find_offsets(cluster, dict.fromkeys(partitions, timestamp))
     log_refusals("ListOffsets", cluster.settings.client_id, found)
+
     for topic_partition in sorted(partitions, key=str):
         result = found.get(topic_partition)
         if result is None:

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-groups.sh`."""
+"""Ottla's version of `kafka-groups.sh`."""

@@ -37,11 +37,13 @@ def _options(arguments: list[str]) -> Options:
         options = usage.parse(arguments)
     except OptionFailure as failure:
         usage.end(str(failure))
+
     usage.help_or_version(options, arguments, _ABOUT)
     if not options.has("list"):
         usage.end("Command must include exactly one action: --list.")
     if options.has("group-type") and GroupType.parse(options.text("group-type") or "") is GroupType.UNKNOWN:
         raise IllegalArgument("--group-type must be a valid group type.")
+
     usage.exclude(options, "consumer", "group-type", "protocol", "share", "streams")
     usage.exclude(options, "share", "consumer", "group-type", "protocol", "streams")
     usage.exclude(options, "streams", "consumer", "group-type", "protocol", "share")

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-jmx.sh`."""
+"""Ottla's stand-in for `kafka-jmx.sh`."""

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-leader-election.sh`."""
+"""Ottla's version of `kafka-leader-election.sh`."""

@@ -1,4 +1,4 @@
-"""`ottla leader-election`: elect leaders of partitions (kafka-leader-election.sh)."""
+"""`ottla leader-election`: elect partition leaders (kafka-leader-election.sh)."""
 
 import sys
 
@@ -17,7 +17,7 @@ _ABOUT = (
     "This tool attempts to elect a new leader for a set of topic partitions. The type of elections supported "
     "are preferred replicas and unclean replicas."
 )
-_WHICH = ("topic", "all-topic-partitions", "path-to-json-file")
+_PARTITION_OPTIONS = ("topic", "all-topic-partitions", "path-to-json-file")
 _TIMEOUTS = {"default.api.timeout.ms": "30000", "request.timeout.ms": "15000"}
 
 
@@ -39,9 +39,10 @@ def _check(usage: Usage, options: Options) -> None:
     missing = [name for name in ("bootstrap-server", "election-type") if not options.has(name)]
     if missing:
         raise JavaException(f"Missing required option(s): {', '.join(missing)}", COMMAND)
+
     usage.exclude(options, "admin.config", "command-config")
-    if sum(options.has(name) for name in _WHICH) != 1:
-        text = f"One and only one of the following options is required: {', '.join(_WHICH)}"
+    if sum(options.has(name) for name in _PARTITION_OPTIONS) != 1:
+        text = f"One and only one of the following options is required: {', '.join(_PARTITION_OPTIONS)}"
         raise JavaException(text, COMMAND)
     if options.has("topic") and not options.has("partition"):
         raise JavaException("Missing required option(s): partition", COMMAND)
@@ -56,6 +57,7 @@ def _elect(options: Options) -> int:
 
     kind = ElectionType[options.choice("election-type") or ""]
     partitions = _partitions(options)
+
     if options.has("admin.config"):
         sys.stdout.write(
             "Option --admin.config has been deprecated and will be removed in a future version. "
@@ -72,12 +74,13 @@ def _elect(options: Options) -> int:
 
 
 def _partitions(options: Options) -> list[TopicPartition] | None:
-    """Return the partitions in the command line, or None for all."""
+    """Return the partitions named on the command line, or None to select all partitions."""
     path = options.text("path-to-json-file")
     if path is not None:
         from ottla.cli.kafka.leader_election.partitions_file import read_partitions
 
         return read_partitions(path)
+
     topic = options.text("topic")
     partition = options.number("partition")
     return None if topic is None or partition is None else [TopicPartition(topic, partition)]

@@ -1,4 +1,4 @@
-"""Reads the JSON file with partitions for an election."""
+"""Reads the JSON file that lists the partitions for a leader election."""
 
 from typing import Any
 
@@ -9,30 +9,33 @@ from ottla.protocol.ids import TopicPartition
 
 
 def read_partitions(path: str) -> list[TopicPartition]:
-    """Return the partitions in the file. Raises JavaException."""
+    """Return the partitions listed in the file, raising JavaException if it is unreadable or invalid."""
     try:
         text = values.file_text(path)
     except JavaException as failure:
         raise runtime_failure(failure) from failure
+
     try:
-        whole = values.first_value(text)
+        document = values.first_value(text)
     except ValueError:
         raise JavaException("Replica election data is empty", values.OPERATION) from None
+
     try:
-        found = _partitions(whole)
+        partitions = _partitions(document)
     except JavaException as failure:
         if failure.thrown == values.MAPPING:
             raise runtime_failure(failure) from failure
         raise
-    twice = [str(name) for name in hash_order(found, partition_hash) if found.count(name) > 1]
-    if twice:
-        text = f"Replica election data contains duplicate partitions: [{', '.join(twice)}]"
+
+    duplicates = [str(name) for name in hash_order(partitions, partition_hash) if partitions.count(name) > 1]
+    if duplicates:
+        text = f"Replica election data contains duplicate partitions: [{', '.join(duplicates)}]"
         raise JavaException(text, values.OPERATION)
-    return found
+    return partitions
 
 
-def _partitions(whole: Any) -> list[TopicPartition]:
-    top = values.part(dict, whole)
+def _partitions(document: Any) -> list[TopicPartition]:
+    top = values.part(dict, document)
     if "partitions" not in top:
         raise JavaException('Replica election data is missing "partitions" field', values.OPERATION)
     return [

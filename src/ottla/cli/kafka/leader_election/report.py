@@ -23,9 +23,11 @@ async def elect(cluster: Cluster, kind: ElectionType, partitions: Sequence[Topic
     elected = [name for name, error in results.items() if error is None]
     if elected:
         _print_line(f"Successfully completed leader election ({kind.name}) for partitions {_listed(elected)}")
+
     needless = [name for name, error in results.items() if error and _is_needless(error)]
     if needless:
         _print_line(f"Valid replica already elected for partitions {_listed(needless)}")
+
     failed = {name: error for name, error in results.items() if error and not _is_needless(error)}
     if failed:
         failure = JavaException(f"{len(failed)} replica(s) could not be elected", COMMAND)

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-log-dirs.sh`."""
+"""Ottla's version of `kafka-log-dirs.sh`."""

@@ -1,4 +1,4 @@
-"""`ottla log-dirs`: show the log directories of brokers and the sizes of their logs (kafka-log-dirs.sh)."""
+"""`ottla log-dirs`: show each broker's log directories and log sizes (kafka-log-dirs.sh)."""
 
 import sys
 from collections.abc import Iterable
@@ -56,27 +56,28 @@ async def _describe(cluster: Cluster, topics: list[str], wanted: set[int]) -> No
     from ottla.client.core.admin.cluster import describe_cluster
     from ottla.client.core.admin.log_dirs import describe_log_dirs
 
-    known = {node.id for node in (await cluster.call(describe_cluster())).nodes}
-    if not wanted <= known:
+    existing = {node.id for node in (await cluster.call(describe_cluster())).nodes}
+    if not wanted <= existing:
         sys.stderr.write(
-            f"ERROR: The given brokers do not exist from --broker-list: {_listed(wanted - known)}. "
-            f"Current existent brokers: {_listed(known)}\n"
+            f"ERROR: The given brokers do not exist from --broker-list: {_listed(wanted - existing)}. "
+            f"Current existent brokers: {_listed(existing)}\n"
         )
         raise ToolExit(1)
+
     sys.stdout.write("Querying brokers for log directories information\n")
-    brokers = sorted(wanted or known)
+    brokers = sorted(wanted or existing)
     described = await cluster.call_all(describe_log_dirs(broker) for broker in brokers)
-    found = dict(zip(brokers, described, strict=True))
-    sys.stdout.write(f"Received log directory information from brokers {_listed(found)}\n")
-    sys.stdout.write(_json(found, topics) + "\n")
+    dirs_by_broker = dict(zip(brokers, described, strict=True))
+    sys.stdout.write(f"Received log directory information from brokers {_listed(dirs_by_broker)}\n")
+    sys.stdout.write(_json(dirs_by_broker, topics) + "\n")
 
 
 def _listed(brokers: Iterable[int]) -> str:
     return ",".join(str(broker) for broker in sorted(brokers))
 
 
-def _json(found: dict[int, list[LogDir]], topics: list[str]) -> str:
-    """Return the JSON document, with keys in the order of a Java HashMap as in Kafka."""
+def _json(dirs_by_broker: dict[int, list[LogDir]], topics: list[str]) -> str:
+    """Build the JSON report, ordering its keys as a Java HashMap would so that it matches Kafka's."""
     import json
 
     from ottla.cli.java.exception_names import exception_class
@@ -103,6 +104,6 @@ def _json(found: dict[int, list[LogDir]], topics: list[str]) -> str:
                 for directory in dirs
             ],
         }
-        for broker, dirs in found.items()
+        for broker, dirs in dirs_by_broker.items()
     ]
     return json.dumps({"brokers": brokers, "version": 1}, separators=(",", ":"), ensure_ascii=False)

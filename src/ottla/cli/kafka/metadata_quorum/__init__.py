@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-metadata-quorum.sh`."""
+"""Ottla's version of `kafka-metadata-quorum.sh`."""

@@ -53,6 +53,7 @@ def _parse(arguments: list[str]) -> Namespace:
     remove.add_argument("--controller-id", "-i", type=int32, required=True, help="The id of the controller.")
     remove.add_argument("--controller-directory-id", "-d", required=True, help="Its directory ID.")
     remove.add_argument("--unregister", action="store_true", help="Also unregister it after the removal.")
+
     for command in (add, remove):
         command.add_argument("--dry-run", action="store_true", help="Only print what would be done.")
     return parser.parse(with_full_command(arguments, commands.choices), help_code=0)
@@ -105,12 +106,13 @@ def _properties(given: Namespace) -> dict[str, str]:
 
 
 def _check(given: Namespace) -> None:
-    """Check rules that the parser cannot express."""
+    """Check the argument combinations that argparse can't express."""
     if given.command == "add-controller" and given.command_config is None:
         raise TerseFailure(
             "You must supply the configuration file of the controller you are adding when using "
             "add-controller."
         )
+
     if given.command != "describe":
         return
     if given.status and given.replication:

@@ -1,4 +1,4 @@
-"""`kafka-metadata-quorum describe`: prints the state of the quorum, or a table of its replicas."""
+"""Implements `kafka-metadata-quorum describe`, which prints the quorum's status or its replicas."""
 
 import sys
 import time
@@ -27,14 +27,15 @@ async def print_status(cluster: Cluster) -> None:
     described = await cluster.call(describe_cluster(CONTROLLERS if cluster.uses_controllers else BROKERS))
     quorum = await cluster.call(describe_quorum())
     leader = _leader(quorum)
-    last = min(quorum.voters, key=lambda voter: voter.log_end_offset)
+    slowest = min(quorum.voters, key=lambda voter: voter.log_end_offset)
+
     lines = {
         "ClusterId": described.id,
         "LeaderId": quorum.leader_id,
         "LeaderEpoch": quorum.leader_epoch,
         "HighWatermark": quorum.high_watermark,
-        "MaxFollowerLag": leader.log_end_offset - last.log_end_offset,
-        "MaxFollowerLagTimeMs": _lag_ms(leader, last),
+        "MaxFollowerLag": leader.log_end_offset - slowest.log_end_offset,
+        "MaxFollowerLagTimeMs": _lag_ms(leader, slowest),
         "CurrentVoters": _listed(quorum, quorum.voters),
         "CurrentObservers": _listed(quorum, quorum.observers),
     }
@@ -42,10 +43,11 @@ async def print_status(cluster: Cluster) -> None:
 
 
 async def print_replication(cluster: Cluster, *, human_readable: bool) -> None:
-    """Print a table with the leader, the other voters and the observers."""
+    """Print a table of the leader, the other voters and the observers."""
     quorum = await cluster.call(describe_quorum())
     leader = _leader(quorum)
     followers = [voter for voter in quorum.voters if voter is not leader]
+
     rows = [
         _row(leader, replica, status, human_readable=human_readable)
         for status, replicas in (
@@ -65,13 +67,13 @@ def _leader(quorum: DescribedQuorum) -> ReplicaState:
     raise JavaException("No value present", "java.util.NoSuchElementException")
 
 
-def _lag_ms(leader: ReplicaState, last: ReplicaState) -> int:
-    """Return the time in ms since the slowest voter was caught up, or -1 if unknown."""
-    if last is leader:
+def _lag_ms(leader: ReplicaState, slowest: ReplicaState) -> int:
+    """Return how many milliseconds ago the slowest voter was last caught up, or -1 if unknown."""
+    if slowest is leader:
         return 0
-    if leader.last_caught_up_timestamp < 0 or last.last_caught_up_timestamp < 0:
+    if leader.last_caught_up_timestamp < 0 or slowest.last_caught_up_timestamp < 0:
         return -1
-    return leader.last_caught_up_timestamp - last.last_caught_up_timestamp
+    return leader.last_caught_up_timestamp - slowest.last_caught_up_timestamp
 
 
 def _listed(quorum: DescribedQuorum, replicas: Iterable[ReplicaState]) -> str:

@@ -1,4 +1,4 @@
-"""`kafka-metadata-quorum add-controller` and `remove-controller` (KIP-853)."""
+"""Implements `kafka-metadata-quorum add-controller` and `remove-controller` (KIP-853)."""
 
 import re
 import sys
@@ -21,7 +21,10 @@ _QUESTION = "Is this a valid controller configuration file?"
 
 
 class NewController:
-    """A controller, described by its server.properties and its formatted directory. Raises TerseFailure."""
+    """A controller to add, read from its server.properties and its formatted metadata directory.
+
+    The constructor raises TerseFailure if either of them is incomplete or invalid.
+    """
 
     def __init__(self, properties: Mapping[str, str]) -> None:
         self.id = _node_id(properties)
@@ -44,17 +47,19 @@ async def add(cluster: Cluster, controller: NewController, *, dry_run: bool) -> 
 async def remove(
     cluster: Cluster, controller_id: int, directory: str, *, dry_run: bool, unregister: bool
 ) -> None:
-    """Remove a voter and, with `unregister`, also its registration."""
+    """Remove a voter from the quorum, and also unregister it if `unregister` is true."""
     if controller_id < 0:
         raise TerseFailure(f"Invalid negative --controller-id: {controller_id}")
     try:
         directory_id = uuid_argument(directory)
     except IllegalArgument as error:
         raise TerseFailure(f"Failed to parse --controller-directory-id: {error}") from None
+
     if not dry_run:
         await _remove_voter(cluster, controller_id, directory_id, unregister=unregister)
     done = "DRY RUN of removing " if dry_run else "Removed "
     sys.stdout.write(f"{done}KRaft controller {controller_id} with directory id {uuid_text(directory_id)}\n")
+
     if unregister:
         if not dry_run:
             await _unregister(cluster, controller_id)
@@ -109,26 +114,28 @@ def _metadata_directory(properties: Mapping[str, str]) -> Path:
 
 def _directory_id(directory: Path) -> Uuid:
     try:
-        found = parse_meta_properties((directory / META_PROPERTIES_FILE).read_bytes())
+        meta = parse_meta_properties((directory / META_PROPERTIES_FILE).read_bytes())
     except OSError:
         raise TerseFailure(f"Unable to read meta.properties from {directory}") from None
-    if found.directory_id is None:
+    if meta.directory_id is None:
         raise TerseFailure(f"No directory id found in {directory}")
-    return found.directory_id
+    return meta.directory_id
 
 
 def _endpoints(properties: Mapping[str, str]) -> list[VoterEndpoint]:
-    """Return the advertised or bound addresses of the controller listeners."""
+    """Return each controller listener's advertised address, falling back to its bind address."""
     if "controller.listener.names" not in properties:
         raise TerseFailure(f"controller.listener.names was not found. {_QUESTION}")
+
     texts = [properties.get(key, "") for key in ("listeners", "advertised.listeners")]
-    found = {
+    addresses = {
         listener.upper(): (host, int(port)) for text in texts for listener, host, port in _LISTENER(text)
     }
+
     endpoints = []
     for name in properties["controller.listener.names"].upper().split(","):
-        if name not in found:
+        if name not in addresses:
             raise TerseFailure(f"Cannot find information about controller listener name: {name}")
-        host, port = found[name]
+        host, port = addresses[name]
         endpoints.append(VoterEndpoint(name, host or "localhost", port))
     return endpoints

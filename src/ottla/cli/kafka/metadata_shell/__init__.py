@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-metadata-shell.sh`."""
+"""Ottla's version of `kafka-metadata-shell.sh`."""

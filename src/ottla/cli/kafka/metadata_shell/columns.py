@@ -1,4 +1,4 @@
-"""Arranges names in columns, from top to bottom."""
+"""Arranges names in columns that read from top to bottom, as `ls` does."""
 
 from collections.abc import Iterator, Sequence
 
@@ -18,7 +18,7 @@ def in_columns(names: Sequence[str], width: int | None) -> Iterator[str]:
 
 
 def _widths(names: Sequence[str], width: int | None) -> list[int]:
-    """Return the widths for the largest number of columns that fit."""
+    """Return the column widths for the layout that fits the most columns."""
     for columns in range((width or 0) // _NARROWEST, 1, -1):
         rows = -(-len(names) // columns)
         tops = range(0, len(names), rows)

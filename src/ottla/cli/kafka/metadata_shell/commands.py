@@ -1,4 +1,4 @@
-"""The commands of the metadata shell. Some exist only in interactive mode."""
+"""The metadata shell's commands, some of which are only available in interactive mode."""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -12,13 +12,13 @@ ONE = ""
 OPTIONAL = "?"
 ANY = "*"
 SOME = "+"
-"""Number of arguments, as in argparse."""
+"""How many arguments a command takes, in argparse's notation."""
 Lines = Iterator[str]
 
 
 @dataclass(slots=True)
 class Session:
-    """The state of a shell: current directory, history, and the terminal's `width` (None in a pipe)."""
+    """The shell's state: its working directory, its history, and the terminal `width` (None in a pipe)."""
 
     root: Node
     width: int | None = None
@@ -28,7 +28,7 @@ class Session:
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """A command with its argument, if it has one."""
+    """A shell command, and a description of the argument that it takes, if any."""
 
     about: str
     run: Callable[[Session, list[str]], Lines]
@@ -44,28 +44,28 @@ class Command:
 
 
 class Exit(Exception):
-    """The user wants to leave the shell."""
+    """Raised when the user asks to leave the shell."""
 
 
 def _cat(session: Session, targets: list[str]) -> Lines:
     for target in targets:
-        found = find_entries(session.root, session.directory, target)
-        if not found:
+        matches = find_entries(session.root, session.directory, target)
+        if not matches:
             yield f"cat: {target}: No such file or directory."
-        for place in found:
-            yield place.node if isinstance(place.node, str) else f"cat: {target}: Is a directory"
+        for entry in matches:
+            yield entry.node if isinstance(entry.node, str) else f"cat: {target}: Is a directory"
 
 
 def _cd(session: Session, targets: list[str]) -> Lines:
     target = targets[0] if targets else "/"
-    found = find_entries(session.root, session.directory, target)
-    if not found:
+    matches = find_entries(session.root, session.directory, target)
+    if not matches:
         yield f"cd: {target}: no such directory."
-    for place in found:
-        if isinstance(place.node, str):
+    for entry in matches:
+        if isinstance(entry.node, str):
             yield f"cd: {target}: not a directory."
         else:
-            session.directory = place.absolute
+            session.directory = entry.absolute
 
 
 def _exit(session: Session, targets: list[str]) -> Lines:
@@ -74,11 +74,11 @@ def _exit(session: Session, targets: list[str]) -> Lines:
 
 def _find(session: Session, targets: list[str]) -> Lines:
     for target in _or_current_directory(targets):
-        found = find_entries(session.root, session.directory, target)
-        if not found:
+        matches = find_entries(session.root, session.directory, target)
+        if not matches:
             yield f"find: {target}: no such file or directory."
-        for place in found:
-            yield from _walk(target, place.node)
+        for entry in matches:
+            yield from _walk(target, entry.node)
 
 
 def _walk(path: str, node: Node) -> Lines:
@@ -90,29 +90,30 @@ def _walk(path: str, node: Node) -> Lines:
 
 def _history(session: Session, counts: list[str]) -> Lines:
     count = min(max(0, int(counts[0])), len(session.history)) if counts else len(session.history)
-    for at in range(len(session.history) - count, len(session.history)):
-        yield f"{at: 5d}  {session.history[at]}"
+    for index in range(len(session.history) - count, len(session.history)):
+        yield f"{index: 5d}  {session.history[index]}"
 
 
 def _ls(session: Session, targets: list[str]) -> Lines:
     files: list[str] = []
     directories: list[tuple[str, list[str]]] = []
     for target in _or_current_directory(targets):
-        found = find_entries(session.root, session.directory, target)
-        if not found:
+        matches = find_entries(session.root, session.directory, target)
+        if not matches:
             yield f"ls: {target}: no such file or directory."
-        for place in found:
-            if isinstance(place.node, str):
-                files.append(place.name)
+        for entry in matches:
+            if isinstance(entry.node, str):
+                files.append(entry.name)
             else:
-                directories.append((place.name, sorted(place.node())))
+                directories.append((entry.name, sorted(entry.node())))
+
     if files:
         yield from in_columns(files, session.width)
-    introduced = bool(files) or len(directories) > 1
-    for at, (name, entries) in enumerate(directories):
+    show_headings = bool(files) or len(directories) > 1
+    for index, (name, entries) in enumerate(directories):
         if entries:
-            if introduced:
-                yield f"{name}:" if at == 0 and not files else f"\n{name}:"
+            if show_headings:
+                yield f"{name}:" if index == 0 and not files else f"\n{name}:"
             yield from in_columns(entries, session.width)
 
 
@@ -122,11 +123,11 @@ def _pwd(session: Session, targets: list[str]) -> Lines:
 
 def _tree(session: Session, targets: list[str]) -> Lines:
     for target in targets:
-        found = find_entries(session.root, session.directory, target)
-        if not found:
+        matches = find_entries(session.root, session.directory, target)
+        if not matches:
             yield f"tree: {target}: No such file or directory."
-        for place in found:
-            yield from _tree_lines(place.node, "")
+        for entry in matches:
+            yield from _tree_lines(entry.node, "")
 
 
 def _tree_lines(node: Node, indent: str) -> Lines:
@@ -209,28 +210,31 @@ def execute(session: Session, words: list[str]) -> Lines:
         words = words[:-1]
     if not words:
         return
-    at_a_prompt = session.width is not None
-    known = {
-        name: candidate for name, candidate in COMMANDS.items() if at_a_prompt or not candidate.prompt_only
+
+    is_interactive = session.width is not None
+    available = {
+        name: candidate for name, candidate in COMMANDS.items() if is_interactive or not candidate.prompt_only
     }
     name, *arguments = words
-    command = known.get(name)
+    command = available.get(name)
     if command is None:
-        choices = ", ".join(f"'{choice}'" for choice in known)
+        choices = ", ".join(f"'{choice}'" for choice in available)
         yield f"invalid choice: '{name}' (choose from {choices})"
         return
-    fault = _argument_error(command, arguments)
-    if fault:
-        yield fault
+
+    error = _argument_error(command, arguments)
+    if error:
+        yield error
     else:
         yield from command.run(session, arguments)
 
 
 def _argument_error(command: Command, arguments: list[str]) -> str:
-    """Return the error in the arguments, or ""."""
+    """Return an error message if the arguments are invalid, or an empty string if they are valid."""
     for argument in arguments:
         if argument.startswith("-") and len(argument) > 1 and not argument[1:].isdecimal():
             return f"unrecognized arguments: '{argument}'"
+
     if command.accepts(len(arguments)):
         from ottla.cli.java.number import INT, is_number
 
@@ -240,6 +244,7 @@ def _argument_error(command: Command, arguments: list[str]) -> str:
                 f'(For input string: "{arguments[0]}")'
             )
         return ""
+
     if command.accepts(len(arguments) + 1):
         return "too few arguments"
     return f"unrecognized arguments: '{arguments[1 if command.argument else 0]}'"

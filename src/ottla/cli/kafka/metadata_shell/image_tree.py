@@ -1,7 +1,7 @@
-"""Presents the metadata image as directories and files, with the same names and contents as Kafka's shell.
+"""Presents the metadata image as a tree of directories and files that matches Kafka's shell.
 
-A file is a string. A directory is a function that returns its entries, so that they are created only when
-needed.
+A file is represented by a string. A directory is represented by a function that returns its entries, so that
+they are built lazily.
 """
 
 from collections.abc import Callable, Iterable
@@ -24,7 +24,7 @@ Entries = dict[str, "Node"]
 Node = Union[str, Callable[[], Entries]]  # noqa: UP007  # the alias is recursive
 
 _LOCAL: Final = {"version": KAFKA_VERSION, "commitId": "unknown"}
-"""The version of Kafka that the shell corresponds to."""
+"""The Kafka version that the shell reports."""
 _QUOTA_NAMES: Final = (("client-id", "clientId"), ("ip", "ip"), ("user", "user"))
 
 
@@ -80,13 +80,13 @@ def _features(image: MetadataImage) -> Entries:
     level = image.features.metadata_version
     name = "Optional.empty" if level is None else f"Optional[{metadata_version.NAMES[level]}]"
     others = image.features.levels.sorted_items()
-    return {"metadataVersion": name, **{f"finalized_{feature}": str(its) for feature, its in others}}
+    return {"metadataVersion": name, **{f"finalized_{feature}": str(value) for feature, value in others}}
 
 
 def _provenance(provenance: Provenance) -> str:
-    at = datetime.fromtimestamp(provenance.timestamp_ms // 1000, UTC)
+    moment = datetime.fromtimestamp(provenance.timestamp_ms // 1000, UTC)
     fraction = f".{provenance.timestamp_ms % 1000:03}".rstrip("0").rstrip(".")
-    time = f"{at:%Y-%m-%dT%H:%M:%S}{fraction}Z[UTC]"
+    time = f"{moment:%Y-%m-%dT%H:%M:%S}{fraction}Z[UTC]"
     return f"offset {provenance.offset}, epoch {provenance.epoch}, time {time}"
 
 
@@ -94,7 +94,12 @@ def _scram(image: MetadataImage) -> Entries:
     credentials = image.scram.sorted_items()
     return {
         mechanism.title: partial(
-            _entries, [(key.user, texts.scram(its)) for key, its in credentials if key.mechanism is mechanism]
+            _entries,
+            [
+                (key.user, texts.scram(credential))
+                for key, credential in credentials
+                if key.mechanism is mechanism
+            ],
         )
         for mechanism in ScramMechanism
     }
@@ -126,10 +131,10 @@ def _quotas(quotas: ClientQuotasImage) -> Entries:
 
 
 def _entity(entity: QuotaEntity) -> str:
-    """Return a name like `clientId(a)_user(b)`. Defaults of a type are left out."""
+    """Format a quota entity as, for example, `clientId(a)_user(b)`. Default entities are omitted."""
     names = dict(entity)
-    found = [(shown, names[kind]) for kind, shown in _QUOTA_NAMES if names.get(kind) is not None]
-    return "_".join(f"{shown}({_escaped(name or '')})" for shown, name in found)
+    parts = [(shown, names[kind]) for kind, shown in _QUOTA_NAMES if names.get(kind) is not None]
+    return "_".join(f"{shown}({_escaped(name or '')})" for shown, name in parts)
 
 
 def _escaped(name: str) -> str:

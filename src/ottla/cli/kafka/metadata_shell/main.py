@@ -39,6 +39,7 @@ def _show(given: Namespace) -> None:
         session = Session(tree(read_image(given.snapshot)))
         sys.stdout.writelines(f"{line}\n" for line in execute(session, given.command))
         return
+
     from ottla.cli.kafka.metadata_shell.prompt import run_prompt
 
     sys.stdout.write("Loading...\n")

@@ -1,4 +1,4 @@
-"""Help texts of the metadata shell."""
+"""Formats the metadata shell's help text and manual pages."""
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
@@ -28,6 +28,7 @@ def manual(name: str, command: "Command") -> str:
     argument = command.argument
     if not argument:
         return text
+
     shown = {
         "": argument,
         "?": f"[{argument}]",

@@ -1,4 +1,4 @@
-"""Resolves paths with the wildcards `*`, `?` and `{a,b}`. A backslash escapes a character."""
+"""Resolves paths that may contain the wildcards `*`, `?` and `{a,b}`, and backslash escapes."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -8,7 +8,7 @@ from ottla.cli.kafka.metadata_shell.image_tree import Node
 
 
 class Entry(NamedTuple):
-    """A file or directory with its path."""
+    """A file or directory, together with its path."""
 
     path: tuple[str, ...]
     node: Node
@@ -23,20 +23,20 @@ class Entry(NamedTuple):
 
 
 def find_entries(root: Node, directory: str, path: str) -> list[Entry]:
-    """Return all files and directories that match `path`, relative to `directory`, in order."""
-    whole = path if path.startswith("/") else f"{directory}/{path}"
-    return list(_matching(Entry((), root), components(whole)))
+    """Return the entries that match `path`, in sorted order. A relative path starts at `directory`."""
+    absolute = path if path.startswith("/") else f"{directory}/{path}"
+    return list(_matching(Entry((), root), components(absolute)))
 
 
 def components(path: str) -> list[str]:
-    """Split a path into names, and resolve `.` and `..`."""
-    found: list[str] = []
+    """Split a path into its components, resolving `.` and `..`."""
+    names: list[str] = []
     for name in path.split("/"):
         if name == "..":
-            del found[-1:]
+            del names[-1:]
         elif name not in ("", "."):
-            found.append(name)
-    return found
+            names.append(name)
+    return names
 
 
 def _matching(place: Entry, globs: Sequence[str]) -> Iterator[Entry]:
@@ -45,6 +45,7 @@ def _matching(place: Entry, globs: Sequence[str]) -> Iterator[Entry]:
         return
     if isinstance(place.node, str):
         return
+
     entries = place.node()
     pattern = _pattern(globs[0])
     names = [globs[0]] if pattern is None else [name for name in sorted(entries) if pattern.fullmatch(name)]
@@ -54,26 +55,27 @@ def _matching(place: Entry, globs: Sequence[str]) -> Iterator[Entry]:
 
 
 def _pattern(glob: str) -> "re.Pattern[str] | None":
-    """Convert a glob to a regular expression. Return None if it has no wildcard, or an unclosed brace."""
+    """Convert a glob to a regular expression, or return None if it has no wildcards or an unclosed brace."""
     parts = []
-    groups = 0
-    wild = False
-    signs = iter(glob)
-    for sign in signs:
-        if sign == "\\":
-            parts.append(re.escape(next(signs, sign)))
-        elif sign == "{":
-            groups = groups + 1
-            wild = True
+    depth = 0
+    has_wildcard = False
+    chars = iter(glob)
+    for char in chars:
+        if char == "\\":
+            parts.append(re.escape(next(chars, char)))
+        elif char == "{":
+            depth = depth + 1
+            has_wildcard = True
             parts.append("(?:")
-        elif sign == "}" and groups:
-            groups -= 1
+        elif char == "}" and depth:
+            depth -= 1
             parts.append(")")
-        elif sign == "," and groups:
+        elif char == "," and depth:
             parts.append("|")
         else:
-            wild = wild or sign in "*?"
-            parts.append({"*": ".*", "?": "."}.get(sign) or re.escape(sign))
-        if groups > 1:
+            has_wildcard = has_wildcard or char in "*?"
+            parts.append({"*": ".*", "?": "."}.get(char) or re.escape(char))
+        if depth > 1:
             return None
-    return re.compile("".join(parts)) if wild and not groups else None
+
+    return re.compile("".join(parts)) if has_wildcard and not depth else None

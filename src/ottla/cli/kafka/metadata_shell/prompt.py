@@ -1,4 +1,4 @@
-"""The interactive mode of the metadata shell, with editing, history and completion in a terminal."""
+"""The metadata shell's interactive mode, with line editing, history and tab completion."""
 
 import sys
 from collections.abc import Iterator
@@ -12,12 +12,13 @@ _PROMPT = ">> "
 
 
 def run_prompt(root: Node) -> None:
-    """Read and run commands until the user leaves."""
+    """Read and run commands until the user exits."""
     lines: list[str] = []
     width = get_terminal_size().columns if sys.stdout.isatty() else 0
     session = Session(root, width, history=lines)
     if sys.stdin.isatty():
         _edit_lines(session)
+
     sys.stdout.write("[ Kafka Metadata Shell ]\n")
     while True:
         try:
@@ -33,34 +34,35 @@ def run_prompt(root: Node) -> None:
 
 
 def split_words(line: str) -> list[str]:
-    """Split a line at blanks that are not quoted or escaped."""
+    """Split a line into words at whitespace that isn't quoted or escaped."""
     words = [""]
     quote = ""
-    signs = iter(line)
-    for sign in signs:
-        if sign == "\\":
-            words[-1] += next(signs, "")
+    chars = iter(line)
+    for char in chars:
+        if char == "\\":
+            words[-1] += next(chars, "")
         elif quote:
-            quote, words[-1] = ("", words[-1]) if sign == quote else (quote, words[-1] + sign)
-        elif sign in "'\"":
-            quote = sign
-        elif sign.isspace():
+            quote, words[-1] = ("", words[-1]) if char == quote else (quote, words[-1] + char)
+        elif char in "'\"":
+            quote = char
+        elif char.isspace():
             words += [""] if words[-1] else []
         else:
-            words[-1] += sign
+            words[-1] += char
     return words
 
 
 def completions(session: Session, words: list[str]) -> Iterator[str]:
-    """Yield completions for the last of `words`."""
-    *before, begun = words
+    """Yield the possible completions for the last word in `words`."""
+    *before, prefix = words
     if not before or before[0] == "man":
-        yield from (name for name in COMMANDS if name.startswith(begun))
+        yield from (name for name in COMMANDS if name.startswith(prefix))
         return
-    head, slash, last = begun.rpartition("/")
-    for place in find_entries(session.root, session.directory, head + slash or "."):
-        if not isinstance(place.node, str):
-            for name, child in sorted(place.node().items()):
+
+    head, slash, last = prefix.rpartition("/")
+    for entry in find_entries(session.root, session.directory, head + slash or "."):
+        if not isinstance(entry.node, str):
+            for name, child in sorted(entry.node().items()):
                 if name.startswith(last):
                     yield head + slash + name + ("" if isinstance(child, str) else "/")
 
@@ -69,9 +71,9 @@ def _edit_lines(session: Session) -> None:
     import readline
 
     def complete(text: str, state: int) -> str | None:
-        begun = readline.get_line_buffer()[: readline.get_endidx()]
-        found = list(completions(session, split_words(begun)))
-        return found[state] if state < len(found) else None
+        typed = readline.get_line_buffer()[: readline.get_endidx()]
+        candidates = list(completions(session, split_words(typed)))
+        return candidates[state] if state < len(candidates) else None
 
     readline.set_completer_delims(" ")
     readline.set_completer(complete)

@@ -1,4 +1,4 @@
-"""Loads the metadata image from a snapshot or a segment of the metadata log."""
+"""Loads a metadata image from a snapshot or from a metadata log segment."""
 
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
 from ottla.cli.shared.log_line import log
@@ -21,25 +21,32 @@ _KNOWN = {
     ConfigResourceType.GROUP: GROUP,
     ConfigResourceType.CLIENT_METRICS: CLIENT_METRICS,
 }
-"""Known configuration keys. Kafka ignores unknown ones, except for brokers."""
+"""The known configuration keys for each resource type. Kafka ignores unknown keys, except on brokers."""
 
 
 def read_image(path: str) -> MetadataImage:
-    """Return the image. Raises JavaException, and ReplayError for invalid records."""
+    """Build the metadata image from the records in a file.
+
+    Raises:
+        JavaException: If the file can't be read.
+        ReplayError: If a record is invalid.
+    """
     file = SegmentFile(path, _UNLIMITED)
     loader = MetadataLoader()
     for position, header in file.batches():
-        found = list(records(file.buffer, position, header))
+        batch_records = list(records(file.buffer, position, header))
         if header.is_control:
-            for record in found:
+            for record in batch_records:
                 kind = control_type(record)
                 if kind is not ControlType.LEADER_CHANGE:
                     text = f"Ignoring control record with type {kind.name} at offset {record.offset}"
                     log("ERROR", text, _LOGGER)
             continue
-        messages = [decode_metadata_record(record.value or b"")[0] for record in found]
+
+        messages = [decode_metadata_record(record.value or b"")[0] for record in batch_records]
         messages = [_without_unknown_key(message) for message in messages]
         loader.load_batch(messages, header.base_offset, header.leader_epoch, header.max_timestamp)
+
     loader.publish()
     return loader.image
 

@@ -1,4 +1,4 @@
-"""Formats brokers, partitions, ACLs and other parts of the image like Kafka's shell."""
+"""Formats brokers, partitions, ACLs and other parts of the image the way Kafka's shell does."""
 
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -92,7 +92,7 @@ def scram(it: ScramCredential) -> str:
 
 
 def token(it: DelegationToken) -> str:
-    """Format a token. The unbalanced brackets are the same in Kafka."""
+    """Format a token. The unbalanced brackets are deliberate, because they match Kafka's output."""
     return (
         f"DelegationTokenDatatokenId={it.token_id}(owner={it.owner}(tokenRequester={it.requester}"
         f"(renewers={' '.join(it.renewers)}, issueTimestamp={it.issue_ms}, maxTimestamp={it.max_ms}), "

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-producer-perf-test.sh`."""
+"""Ottla's version of `kafka-producer-perf-test.sh`."""

@@ -1,4 +1,4 @@
-"""Statistics of a producer in Kafka's format, per interval and in total. Times in milliseconds."""
+"""Collects producer statistics per interval and overall, in Kafka's format. Times are in milliseconds."""
 
 import sys
 from collections.abc import Callable, Sequence
@@ -10,7 +10,7 @@ _SAMPLES_MAX = 500_000
 
 @dataclass(slots=True)
 class _Totals:
-    """Totals of the records since `began`."""
+    """Running totals for the records sent since `began`."""
 
     began: int
     count: int = 0
@@ -25,7 +25,7 @@ class _Totals:
         self.longest_ms = max(self.longest_ms, latency_ms)
 
     def rates(self, now: int) -> tuple[float, float]:
-        """Return records and MiB per second. The time is at least one millisecond."""
+        """Return the records and MiB sent per second, counting at least one millisecond as elapsed."""
         elapsed_s = max(1, now - self.began) / 1000
         return self.count / elapsed_s, self.size / elapsed_s / _MIB
 
@@ -34,7 +34,7 @@ class _Totals:
 
 
 class Latencies:
-    """Latencies of records. With `steady`, only the records after the warm-up count."""
+    """Tracks record latencies. With `steady`, it covers only the records sent after the warm-up."""
 
     def __init__(
         self, expected: int, interval_ms: int, clock: Callable[[], int], *, steady: bool = False
@@ -47,13 +47,14 @@ class Latencies:
         self._whole = _Totals(clock())
         self._window = _Totals(clock())
         self.silent = False
-        """Whether to skip the report of each interval, because another instance prints it."""
+        """Whether to skip the per-interval reports, because another instance is printing them."""
 
     def record(self, latency_ms: int, size: int) -> None:
         if self._whole.count % self._every == 0:
             self._samples.append(latency_ms)
         self._whole.add(latency_ms, size)
         self._window.add(latency_ms, size)
+
         now = self._clock()
         if now - self._window.began >= self._interval_ms:
             self._report_window(now)
@@ -63,11 +64,11 @@ class Latencies:
         """Print the totals."""
         span = self._whole
         per_s, mib_per_s = span.rates(self._clock())
-        middle, most, nearly_all, all_ = percentiles(self._samples, 0.5, 0.95, 0.99, 0.999)
+        p50, p95, p99, p999 = percentiles(self._samples, 0.5, 0.95, 0.99, 0.999)
         sys.stdout.write(
             f"{span.count}{' steady state' if self._steady else ''} records sent, {per_s:f} records/sec "
             f"({mib_per_s:.2f} MB/sec), {span.average_ms(2)} ms avg latency, {span.longest_ms:.2f} ms max "
-            f"latency, {middle} ms 50th, {most} ms 95th, {nearly_all} ms 99th, {all_} ms 99.9th.\n"
+            f"latency, {p50} ms 50th, {p95} ms 95th, {p99} ms 99th, {p999} ms 99.9th.\n"
         )
 
     def _report_window(self, now: int) -> None:
@@ -84,6 +85,6 @@ class Latencies:
 
 
 def percentiles(samples: Sequence[int], *shares: float) -> list[int]:
-    """Return the percentiles of `samples` (`shares` like 0.95), or 0 without samples."""
+    """Return the percentiles given by `shares` (such as 0.95), or zeros if there are no samples."""
     ordered = sorted(samples) or [0]
     return [ordered[min(int(share * len(ordered)), len(ordered) - 1)] for share in shares]

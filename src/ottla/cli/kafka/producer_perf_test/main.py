@@ -24,7 +24,7 @@ _SOURCES: Final = (
     "producer.config",
     "command-config",
 )
-_TOGETHER: Final = (("command-property", "producer-props"), ("command-config", "producer.config"))
+_RENAMED: Final = (("command-property", "producer-props"), ("command-config", "producer.config"))
 _TRANSACTION_MS: Final = 3_000
 
 
@@ -35,6 +35,7 @@ def run(arguments: list[str]) -> int:
     if not arguments:
         parser.print_help()
         return 0
+
     try:
         given = parser.parse(arguments)
         _check(parser, given)
@@ -86,6 +87,7 @@ def _parser() -> ToolParser:
     add("--record-key-range", type=int32, help="Keys are integers from 0 up to this number (exclusive).")
     add("--random-seed", type=int64, default=0, help="The seed of random keys and payloads. Default: 0.")
     add("--payload-delimiter", help="The delimiter of the payloads in --payload-file. Default: a newline.")
+
     add = parser.add_mutually_exclusive_group(required=True).add_argument
     add("--record-size", type=int32, help="Record size in bytes.")
     add("--payload-file", help="A UTF-8 file with payloads, of which each record gets a random one.")
@@ -102,12 +104,14 @@ def _check(parser: ToolParser, given: Namespace) -> None:
             "--num-records."
         )
     _check_positive(parser, given, "record-size")
+
     if not any(_value(given, name) is not None for name in _SOURCES):
         *most, last = (f"--{name}" for name in _SOURCES)
         parser.error(f"At least one of {', '.join(most)} or {last} must be specified.")
-    for new, old in _TOGETHER:
+    for new, old in _RENAMED:
         if _value(given, new) is not None and _value(given, old) is not None:
             parser.error(f"--{new} and --{old} cannot be specified together.")
+
     _check_positive(parser, given, "transaction-duration-ms")
     _check_positive(parser, given, "reporting-interval")
     _check_keys(parser, given)
@@ -163,13 +167,17 @@ def _test(given: Namespace) -> "PerfTestOptions":
 
 
 def _transaction_ms(given: Namespace, properties: dict[str, str]) -> int | None:
-    """Return how long each transaction lasts, or None without transactions. Completes `properties`."""
+    """Return how long each transaction should last, or None if transactions are disabled.
+
+    If the options ask for transactions, this also sets `transactional.id` in `properties`.
+    """
     duration_ms = given.transaction_duration_ms
     transactional_id = given.transactional_id
     if transactional_id is not None:
         properties["transactional.id"] = transactional_id
     elif duration_ms is not None:
         properties.setdefault("transactional.id", f"performance-producer-{uuid_text(SystemEntropy().uuid())}")
+
     if "transactional.id" not in properties:
         return None
     return duration_ms or _TRANSACTION_MS
@@ -193,16 +201,19 @@ def _properties(given: Namespace) -> dict[str, str]:
     if given.producer_props:
         _warn("producer-props", "command-property")
         words = given.producer_props
+
     config = given.command_config
     if given.producer_config is not None:
         _warn("producer.config", "command-config")
         config = given.producer_config
+
     properties = {} if config is None else read_properties(config)
     for word in words:
         pieces = word.split("=")
         if len(pieces) != 2 or not pieces[1]:
             raise IllegalArgument(f"Invalid property: {word}")
         properties[pieces[0]] = pieces[1]
+
     bootstrap = given.bootstrap_server
     return properties if bootstrap is None else properties | {"bootstrap.servers": bootstrap}
 

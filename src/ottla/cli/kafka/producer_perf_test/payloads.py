@@ -1,4 +1,4 @@
-"""Generates keys and values of test records."""
+"""Generates the keys and values for test records."""
 
 import os
 import sys
@@ -13,7 +13,7 @@ _LETTERS = bytes(65 + value % 26 for value in range(256))
 
 
 def random_letters(size: int, entropy: Callable[[int], bytes] = os.urandom) -> Iterator[bytes]:
-    """Generate values of random capital letters."""
+    """Generate values made of random capital letters."""
     while True:
         yield entropy(size).translate(_LETTERS)
 
@@ -24,7 +24,11 @@ def numbers() -> Iterator[bytes]:
 
 
 def keys(distribution: str, key_range: int, random: Random) -> Iterator[bytes | None]:
-    """Generate None (`none`), or numbers below `key_range` in order (`range`) or at random (`random`)."""
+    """Generate record keys according to `distribution`.
+
+    `none` gives null keys. `range` cycles through the numbers below `key_range`, and `random` picks from them
+    at random.
+    """
     if distribution == "none":
         return repeat(None)
     if distribution == "range":
@@ -33,7 +37,10 @@ def keys(distribution: str, key_range: int, random: Random) -> Iterator[bytes | 
 
 
 def chosen_from(path: str, delimiter: str, random: Random) -> Iterator[bytes]:
-    """Generate values by choosing delimited parts of a file at random. Raises IllegalArgument."""
+    """Generate values by picking at random from the delimited payloads in a file.
+
+    Raises IllegalArgument if the file is empty or can't be read.
+    """
     sys.stdout.write(f"Reading payloads from: {os.path.abspath(path)}\n")
     try:
         text = read_text(path)
@@ -41,6 +48,7 @@ def chosen_from(path: str, delimiter: str, random: Random) -> Iterator[bytes]:
         text = ""
     if not text:
         raise IllegalArgument("File does not exist or empty file provided.")
+
     payloads = [part.encode() for part in text.removesuffix(delimiter).split(delimiter)]
     sys.stdout.write(f"Number of records read: {len(payloads)}\n")
     return (random.choice(payloads) for _ in repeat(None))

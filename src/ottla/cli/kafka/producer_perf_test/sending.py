@@ -1,4 +1,4 @@
-"""Measures the throughput and latency of a producer."""
+"""Measures a producer's throughput and latency."""
 
 import asyncio
 import sys
@@ -16,7 +16,7 @@ from ottla.server.runtime.loop.clock import Clock
 
 
 class PerfTestOptions(NamedTuple):
-    """Parameters of the test."""
+    """The parameters for a performance test."""
 
     topic: str
     records: int
@@ -27,7 +27,7 @@ class PerfTestOptions(NamedTuple):
     keys: Iterator[bytes | None]
     properties: dict[str, str]
     transaction_ms: int | None = None
-    """Duration of each transaction. None to send without transactions."""
+    """How long each transaction lasts, or None to send without transactions."""
 
 
 async def measure(test: PerfTestOptions) -> None:
@@ -37,13 +37,13 @@ async def measure(test: PerfTestOptions) -> None:
                 f"Warmup first {test.warmup} records. Steady state results will print after the complete "
                 "test summary.\n"
             )
-        found = await _send_all(client, test)
-    for latencies in found:
+        stats = await _send_all(client, test)
+    for latencies in stats:
         latencies.report()
 
 
 class _Transactions:
-    """Consecutive transactions that each last `duration_ms`."""
+    """Runs a series of back-to-back transactions that each last `duration_ms`."""
 
     def __init__(self, client: Producer, duration_ms: int) -> None:
         self._client = client
@@ -51,13 +51,13 @@ class _Transactions:
         self._began_ms: int | None = None
 
     def begin(self, now_ms: int) -> None:
-        """Begin a transaction if none is open."""
+        """Begin a transaction, unless one is already open."""
         if self._began_ms is None:
             self._client.begin_transaction()
             self._began_ms = now_ms
 
-    async def commit_at(self, now_ms: int) -> None:
-        """Commit if the transaction is old enough."""
+    async def commit_if_due(self, now_ms: int) -> None:
+        """Commit the open transaction if it has lasted for `duration_ms`."""
         if self._began_ms is not None and now_ms - self._began_ms >= self._duration_ms:
             await self.commit()
 
@@ -68,42 +68,50 @@ class _Transactions:
 
 
 async def _send_all(client: Producer, test: PerfTestOptions) -> list[Latencies]:
-    """Send all records. Return the overall latencies, and the latencies after any warm-up."""
+    """Send all the records, and return their latencies.
+
+    The first item covers the whole test. If there is a warm-up, a second item covers the steady state.
+    """
     clock = Clock().mono_ms
     throttle = Throttle(test.rate, asyncio.get_running_loop().time)
-    found = [Latencies(test.records, test.interval_ms, clock)]
+    stats = [Latencies(test.records, test.interval_ms, clock)]
     transactions = None if test.transaction_ms is None else _Transactions(client, test.transaction_ms)
+
     for index in range(test.records):
         if test.warmup and index == test.warmup:
-            found[0].silent = True
-            found.append(Latencies(test.records - index, test.interval_ms, clock, steady=True))
+            stats[0].silent = True
+            stats.append(Latencies(test.records - index, test.interval_ms, clock, steady=True))
+
         payload = next(test.payloads)
         key = next(test.keys)
-        began = clock()
+        start_ms = clock()
         if transactions is not None:
-            transactions.begin(began)
-        record_latency = partial(_record_latency, tuple(found), clock, began, len(payload))
+            transactions.begin(start_ms)
+
+        record_latency = partial(_record_latency, tuple(stats), clock, start_ms, len(payload))
         try:
             await client.enqueue(test.topic, payload, key=key, on_delivery=record_latency)
         except ApiError as error:
             sys.stderr.write(stack_trace(error))
+
         if transactions is not None:
-            await transactions.commit_at(began)
+            await transactions.commit_if_due(start_ms)
         await throttle.sent(index + 1)
+
     if transactions is not None:
         await transactions.commit()
-    return found
+    return stats
 
 
 def _record_latency(
-    found: Sequence[Latencies],
+    stats: Sequence[Latencies],
     clock: Callable[[], int],
-    began: int,
+    start_ms: int,
     size: int,
     result: RecordMetadata | ApiError,
 ) -> None:
     if isinstance(result, ApiError):
         sys.stderr.write(stack_trace(result))
         return
-    for latencies in found:
-        latencies.record(clock() - began, size)
+    for latencies in stats:
+        latencies.record(clock() - start_ms, size)

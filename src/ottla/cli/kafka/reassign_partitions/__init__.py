@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-reassign-partitions.sh`."""
+"""Ottla's version of `kafka-reassign-partitions.sh`."""

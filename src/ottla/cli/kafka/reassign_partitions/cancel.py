@@ -1,4 +1,4 @@
-"""`--cancel`: cancels reassignments in progress."""
+"""Implements `--cancel`, which cancels reassignments that are in progress."""
 
 import sys
 
@@ -17,25 +17,25 @@ _TIMEOUT_MS = 10_000
 
 async def cancel(cluster: Cluster, options: Options) -> None:
     plan = read_plan(options.text("reassignment-json-file") or "")
-    under_way = await cluster.call(list_reassignments(list(plan.partitions)))
-    moving = [
-        name for name, reassignment in under_way.items() if reassignment.adding or reassignment.removing
-    ]
+    ongoing = await cluster.call(list_reassignments(list(plan.partitions)))
+    moving = [name for name, reassignment in ongoing.items() if reassignment.adding or reassignment.removing]
     if moving:
         await _cancel(cluster, moving)
     else:
         sys.stdout.write("None of the specified partition reassignments are active.\n")
-    found = await find_directories(cluster, plan.directories)
-    back = {
+
+    located = await find_directories(cluster, plan.directories)
+    moves_back = {
         replica: directories.current
-        for replica, directories in found.items()
+        for replica, directories in located.items()
         if directories.current is not None and directories.future is not None
     }
-    if back:
+    if moves_back:
         timeout_ms = options.number("timeout")
-        await move(cluster, back, _TIMEOUT_MS if timeout_ms is None else timeout_ms)
+        await move(cluster, moves_back, _TIMEOUT_MS if timeout_ms is None else timeout_ms)
     else:
         sys.stdout.write("None of the specified partition moves are active.")
+
     if not options.has("preserve-throttles"):
         await clear_throttles(cluster, plan.targets)
 

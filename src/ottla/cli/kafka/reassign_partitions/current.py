@@ -1,4 +1,4 @@
-"""Gets the current replicas and log directories of partitions."""
+"""Looks up partitions' current replicas and log directories."""
 
 from collections.abc import Iterable, Mapping
 
@@ -15,8 +15,8 @@ Placement = dict[TopicPartition, tuple[int, ...]]
 
 
 async def replicas_of_topics(cluster: Cluster, topics: Iterable[str]) -> Placement:
-    """Return the replicas of all partitions of `topics`. Raises ApiError if a topic does not exist."""
-    found: Placement = {}
+    """Return the replicas for every partition in `topics`. Raises ApiError if a topic doesn't exist."""
+    placement: Placement = {}
     for topic in dict.fromkeys(topics):
         try:
             described = await described_topics(cluster, [topic])
@@ -24,22 +24,22 @@ async def replicas_of_topics(cluster: Cluster, topics: Iterable[str]) -> Placeme
             if error.code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
                 raise ApiError(error.code, f"Topic {topic} not found.") from None
             raise
-        found |= {
+        placement |= {
             TopicPartition(topic, partition.partition): partition.replicas
             for partition in described[0].partitions
         }
-    return found
+    return placement
 
 
 async def replicas_of(cluster: Cluster, partitions: Iterable[TopicPartition]) -> Placement:
-    """Return the replicas of `partitions`. Raises ApiError if one does not exist."""
+    """Return each partition's replicas. Raises ApiError if any of the partitions doesn't exist."""
     wanted = list(partitions)
-    found = await replicas_of_topics(cluster, [topic_partition.topic for topic_partition in wanted])
-    missing = [str(topic_partition) for topic_partition in wanted if topic_partition not in found]
+    placement = await replicas_of_topics(cluster, [topic_partition.topic for topic_partition in wanted])
+    missing = [str(topic_partition) for topic_partition in wanted if topic_partition not in placement]
     if missing:
         text = f"Unable to find partition: {', '.join(missing)}"
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
-    return {topic_partition: found[topic_partition] for topic_partition in wanted}
+    return {topic_partition: placement[topic_partition] for topic_partition in wanted}
 
 
 async def living_brokers(cluster: Cluster) -> dict[int, NodeAddress]:
@@ -49,7 +49,7 @@ async def living_brokers(cluster: Cluster) -> dict[int, NodeAddress]:
 async def directories_of(
     cluster: Cluster, placement: Mapping[TopicPartition, Iterable[int]]
 ) -> dict[TopicPartitionReplica, str]:
-    """Return the log directory of each replica on a running broker."""
+    """Return the log directory of each replica whose broker is running."""
     living = await living_brokers(cluster)
     replicas = [
         TopicPartitionReplica(broker, name)
@@ -57,5 +57,5 @@ async def directories_of(
         for broker in brokers
         if broker in living
     ]
-    found = await find_directories(cluster, replicas)
-    return {replica: dirs.current for replica, dirs in found.items() if dirs.current is not None}
+    located = await find_directories(cluster, replicas)
+    return {replica: dirs.current for replica, dirs in located.items() if dirs.current is not None}

@@ -1,4 +1,4 @@
-"""`--execute`: starts reassignments."""
+"""Implements `--execute`, which starts reassignments."""
 
 import sys
 from collections.abc import Iterable
@@ -28,16 +28,18 @@ async def execute(cluster: Cluster, options: Options) -> None:
     plan = read_plan(options.text("reassignment-json-file") or "")
     check_executable(plan)
     targets = plan.partitions
-    under_way = await cluster.call(list_reassignments(None))
-    if under_way and not options.has("additional"):
+    ongoing = await cluster.call(list_reassignments(None))
+    if ongoing and not options.has("additional"):
         raise TerseFailure(_BUSY)
     await _check_brokers(cluster, {broker for replicas in targets.values() for broker in replicas})
+
     current = await replicas_of(cluster, targets)
     sys.stdout.write(
         "Current partition replica assignment\n\n"
         f"{plan_text(current, await directories_of(cluster, current))}\n\n"
         "Save this to use as the --reassignment-json-file option during rollback\n"
     )
+
     rate = _number(options, "throttle", _UNLIMITED)
     directory_rate = _number(options, "replica-alter-log-dirs-throttle", _UNLIMITED)
     if rate >= 0 or directory_rate >= 0:
@@ -46,9 +48,10 @@ async def execute(cluster: Cluster, options: Options) -> None:
             "throttle is removed.\n"
         )
     if rate >= 0:
-        await throttle_moves(cluster, moves(under_way, targets, current), rate)
+        await throttle_moves(cluster, moves(ongoing, targets, current), rate)
     if directory_rate >= 0:
         await throttle_directory_moves(cluster, plan.directories, directory_rate)
+
     allowed = not options.has("disallow-replication-factor-change")
     results = await cluster.call(alter_reassignments(targets, allow_factor_change=allowed))
     errors = {name: error for name, error in results.items() if error is not None}
@@ -56,6 +59,7 @@ async def execute(cluster: Cluster, options: Options) -> None:
         raise TerseFailure(f"Error reassigning partition(s):\n{reason_lines(errors)}")
     plural = "" if len(targets) == 1 else "s"
     sys.stdout.write(f"Successfully started partition reassignment{plural} for {listed(targets)}\n")
+
     if plan.directories:
         await move(cluster, plan.directories, _number(options, "timeout", _TIMEOUT_MS))
 
@@ -68,5 +72,5 @@ async def _check_brokers(cluster: Cluster, wanted: Iterable[int]) -> None:
 
 
 def _number(options: Options, name: str, default: int) -> int:
-    given = options.number(name)
-    return default if given is None else given
+    value = options.number(name)
+    return default if value is None else value

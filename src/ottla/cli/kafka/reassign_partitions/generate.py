@@ -1,4 +1,4 @@
-"""`--generate`: proposes an assignment for topics, by the same rules as the controller."""
+"""Implements `--generate`, which proposes an assignment using the controller's placement rules."""
 
 import sys
 from collections.abc import Sequence
@@ -26,6 +26,7 @@ async def generate(cluster: Cluster, options: Options) -> None:
     _check_distinct("Broker list", brokers)
     topics = read_topics(options.text("topics-to-move-json-file") or "")
     _check_distinct("List of topics to reassign", topics)
+
     current = await replicas_of_topics(cluster, topics)
     directories = await directories_of(cluster, current)
     usable = await _usable_brokers(cluster, brokers, racks=not options.has("disable-rack-aware"))
@@ -33,14 +34,15 @@ async def generate(cluster: Cluster, options: Options) -> None:
         proposed = _proposal(current, usable)
     except ApiError as refusal:
         raise JavaException(str(refusal), thrown_class(refusal)) from None
+
     sys.stdout.write(f"Current partition replica assignment\n{plan_text(current, directories)}\n\n")
     sys.stdout.write(f"Proposed partition reassignment configuration\n{plan_text(proposed, {})}\n")
 
 
 def _check_distinct(what: str, given: Sequence[object]) -> None:
-    twice = list(dict.fromkeys(str(broker_id) for broker_id in given if given.count(broker_id) > 1))
-    if twice:
-        raise JavaException(f"{what} contains duplicate entries: [{', '.join(twice)}]", COMMAND)
+    duplicates = list(dict.fromkeys(str(broker_id) for broker_id in given if given.count(broker_id) > 1))
+    if duplicates:
+        raise JavaException(f"{what} contains duplicate entries: [{', '.join(duplicates)}]", COMMAND)
 
 
 async def _usable_brokers(cluster: Cluster, wanted: list[int], *, racks: bool) -> list[UsableBroker]:
@@ -57,7 +59,7 @@ async def _usable_brokers(cluster: Cluster, wanted: list[int], *, racks: bool) -
 
 
 def _proposal(current: Placement, usable: list[UsableBroker]) -> Placement:
-    """Return a new assignment. Each topic keeps the replication factor of its first partition."""
+    """Propose a new assignment, in which each topic keeps its first partition's replication factor."""
     factors = {
         topic_partition.topic: len(current[topic_partition])
         for topic_partition in sorted(current, reverse=True)

@@ -27,7 +27,7 @@ _REQUIRED: Final = {
     "cancel": (_PLAN,),
     "list": (),
 }
-"""Required options of each action."""
+"""The options that each action requires."""
 _ACTIONS: Final = tuple(_REQUIRED)
 _PERMITTED: Final = {
     "generate": ("disable-rack-aware",),
@@ -42,7 +42,7 @@ _PERMITTED: Final = {
     "cancel": ("preserve-throttles", "timeout"),
     "list": (),
 }
-_OF_CONTROLLERS: Final = ("cancel", "list")
+_CONTROLLER_ACTIONS: Final = ("cancel", "list")
 
 
 def run(arguments: list[str]) -> int:
@@ -73,10 +73,12 @@ def _action(usage: Usage, options: Options) -> str:
         usage.end("Please don't specify both --bootstrap-server and --bootstrap-controller")
     if not options.has("bootstrap-server") and not options.has("bootstrap-controller"):
         usage.end("Please specify either --bootstrap-server or --bootstrap-controller")
+
     action = actions[0]
     usage.require(options, *_REQUIRED[action])
+
     permitted = {action, "bootstrap-server", "command-config", *_REQUIRED[action], *_PERMITTED[action]}
-    if action in _OF_CONTROLLERS:
+    if action in _CONTROLLER_ACTIONS:
         permitted.add("bootstrap-controller")
     for name, _ in options.given:
         if name not in permitted:

@@ -1,4 +1,4 @@
-"""Messages that several actions share."""
+"""Formatting helpers for the messages that several actions print."""
 
 from collections.abc import Iterable, Mapping
 

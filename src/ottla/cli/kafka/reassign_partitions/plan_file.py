@@ -1,4 +1,4 @@
-"""Reads and writes the JSON files of `kafka-reassign-partitions`."""
+"""Reads and writes the JSON files that `kafka-reassign-partitions` uses."""
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
@@ -13,7 +13,7 @@ ANY_DIRECTORY = "any"
 
 
 class TopicPartitionReplica(NamedTuple):
-    """A replica of a partition. Sorts in the same order as in Kafka."""
+    """One replica of a partition. Instances sort in the same order as they do in Kafka."""
 
     broker: int
     partition: TopicPartition
@@ -23,10 +23,10 @@ class TopicPartitionReplica(NamedTuple):
 
 
 class Plan(NamedTuple):
-    """The new replicas of partitions, and the log directories that are given for some of them."""
+    """A reassignment plan: each partition's new replicas, and any log directories chosen for them."""
 
     targets: list[tuple[TopicPartition, list[int]]]
-    """Each partition with its new replicas, in the order of the file. Duplicates are kept."""
+    """Each partition and its new replicas, in file order, including any duplicates."""
     directories: dict[TopicPartitionReplica, str]
 
     @property
@@ -35,13 +35,14 @@ class Plan(NamedTuple):
 
 
 def read_plan(path: str) -> Plan:
-    """Read the plan in a JSON file. Raises JavaException."""
+    """Read a plan from a JSON file, raising JavaException if it is unreadable or invalid."""
     text = values.file_text(path)
     try:
-        whole = values.first_value(text)
+        document = values.first_value(text)
     except ValueError as error:
         raise JavaException(str(error), values.OPERATION) from None
-    top = values.part(dict, whole)
+
+    top = values.part(dict, document)
     values.check_version(top)
     plan = Plan([], {})
     for entry in values.part(list, top.get("partitions", [])):
@@ -61,6 +62,7 @@ def _add(entry: dict[str, Any], plan: Plan) -> None:
             f"[{', '.join(directories)}] for partition {name}",
             values.COMMAND,
         )
+
     plan.targets.append((name, replicas))
     for broker, directory in zip(replicas, directories, strict=True):
         if directory != ANY_DIRECTORY:
@@ -68,17 +70,20 @@ def _add(entry: dict[str, Any], plan: Plan) -> None:
 
 
 def check_executable(plan: Plan) -> None:
-    """Raise JavaException for an invalid plan."""
+    """Raise JavaException if the plan is empty, or has an empty replica list or duplicate entries."""
     if not plan.targets:
         raise JavaException("Partition reassignment list cannot be empty", values.COMMAND)
     if not all(replicas for _, replicas in plan.targets):
         raise JavaException("Partition replica list cannot be empty", values.COMMAND)
+
     names = [name for name, _ in plan.targets]
-    twice = hash_order((name for name in names if names.count(name) > 1), partition_hash)
-    if twice:
+    duplicates = hash_order((name for name in names if names.count(name) > 1), partition_hash)
+    if duplicates:
         raise JavaException(
-            f"Partition reassignment contains duplicate topic partitions: {_joined(twice)}", values.COMMAND
+            f"Partition reassignment contains duplicate topic partitions: {_joined(duplicates)}",
+            values.COMMAND,
         )
+
     repeated = [
         f"{name} contains multiple entries for {_joined(brokers)}"
         for name, replicas in plan.targets
@@ -92,7 +97,7 @@ def check_executable(plan: Plan) -> None:
 
 
 def read_topics(path: str) -> list[str]:
-    """Return the topics in the file for `--generate`. Raises JavaException."""
+    """Read the topics for `--generate` from a JSON file, raising JavaException if it is invalid."""
     top = values.part(dict, values.value_of(values.file_text(path)))
     values.check_version(top)
     return [
@@ -104,7 +109,7 @@ def read_topics(path: str) -> list[str]:
 def plan_text(
     partitions: Mapping[TopicPartition, Sequence[int]], directories: Mapping[TopicPartitionReplica, str]
 ) -> str:
-    """Return a plan as JSON."""
+    """Format a plan as JSON."""
     entries = [
         {
             "topic": topic_partition.topic,
@@ -117,8 +122,8 @@ def plan_text(
         }
         for topic_partition in sorted(partitions)
     ]
-    whole = {"version": 1, "partitions": entries}
-    return json.dumps(whole, separators=(",", ":"), ensure_ascii=False)
+    document = {"version": 1, "partitions": entries}
+    return json.dumps(document, separators=(",", ":"), ensure_ascii=False)
 
 
 def _joined(names: Iterable[object]) -> str:

@@ -1,4 +1,4 @@
-"""Sets and removes the replication throttles during reassignments (KIP-73)."""
+"""Sets and removes the replication throttles for reassignments (KIP-73)."""
 
 import sys
 from collections.abc import Iterable, Mapping, Sequence
@@ -19,7 +19,7 @@ _REPLICAS: Final = ("leader.replication.throttled.replicas", "follower.replicati
 
 
 class Move(NamedTuple):
-    """The source and destination brokers of a partition's reassignment."""
+    """The source and destination brokers in a partition's reassignment."""
 
     sources: frozenset[int]
     destinations: frozenset[int]
@@ -33,38 +33,45 @@ def moves(
     targets: Mapping[TopicPartition, Sequence[int]],
     current: Mapping[TopicPartition, Sequence[int]],
 ) -> Moves:
-    """Return the moves in progress, together with the moves that `targets` requires."""
-    found = {
+    """Return the moves already in progress, combined with the new moves that `targets` requires."""
+    all_moves = {
         name: Move(
             frozenset(reassignment.replicas) - frozenset(reassignment.adding), frozenset(reassignment.adding)
         )
         for name, reassignment in under_way.items()
     }
+
     for name, replicas in targets.items():
-        sources = found[name].sources if name in found else frozenset(current[name])
-        found[name] = Move(sources, frozenset(replicas) - sources)
-    return found
+        sources = all_moves[name].sources if name in all_moves else frozenset(current[name])
+        all_moves[name] = Move(sources, frozenset(replicas) - sources)
+    return all_moves
 
 
 async def throttle_moves(cluster: Cluster, moving: Moves, rate: int) -> None:
     alterations = []
     for topic in {topic_partition.topic: None for topic_partition in moving}:
-        of_topic = {
+        topic_moves = {
             topic_partition.partition: move
             for topic_partition, move in moving.items()
             if topic_partition.topic == topic
         }
         lists = (
-            _words((index, broker) for index, move in of_topic.items() for broker in move.sources),
-            _words((index, broker) for index, move in of_topic.items() for broker in move.destinations),
+            _format_replicas(
+                (index, broker) for index, move in topic_moves.items() for broker in move.sources
+            ),
+            _format_replicas(
+                (index, broker) for index, move in topic_moves.items() for broker in move.destinations
+            ),
         )
         throttled = dict(zip(_REPLICAS, lists, strict=True))
         alterations.append(alter_configs(ConfigResource(ConfigResourceType.TOPIC, topic), throttled, ()))
+
     brokers = sorted(
         {broker_id for move in moving.values() for broker_id in move.sources | move.destinations}
     )
     rates = dict.fromkeys(_RATES, str(rate))
     alterations += [alter_configs(_broker(broker), rates, ()) for broker in brokers]
+
     await cluster.call_all(alterations)
     sys.stdout.write(f"The inter-broker throttle limit was set to {rate} B/s\n")
 
@@ -80,16 +87,21 @@ async def throttle_directory_moves(
 
 
 async def clear_throttles(cluster: Cluster, targets: Sequence[tuple[TopicPartition, Sequence[int]]]) -> None:
-    """Remove the throttles of all brokers, because the source brokers of finished moves are unknown."""
+    """Remove the throttles from the plan's topics and from every broker.
+
+    All brokers are cleared because, once a move has finished, its source brokers are no longer known.
+    """
     named = {broker for _, replicas in targets for broker in replicas}
     brokers = sorted(named | set(await living_brokers(cluster)))
     sys.stdout.write(
         f"Clearing broker-level throttles on broker{'' if len(brokers) == 1 else 's'} "
         f"{','.join(str(broker) for broker in brokers)}\n"
     )
+
     topics = hash_order(topic_partition.topic for topic_partition, _ in targets)
     plural = "" if len(topics) == 1 else "s"
     sys.stdout.write(f"Clearing topic-level throttles on topic{plural} {','.join(topics)}\n")
+
     await cluster.call_all(
         [
             *(alter_configs(_broker(broker), {}, [*_RATES, _DIRECTORY_RATE]) for broker in brokers),
@@ -101,8 +113,8 @@ async def clear_throttles(cluster: Cluster, targets: Sequence[tuple[TopicPartiti
     )
 
 
-def _words(replicas: Iterable[tuple[int, int]]) -> str:
-    """Return `PARTITION:BROKER,…`, sorted as text."""
+def _format_replicas(replicas: Iterable[tuple[int, int]]) -> str:
+    """Format replicas as `PARTITION:BROKER,…`, sorted as strings."""
     return ",".join(sorted(f"{partition}:{broker}" for partition, broker in replicas))
 
 

@@ -1,4 +1,7 @@
-"""`--verify` and `--list`: print the progress of reassignments, and remove the throttles at the end."""
+"""Implements `--verify` and `--list`, which report the progress of reassignments.
+
+Once all reassignments have finished, `--verify` also removes their throttles.
+"""
 
 import sys
 from collections.abc import Sequence
@@ -16,25 +19,27 @@ from ottla.protocol.ids import TopicPartition
 
 async def verify(cluster: Cluster, options: Options) -> None:
     plan = read_plan(options.text("reassignment-json-file") or "")
-    over = await _verify_partitions(cluster, plan)
+    is_finished = await _verify_partitions(cluster, plan)
+
     directories = await find_directories(cluster, plan.directories)
     lines = [
         state_text(replica, plan.directories[replica], directories[replica])
         for replica in sorted(plan.directories)
     ]
     sys.stdout.write("\n".join(lines) + "\n")
+
     moving = any(location.future is not None for location in directories.values())
-    if over and not moving and not options.has("preserve-throttles"):
+    if is_finished and not moving and not options.has("preserve-throttles"):
         await clear_throttles(cluster, plan.targets)
 
 
 async def _verify_partitions(cluster: Cluster, plan: Plan) -> bool:
-    """Print the state of the partitions. Return whether the cluster has no reassignments in progress."""
-    under_way = await cluster.call(list_reassignments(None))
+    """Print each partition's status, and return whether all the cluster's reassignments have finished."""
+    ongoing = await cluster.call(list_reassignments(None))
     targets = plan.partitions
     lines = ["Status of partition reassignment:"]
     for name in sorted(targets):
-        if name in under_way:
+        if name in ongoing:
             lines.append(f"Reassignment of partition {name} is still in progress.")
             continue
         current = await _replicas(cluster, name)
@@ -45,18 +50,20 @@ async def _verify_partitions(cluster: Cluster, plan: Plan) -> bool:
                 f"There is no active reassignment of partition {name}, but replica set is {_ids(current)} "
                 f"rather than {_ids(targets[name])}."
             )
+
     sys.stdout.write("\n".join(lines) + "\n")
-    return not under_way
+    return not ongoing
 
 
 async def _replicas(cluster: Cluster, topic_partition: TopicPartition) -> Sequence[int]:
-    """Return the replicas, or () if the partition does not exist."""
+    """Return a partition's replicas, or an empty tuple if the partition doesn't exist."""
     try:
         described = await described_topics(cluster, [topic_partition.topic])
     except ApiError as error:
         if error.code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
             return ()
         raise
+
     return next(
         (
             partition.replicas
@@ -68,13 +75,14 @@ async def _replicas(cluster: Cluster, topic_partition: TopicPartition) -> Sequen
 
 
 async def list_moves(cluster: Cluster) -> None:
-    under_way = await cluster.call(list_reassignments(None))
-    if not under_way:
+    ongoing = await cluster.call(list_reassignments(None))
+    if not ongoing:
         sys.stdout.write("No partition reassignments found.\n")
         return
+
     sys.stdout.write("Current partition reassignments:\n")
-    for name in sorted(under_way):
-        reassignment = under_way[name]
+    for name in sorted(ongoing):
+        reassignment = ongoing[name]
         adding = f" adding: {_ids(reassignment.adding)}." if reassignment.adding else ""
         removing = f" removing: {_ids(reassignment.removing)}." if reassignment.removing else ""
         sys.stdout.write(f"{name}: replicas: {_ids(reassignment.replicas)}.{adding}{removing}\n")

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-run-class.sh`."""
+"""Ottla's version of `kafka-run-class.sh`."""

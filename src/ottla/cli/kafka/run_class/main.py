@@ -1,4 +1,4 @@
-"""`ottla run-class`: run the tool that replaces a Java class of Kafka (kafka-run-class.sh)."""
+"""`ottla run-class`: run the tool that replaces one of Kafka's Java classes (kafka-run-class.sh)."""
 
 import os
 import subprocess
@@ -48,7 +48,7 @@ COMMANDS: Final = {
     "VerifiableProducer": "verifiable-producer",
     "VerifiableShareConsumer": "verifiable-share-consumer",
 }
-"""Commands by class name without package, because packages changed between versions."""
+"""The command that replaces each Java class. Keys omit the package, which varies between Kafka versions."""
 
 
 def run(arguments: list[str]) -> int:
@@ -56,6 +56,7 @@ def run(arguments: list[str]) -> int:
     if not words:
         sys.stdout.write(_USAGE)
         return 1
+
     command = COMMANDS.get(words[0].rpartition(".")[2])
     if command is None:
         sys.stderr.write(
@@ -63,9 +64,10 @@ def run(arguments: list[str]) -> int:
             f"Caused by: java.lang.ClassNotFoundException: {words[0]}\n"
         )
         return 1
+
     if daemon:
         require_unix("A daemon")
-        _leave_running([command, *words[1:]], service)
+        _start_daemon([command, *words[1:]], service)
         return 0
     return run_tool(command, words[1:])
 
@@ -83,8 +85,8 @@ def _service_options(arguments: list[str]) -> tuple[bool, str, list[str]]:
     return daemon, service, words
 
 
-def _leave_running(command: list[str], service: str) -> None:
-    """Run a command in the background. Its output is written to $LOG_DIR or ./logs."""
+def _start_daemon(command: list[str], service: str) -> None:
+    """Run a command in the background, writing its output to a file in $LOG_DIR or ./logs."""
     directory = Path(os.environ.get("LOG_DIR", "logs"))
     directory.mkdir(parents=True, exist_ok=True)
     with (directory / f"{service}.out").open("wb") as output:

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-server-start.sh`."""
+"""Ottla's version of `kafka-server-start.sh`."""

@@ -10,7 +10,7 @@ USAGE = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override pr
 
 
 def run(arguments: list[str]) -> int:
-    """Return 0 after a clean shutdown, 1 if the node could not start."""
+    """Run the node. Return 0 after a clean shutdown, or 1 if it failed to start."""
     if not arguments or "--help" in arguments:
         sys.stderr.write(USAGE)
         return 1
@@ -19,6 +19,7 @@ def run(arguments: list[str]) -> int:
 
         sys.stdout.write(f"{KAFKA_VERSION} (Ottla {__version__})\n")
         return 0
+
     require_unix("A node")
     from ottla.server.node.system.garbage_collection import frozen_objects
 
@@ -40,16 +41,16 @@ def _fail(sentence: str) -> int:
 
 
 def _overrides(words: list[str]) -> list[str]:
-    """Return the values of all `--override` options. Raises ConfigException for other arguments."""
-    found = []
+    """Return the value of each `--override` option. Raises ConfigException for any other argument."""
+    overrides = []
     rest = iter(words)
     for word in rest:
         name, equals, value = word.partition("=")
         if name != "--override":
-            wrong = "is not an option" if word.startswith("-") else "is one argument too many"
-            raise ConfigException(f"{name} {wrong}. {USAGE.strip()}")
-        found.append(value if equals else next(rest, ""))
-    return found
+            problem = "is not an option" if word.startswith("-") else "is one argument too many"
+            raise ConfigException(f"{name} {problem}. {USAGE.strip()}")
+        overrides.append(value if equals else next(rest, ""))
+    return overrides
 
 
 def _start(path: str, overrides: list[str]) -> None:

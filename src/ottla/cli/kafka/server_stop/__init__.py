@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-server-stop.sh`."""
+"""Ottla's version of `kafka-server-stop.sh`."""

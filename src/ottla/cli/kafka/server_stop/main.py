@@ -26,23 +26,25 @@ _OVERRIDE = re.compile(r"--override[ =][^ ]*")
 
 
 class RunningNode(NamedTuple):
-    """Process id and arguments of a running node."""
+    """A running node's process id and command-line arguments."""
 
     pid: int
     arguments: str
 
 
 def run(arguments: list[str]) -> int:
-    """Return 0 if a node was asked to stop, 1 if there is none."""
+    """Signal the selected nodes to stop. Return 0 on success, or 1 if no nodes could be found."""
     if "--help" in arguments or "-h" in arguments:
         sys.stdout.write(with_runnable_commands(HELP))
         return 0
+
     node_id = _option(arguments, "--node-id")
     role = _option(arguments, "--process-role")
     if node_id and role:
         sys.stdout.write(
             "When both node-id and process-role are provided, the value for node-id will take precedence\n"
         )
+
     try:
         nodes = running_nodes(_processes())
     except FileNotFoundError:
@@ -51,34 +53,36 @@ def run(arguments: list[str]) -> int:
     if not nodes:
         sys.stdout.write("No kafka server to stop\n")
         return 1
+
     chosen = nodes
     if node_id or role:
-        known = [(node, properties) for node in nodes if (properties := properties_of(node)) is not None]
-        chosen = [node for node, properties in known if _is_meant(properties, node_id, role)]
-        if not known:
+        readable = [(node, properties) for node in nodes if (properties := properties_of(node)) is not None]
+        chosen = [node for node, properties in readable if _is_selected(properties, node_id, role)]
+        if not readable:
             sys.stdout.write(
                 "Can not find the configuration file in the current directory. Please make sure the kafka "
                 "stop process and the start process are called in the same directory.\n"
             )
             return 1
+
     for node in chosen:
         os.kill(node.pid, getattr(signal, f"SIG{os.environ.get('SIGNAL', 'TERM').removeprefix('SIG')}"))
     return 0
 
 
 def running_nodes(processes: str) -> list[RunningNode]:
-    """Find nodes in the output of `ps`, whose lines have process id and command."""
-    found = []
+    """Find the nodes in `ps` output, where each line holds a process id and a command."""
+    nodes = []
     for line in processes.splitlines():
         pid, _, command = line.strip().partition(" ")
         match = _NODE.search(command)
         if match is not None and pid.isdecimal():
-            found.append(RunningNode(int(pid), match["arguments"] or match["others"] or ""))
-    return found
+            nodes.append(RunningNode(int(pid), match["arguments"] or match["others"] or ""))
+    return nodes
 
 
 def properties_of(node: RunningNode) -> dict[str, str] | None:
-    """Return the properties of the node, or None if its file cannot be read."""
+    """Read a node's properties file, or return None if it can't be read."""
     for word in _OVERRIDE.sub("", node.arguments).split():
         if not word.startswith("-"):
             try:
@@ -88,7 +92,7 @@ def properties_of(node: RunningNode) -> dict[str, str] | None:
     return None
 
 
-def _is_meant(properties: dict[str, str], node_id: str | None, role: str | None) -> bool:
+def _is_selected(properties: dict[str, str], node_id: str | None, role: str | None) -> bool:
     return properties.get("node.id") == node_id if node_id else properties.get("process.roles") == role
 
 

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-share-consumer-perf-test.sh`."""
+"""Ottla's version of `kafka-share-consumer-perf-test.sh`."""

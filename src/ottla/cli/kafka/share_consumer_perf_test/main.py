@@ -38,6 +38,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     usage.require(options, "topic", "bootstrap-server")
     usage.require_one(options, "messages", "num-records")
     usage.exclude(options, "consumer.config", "command-config")
+
     for old, new in (("messages", "num-records"), ("consumer.config", "command-config")):
         if options.has(old):
             sys.stdout.write(f"Warning: --{old} is deprecated. Use --{new} instead.\n")
@@ -52,6 +53,7 @@ def _measure(options: Options) -> None:
     interval_ms = _number(options, "reporting-interval", 5_000)
     if interval_ms <= 0:
         raise IllegalArgument("Reporting interval must be greater than 0.")
+
     test = Test(
         topic=options.text("topic") or "",
         records=_number(options, "messages" if options.has("messages") else "num-records", 0),

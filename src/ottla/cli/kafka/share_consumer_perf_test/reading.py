@@ -1,4 +1,4 @@
-"""Measures the throughput of the consumers of a share group."""
+"""Measures the throughput of the consumers in a share group."""
 
 import asyncio
 import sys
@@ -17,7 +17,7 @@ Client = ShareConsumer[bytes | None, bytes | None]
 
 
 class Test(NamedTuple):
-    """Parameters of the test."""
+    """The parameters for a performance test."""
 
     topic: str
     records: int
@@ -25,16 +25,16 @@ class Test(NamedTuple):
     interval_ms: int
     consumers: int
     detailed: bool
-    """Whether to report the progress of each consumer after each interval."""
+    """Whether to report each consumer's progress at the end of every interval."""
     per_consumer: bool
-    """Whether to report the total of each consumer."""
+    """Whether to report each consumer's totals."""
     date_format: str
     properties: dict[str, str]
 
 
 @dataclass(slots=True)
-class _Read:
-    """Totals of the records of one consumer or of all."""
+class _Totals:
+    """Running totals for the records read by one consumer, or by the whole group."""
 
     records: int = 0
     size: int = 0
@@ -42,7 +42,7 @@ class _Read:
 
 async def measure(test: Test) -> None:
     clock = Clock()
-    total = _Read()
+    total = _Totals()
     async with AsyncExitStack() as stack:
         ids = _client_ids(test)
         clients = [
@@ -51,15 +51,17 @@ async def measure(test: Test) -> None:
             )
             for id_ in ids
         ]
+
         began = clock.now().wall_ms
         work = [_read(client, number, test, total, clock) for number, client in enumerate(clients, 1)]
-        of_consumers = await asyncio.gather(*work)
+        consumer_totals = await asyncio.gather(*work)
         ended = clock.now().wall_ms
+
         if test.per_consumer:
-            for number, (id_, read) in enumerate(zip(ids, of_consumers, strict=True), 1):
+            for number, (id_, read) in enumerate(zip(ids, consumer_totals, strict=True), 1):
                 sys.stdout.write(
                     f"Share consumer {number} having client id {id_} consumption metrics- "
-                    f"{_rates(test, read, _Read(), began, ended)}\n"
+                    f"{_rates(test, read, _Totals(), began, ended)}\n"
                 )
         if total.records < test.records:
             sys.stdout.write(
@@ -67,9 +69,10 @@ async def measure(test: Test) -> None:
                 f"({test.timeout_ms} ms) exceeded. You can use the --timeout option to increase the "
                 "timeout.\n"
             )
+
         for client in clients:
             await client.commit()
-        sys.stdout.write(f"{_rates(test, total, _Read(), began, ended)}\n")
+        sys.stdout.write(f"{_rates(test, total, _Totals(), began, ended)}\n")
 
 
 def _client_ids(test: Test) -> list[str]:
@@ -77,20 +80,22 @@ def _client_ids(test: Test) -> list[str]:
     return [id_] if test.consumers == 1 else [f"{id_}-{number + 1}" for number in range(test.consumers)]
 
 
-async def _read(client: Client, number: int, test: Test, total: _Read, clock: Clock) -> _Read:
+async def _read(client: Client, number: int, test: Test, total: _Totals, clock: Clock) -> _Totals:
     """Read until the group has read enough records, or this consumer times out."""
-    read = _Read()
-    reported = _Read()
+    read = _Totals()
+    reported = _Totals()
     reported_ms = arrived_ms = clock.mono_ms()
     while total.records < test.records and clock.mono_ms() - arrived_ms <= test.timeout_ms:
         records = await client.poll(timeout_ms=_POLL_MS)
         if not records:
             continue
+
         arrived_ms = clock.mono_ms()
         size = sum([size_of(record) for record in records])
         for totals in (read, total):
             totals.records += len(records)
             totals.size += size
+
         if arrived_ms - reported_ms >= test.interval_ms:
             if test.detailed:
                 now = clock.now().wall_ms
@@ -98,12 +103,12 @@ async def _read(client: Client, number: int, test: Test, total: _Read, clock: Cl
                 sys.stdout.write(f"{rates} for share consumer {number}\n")
                 sys.stdout.flush()
             reported_ms = arrived_ms
-            reported = _Read(read.records, read.size)
+            reported = _Totals(read.records, read.size)
     return read
 
 
-def _rates(test: Test, read: _Read, before: _Read, began: int, ended: int) -> str:
-    """Return the totals, and the rates since `before`. The times are in milliseconds since 1970."""
+def _rates(test: Test, read: _Totals, before: _Totals, began: int, ended: int) -> str:
+    """Format the totals, and the rates since `before`. `began` and `ended` are Unix times in ms."""
     elapsed_ms = ended - began
     return (
         f"{formatted(test.date_format, began)}, {formatted(test.date_format, ended)}, "

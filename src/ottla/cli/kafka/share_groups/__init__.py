@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-share-groups.sh`."""
+"""Ottla's version of `kafka-share-groups.sh`."""

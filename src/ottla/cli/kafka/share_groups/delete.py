@@ -1,4 +1,4 @@
-"""`kafka-share-groups --delete` and `--delete-offsets`."""
+"""Implements `kafka-share-groups --delete` and `--delete-offsets`."""
 
 import sys
 
@@ -27,13 +27,13 @@ async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> 
     listed = await groups_of_type(cluster, GroupType.SHARE, timeout_ms)
     states = {group.id: group.state for group in listed}
     groups = await chosen_groups(cluster, GroupType.SHARE, options, timeout_ms)
-    refusals = {group: _refusal(group, states.get(group)) for group in groups}
+    refusals = {group: _deletion_error(group, states.get(group)) for group in groups}
     refused = {group: refusal for group, refusal in refusals.items() if refusal is not None}
     await delete_all(cluster, "share", groups, refused, timeout_ms)
 
 
-def _refusal(group: str, state: GroupState | None) -> JavaException | None:
-    """Return why the group can't be deleted, or None."""
+def _deletion_error(group: str, state: GroupState | None) -> JavaException | None:
+    """Return an error that explains why the group can't be deleted, or None if it can be."""
     if state is None:
         return JavaException(f"Group '{group}' is not a share group.", f"{_ERRORS}.GroupIdNotFoundException")
     if state is GroupState.DEAD:
@@ -57,6 +57,7 @@ async def delete_offsets(cluster: Cluster, options: Options, timeout_ms: int) ->
             topic: "Successful" if error is None else f"Error: {message_of(error)}"
             for topic, error in errors.items()
         }
+
     width = max(15, *map(len, statuses))
     for topic, status in [("TOPIC", "STATUS"), *sorted(statuses.items())]:
         sys.stdout.write(f"\n{topic:{width}} {status}")

@@ -1,4 +1,4 @@
-"""`kafka-share-groups --describe`."""
+"""Implements `kafka-share-groups --describe`."""
 
 import sys
 from collections.abc import Sequence
@@ -25,20 +25,21 @@ Table = list[list[str]]
 
 
 async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -> None:
-    """Describe groups. Prints nothing if one of them can't be described."""
+    """Describe the chosen groups. If any group can't be described, nothing is printed."""
     ids = sorted(set(await chosen_groups(cluster, GroupType.SHARE, options, timeout_ms)))
     try:
         groups = [await cluster.call(describe_share_group(id_), timeout_ms) for id_ in ids]
     except (ApiError, CallTimedOut) as error:
         raise execution_failure(error) from error
+
     verbose = options.has("verbose")
     for group in groups:
         if options.has("members"):
-            _print_emptiness(group)
+            _print_state_note(group)
             if group.members:
                 _print(_members(group, verbose=verbose), [15, 15, 15, 15, 12, 13])
         elif options.has("state"):
-            _print_emptiness(group)
+            _print_state_note(group)
             widths = [15, 25, 15, 12, 17] if verbose else [15, 25, 15]
             _print(await _state(cluster, group, verbose=verbose), widths)
         elif len(offsets := await _offsets(cluster, group.id, timeout_ms, verbose=verbose)) == 1:
@@ -47,7 +48,7 @@ async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -
             _print(offsets, [15, 15, 10, 13, 13])
 
 
-def _print_emptiness(group: DescribedShareGroup) -> None:
+def _print_state_note(group: DescribedShareGroup) -> None:
     if group.state is GroupState.DEAD:
         sys.stdout.write(f"\nError: Share group '{group.id}' does not exist.\n")
     elif group.state is GroupState.EMPTY:
@@ -55,7 +56,7 @@ def _print_emptiness(group: DescribedShareGroup) -> None:
 
 
 def _print(table: Table, least_widths: Sequence[int]) -> None:
-    """Print a table. The last column is not padded."""
+    """Print a table, padding every column except the last."""
     padded = range(len(table[0]) - 1)
     widths = [max(least_widths[column], *(len(row[column]) for row in table)) for column in padded]
     for row in table:
@@ -99,6 +100,6 @@ def _members(group: DescribedShareGroup, *, verbose: bool) -> Table:
 
 
 def _assignment(partitions: Sequence[TopicPartition]) -> str:
-    """Format partitions like `t1:0,1;t2:0`."""
+    """Format partitions as `t1:0,1;t2:0`."""
     topics = by_topic(sorted(partitions))
     return ";".join(f"{topic}:{','.join(map(str, indexes))}" for topic, indexes in topics.items())

@@ -65,6 +65,7 @@ async def _execute(cluster: Cluster, usage: Usage, options: Options, timeout_ms:
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     usage.help_or_version(options, arguments, _ABOUT)
     usage.require(options, "bootstrap-server")
+
     if options.has("describe"):
         _check_describe(usage, options)
     if options.has("delete"):
@@ -73,6 +74,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
         usage.end("Option [delete-offsets] takes the following options: [group], [topic]")
     if options.has("reset-offsets"):
         _check_reset(usage, options)
+
     usage.exclude(options, "group", "all-groups", "list")
     usage.exclude(options, "topic", "list", "describe", "delete")
     if sum(options.has(action) for action in _ACTIONS) != 1:
@@ -105,6 +107,7 @@ def _check_reset(usage: Usage, options: Options) -> None:
         usage.end("Option [reset-offsets] takes the option: [execute] or [dry-run]")
     if not options.has("group"):
         usage.end("Option [reset-offsets] takes the option: [group]")
+
     for choices in (_SCOPES, _SCENARIOS):
         if not any(options.has(choice) for choice in choices):
             listed = ", ".join(f"[{choice}]" for choice in sorted(choices))

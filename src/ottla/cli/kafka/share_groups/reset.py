@@ -1,4 +1,4 @@
-"""`kafka-share-groups --reset-offsets`."""
+"""Implements `kafka-share-groups --reset-offsets`."""
 
 import sys
 
@@ -21,23 +21,26 @@ from ottla.protocol.errors import ApiError, ErrorCode
 
 class _ShareScenarios(Scenarios):
     async def committed_offsets(self, group: str) -> Offsets:
-        """Fetch the start offsets of partitions that the group has read."""
-        found = await self._cluster.call(fetch_share_offsets(group), self._timeout_ms)
-        return {name: offsets.start_offset for name, offsets in found.items() if offsets is not None}
+        """Fetch the start offset of each partition that the group has consumed from."""
+        fetched = await self._cluster.call(fetch_share_offsets(group), self._timeout_ms)
+        return {name: offsets.start_offset for name, offsets in fetched.items() if offsets is not None}
 
 
 async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
     group = options.text("group") or ""
     await _check_empty(cluster, group, timeout_ms)
+
     if options.has("topic"):
         partitions = await chosen_partitions(cluster, options.texts("topic"))
     else:
-        found = await cluster.call(fetch_share_offsets(group), timeout_ms)
-        partitions = list(found)
+        fetched = await cluster.call(fetch_share_offsets(group), timeout_ms)
+        partitions = list(fetched)
     await check_partitions(cluster, partitions)
+
     offsets = await _ShareScenarios(cluster, usage, options, timeout_ms).offsets(group, partitions)
     if options.has("execute"):
         await cluster.call(alter_share_offsets(group, offsets), timeout_ms)
+
     ordered = {name: offsets[name] for name in hash_order(offsets, partition_hash)}
     plan: Plan = {group: ordered} if offsets else {}
     if options.has("export"):
@@ -47,7 +50,7 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
 
 
 async def _check_empty(cluster: Cluster, group: str, timeout_ms: int) -> None:
-    """Exit if the group has members or can't be described. A missing group is accepted."""
+    """Exit if the group has members or can't be described. A group that doesn't exist counts as empty."""
     try:
         state = (await cluster.call(describe_share_group(group), timeout_ms)).state
     except ApiError as error:
@@ -58,5 +61,6 @@ async def _check_empty(cluster: Cluster, group: str, timeout_ms: int) -> None:
         if state in (GroupState.EMPTY, GroupState.DEAD):
             return
         reason = f"Share group '{group}' is not empty."
+
     sys.stderr.write(f"{reason}\n")
     raise ToolExit(1)

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-storage.sh`."""
+"""Ottla's version of `kafka-storage.sh`."""

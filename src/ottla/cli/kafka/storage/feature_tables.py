@@ -1,4 +1,4 @@
-"""Default feature levels of releases, and their dependencies (KIP-1022)."""
+"""Reports each release's default feature levels, and the dependencies between features (KIP-1022)."""
 
 from collections.abc import Iterator
 
@@ -12,29 +12,32 @@ from ottla.server.node.storage.log_directories import StorageError
 
 
 def version_mapping(release: str | None) -> Iterator[str]:
-    """Yield the output of `version-mapping`. Raises StorageError."""
+    """Yield the `version-mapping` output, raising StorageError if the release is unknown."""
     name = metadata_version.NAMES[metadata_version.LATEST_PRODUCTION] if release is None else release
     try:
         level = metadata_version.level_of(name)
     except ValueError as error:
         raise StorageError(str(error)) from None
+
     yield f"{metadata_version.FEATURE}={level} ({name})"
     for feature, default in release_levels(level).items():
         yield f"{feature}={default}"
 
 
 def dependencies(argument: str) -> Iterator[str]:
-    """Yield the output of `feature-dependencies` for `feature=level`. Raises StorageError."""
+    """Yield the `feature-dependencies` output for `feature=level`, raising StorageError if it is invalid."""
     feature, level = _feature_and_level(argument)
     if feature == metadata_version.FEATURE:
         if level not in metadata_version.NAMES:
             raise StorageError(f"Unknown metadata.version {level}")
         yield f"{feature}={level} ({metadata_version.NAMES[level]}) has no dependencies."
         return
+
     if feature not in SUPPORTED:
         raise StorageError(f"Unknown feature: {feature}")
     if level not in SUPPORTED[feature]:
         raise StorageError(f"Feature level {level} is not supported for feature {feature}")
+
     if (feature, level) != (ELR_VERSION, 1):
         yield f"{feature}={level} has no dependencies."
         return

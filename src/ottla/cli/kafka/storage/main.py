@@ -19,7 +19,7 @@ from ottla.server.runtime.loop.clock import Clock
 
 
 def run(arguments: list[str]) -> int:
-    """Return 0, or 1 for errors and problems, like Kafka's tool."""
+    """Run the tool. Like Kafka's, it returns 1 if it fails or finds a problem, and 0 otherwise."""
     try:
         return _run(_parse(arguments))
     except ToolExit as ended:
@@ -36,6 +36,7 @@ def run(arguments: list[str]) -> int:
 def _parse(arguments: list[str]) -> Namespace:
     parser = ToolParser("kafka-storage", description="The Kafka storage tool.")
     commands = parser.add_subparsers(dest="command", required=True)
+
     info = commands.add_parser("info", help="Show the state of this node's log directories.")
     format_ = commands.add_parser(
         "format", help="Prepare the log directories of this node for their first use."
@@ -43,12 +44,14 @@ def _parse(arguments: list[str]) -> Namespace:
     for command in (info, format_):
         command.add_argument("--config", "-c", required=True, help="The Kafka configuration file.")
     _add_format_options(format_)
+
     mapping = commands.add_parser("version-mapping", help="Show the levels of all features in a release.")
     mapping.add_argument("--release-version", "-r", help="The release, or its metadata.version.")
     depends = commands.add_parser("feature-dependencies", help="Show what levels of features depend on.")
     depends.add_argument(
         "--feature", "-f", action="append", required=True, help="A feature and its level: feature=level."
     )
+
     commands.add_parser("random-uuid", help="Print an id for a new cluster.")
     return parser.parse(with_full_command(arguments, commands.choices), help_code=0)
 
@@ -60,6 +63,7 @@ def _add_format_options(command: ToolParser) -> None:
     add("--ignore-formatted", "-g", action="store_true", help="Skip directories that are formatted.")
     add("--release-version", "-r", help="The release whose metadata.version the cluster starts with.")
     add("--feature", "-f", action="append", default=[], help="The level of one feature: feature=level.")
+
     add = command.add_mutually_exclusive_group().add_argument
     add("--standalone", "-s", action="store_true", help="This controller is the only initial voter.")
     add("--no-initial-controllers", "-N", action="store_true", help="This node joins a quorum later.")

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-streams-application-reset.sh`."""
+"""Ottla's version of `kafka-streams-application-reset.sh`."""

@@ -1,4 +1,4 @@
-"""`ottla streams-application-reset`: let an application start anew (kafka-streams-application-reset.sh)."""
+"""`ottla streams-application-reset`: reset a Streams application (kafka-streams-application-reset.sh)."""
 
 import sys
 
@@ -61,6 +61,7 @@ def _reset(options: Options) -> int:
 
         await require_no_members(cluster, options)
         topics = [topic.name for topic in await cluster.call(list_topics()) if not topic.internal]
+
         if options.has("dry-run"):
             sys.stdout.write(
                 "----Dry run displays the actions which will be performed when running Streams Reset Tool"

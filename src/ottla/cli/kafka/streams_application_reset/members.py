@@ -1,4 +1,4 @@
-"""Makes sure that no instance of the application runs."""
+"""Ensures that no instance of the application is still running."""
 
 import sys
 
@@ -13,7 +13,7 @@ _TIMEOUT_MS = 10_000
 
 
 async def require_no_members(cluster: Cluster, options: Options) -> None:
-    """Raise JavaException if the group has members. With --force, remove the members instead."""
+    """Raise JavaException if the group has members or, with `--force`, remove them instead."""
     group = options.text("application-id") or ""
     try:
         members = (await described_group(cluster, group, _TIMEOUT_MS)).members
@@ -21,6 +21,7 @@ async def require_no_members(cluster: Cluster, options: Options) -> None:
         if error.code is not ErrorCode.GROUP_ID_NOT_FOUND:
             raise
         return
+
     if not members:
         return
     if not options.has("force"):
@@ -33,5 +34,6 @@ async def require_no_members(cluster: Cluster, options: Options) -> None:
             "'--force' to remove active members from the group.",
             "java.lang.IllegalStateException",
         )
+
     sys.stdout.write(f"Force deleting all active members in the group: {group}\n")
     await cluster.call(remove_members(group, members))

@@ -1,4 +1,4 @@
-"""Resets the committed offsets of the application's input topics."""
+"""Resets the committed offsets for the application's input topics."""
 
 import sys
 from collections.abc import Iterable, Mapping, Sequence
@@ -20,7 +20,7 @@ Offsets = dict[TopicPartition, int]
 
 
 def names_in(options: Options, option: str) -> list[str]:
-    """Return the names in a comma-separated option."""
+    """Return the names listed in an option whose value is comma-separated."""
     return [name for text in options.texts(option) for name in text.split(",") if name]
 
 
@@ -29,9 +29,10 @@ def listed(names: Iterable[str]) -> str:
 
 
 async def reset_offsets(cluster: Cluster, options: Options, topics: Sequence[str]) -> bool:
-    """Reset the offsets of input topics, and skip the records of intermediate topics.
+    """Reset the offsets for the input topics, and seek to the end of the intermediate topics.
 
-    Returns whether all topics in the command line exist. Raises ApiError, CallTimedOut, JavaException.
+    Returns whether every topic named on the command line exists. Raises ApiError, CallTimedOut or
+    JavaException on failure.
     """
     inputs = names_in(options, "input-topics")
     intermediate = names_in(options, "intermediate-topics")
@@ -42,11 +43,13 @@ async def reset_offsets(cluster: Cluster, options: Options, topics: Sequence[str
     if not inputs and not intermediate:
         sys.stdout.write("No input or intermediate topics specified. Skipping seek.\n")
         return True
+
     if inputs:
         sys.stdout.write(f"Reset-offsets for input topics {listed(inputs)}\n")
     if intermediate:
         sys.stdout.write(f"Seek-to-end for intermediate topics {listed(intermediate)}\n")
     missing = _report_missing("input", inputs, topics) + _report_missing("intermediate", intermediate, topics)
+
     view = await cluster.refresh({*inputs, *intermediate} - {*missing})
     partitions = {
         kind: hash_order(
@@ -62,6 +65,7 @@ async def reset_offsets(cluster: Cluster, options: Options, topics: Sequence[str
     }
     if not partitions["input"] and not partitions["intermediate"]:
         return not missing
+
     group = options.text("application-id") or ""
     offsets = Offsets()
     if partitions["input"]:
@@ -80,6 +84,7 @@ async def reset_offsets(cluster: Cluster, options: Options, topics: Sequence[str
             f"Topic: {topic_partition.topic}\n" for topic_partition in partitions["intermediate"]
         )
         offsets |= await _at(cluster, partitions["intermediate"], LATEST)
+
     if not options.has("dry-run"):
         await _commit(cluster, group, offsets)
     sys.stdout.write("Done.\n")
@@ -95,9 +100,9 @@ def _report_missing(kind: str, names: Sequence[str], topics: Sequence[str]) -> l
 
 
 async def _new_offsets(cluster: Cluster, options: Options, partitions: Sequence[TopicPartition]) -> Offsets:
-    """Return the offsets that the scenario in the command line asks for. Raises JavaException."""
+    """Return the offsets for the chosen reset scenario. Raises JavaException if its argument is invalid."""
     if options.has("to-offset"):
-        return await _in_range(cluster, dict.fromkeys(partitions, options.number("to-offset") or 0))
+        return await _clamp_to_log(cluster, dict.fromkeys(partitions, options.number("to-offset") or 0))
     if options.has("to-latest"):
         return await _at(cluster, partitions, LATEST)
     if options.has("shift-by"):
@@ -105,14 +110,14 @@ async def _new_offsets(cluster: Cluster, options: Options, partitions: Sequence[
         committed = await cluster.call(fetch_offsets(options.text("application-id") or "", partitions))
         ends = await _at(cluster, partitions, LATEST)
         current = {name: committed[name].offset if name in committed else ends[name] for name in partitions}
-        return await _in_range(cluster, {name: offset + shift for name, offset in current.items()})
+        return await _clamp_to_log(cluster, {name: offset + shift for name, offset in current.items()})
     if options.has("to-datetime"):
         return await _at_time(cluster, partitions, date_time_ms(options.text("to-datetime") or ""))
     if options.has("by-duration"):
         since_ms = Clock().now().wall_ms - duration_ms(options.text("by-duration") or "")
         return await _at_time(cluster, partitions, since_ms)
     if options.has("from-file"):
-        return await _in_range(cluster, _planned(options.text("from-file") or "", partitions))
+        return await _clamp_to_log(cluster, _planned(options.text("from-file") or "", partitions))
     return await _at(cluster, partitions, EARLIEST)
 
 
@@ -127,26 +132,30 @@ def _planned(path: str, partitions: Sequence[TopicPartition]) -> Offsets:
 
 
 async def _at(cluster: Cluster, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
-    """Return the first offset at or after a timestamp, -1 if there is none. Raises ApiError, CallTimedOut."""
-    found = (await find_offsets(cluster, dict.fromkeys(partitions, timestamp))).complete()
-    return {name: result.offset for name, result in found.items()}
+    """Return each partition's first offset at or after `timestamp`, or -1 if there isn't one.
+
+    Raises ApiError or CallTimedOut if the lookup fails.
+    """
+    results = (await find_offsets(cluster, dict.fromkeys(partitions, timestamp))).complete()
+    return {name: result.offset for name, result in results.items()}
 
 
 async def _at_time(cluster: Cluster, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
-    found = await _at(cluster, partitions, timestamp)
-    late = [topic_partition for topic_partition in partitions if found[topic_partition] < 0]
+    offsets = await _at(cluster, partitions, timestamp)
+    late = [topic_partition for topic_partition in partitions if offsets[topic_partition] < 0]
     for topic_partition in late:
         sys.stdout.write(
             f"Partition {topic_partition.partition} from topic {topic_partition.topic} is empty, "
             f"without a committed record. "
             "Falling back to latest known offset.\n"
         )
-    return found | await _at(cluster, late, LATEST)
+    return offsets | await _at(cluster, late, LATEST)
 
 
-async def _in_range(cluster: Cluster, wanted: Mapping[TopicPartition, int]) -> Offsets:
-    """Return the offsets, limited to the range of each log."""
+async def _clamp_to_log(cluster: Cluster, wanted: Mapping[TopicPartition, int]) -> Offsets:
+    """Clamp each offset to the range between its log's start and end offsets."""
     starts, ends = [await _at(cluster, list(wanted), at) for at in (EARLIEST, LATEST)]
+
     found = {}
     for name in hash_order(wanted, partition_hash, len(wanted)):
         offset = wanted[name]

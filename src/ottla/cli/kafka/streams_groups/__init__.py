@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-streams-groups.sh`."""
+"""Ottla's version of `kafka-streams-groups.sh`."""

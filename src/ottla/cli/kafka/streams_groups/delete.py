@@ -1,4 +1,4 @@
-"""`kafka-streams-groups --delete`."""
+"""Implements `kafka-streams-groups --delete`."""
 
 import sys
 
@@ -17,11 +17,12 @@ from ottla.protocol.errors import ApiError
 async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> None:
     listed = await groups_of_type(cluster, GroupType.STREAMS, timeout_ms)
     states = {group.id: group.state for group in listed}
+
     refused = dict[str, Exception]()
     topics = dict[str, list[str]]()
     groups = await chosen_groups(cluster, GroupType.STREAMS, options, timeout_ms)
     for group in groups:
-        refusal = _refusal(group, states.get(group))
+        refusal = _deletion_error(group, states.get(group))
         if refusal is not None:
             refused[group] = refusal
         elif options.has("delete-all-internal-topics"):
@@ -29,14 +30,15 @@ async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> 
                 topics[group] = await internal_topics(cluster, group, timeout_ms)
             except (ApiError, CallTimedOut) as error:
                 refused[group] = error
+
     deleted = await delete_all(cluster, "streams", groups, refused, timeout_ms)
     with_topics = {group: topics[group] for group in deleted if topics.get(group)}
     if with_topics:
         await _delete_topics(cluster, with_topics, timeout_ms)
 
 
-def _refusal(group: str, state: GroupState | None) -> JavaException | None:
-    """Return why the group can't be deleted, or None."""
+def _deletion_error(group: str, state: GroupState | None) -> JavaException | None:
+    """Return an error that explains why the group can't be deleted, or None if it can be."""
     if state is None:
         return IllegalArgument(f"Group '{group}' does not exist or is not a streams group.")
     if state is GroupState.EMPTY:
@@ -52,12 +54,14 @@ async def _delete_topics(cluster: Cluster, topics: dict[str, list[str]], timeout
             await cluster.call(delete_topics(names), timeout_ms)
         except (ApiError, CallTimedOut) as error:
             failed[group] = thrown_text(error)
+
     if not failed:
         sys.stdout.write(
             f"Deletion of associated internal topics of the streams groups ({quoted(topics)}) was "
             "successful.\n"
         )
         return
+
     sys.stdout.write("Deletion of some associated internal topics failed:\n")
     for group, reason in failed.items():
         sys.stdout.write(

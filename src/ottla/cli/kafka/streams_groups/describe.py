@@ -1,4 +1,4 @@
-"""`kafka-streams-groups --describe`."""
+"""Implements `kafka-streams-groups --describe`."""
 
 import sys
 from collections.abc import Sequence
@@ -29,7 +29,7 @@ Table = list[list[str]]
 
 
 async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -> int:
-    """Describe groups. Return the exit code."""
+    """Describe the chosen groups, and return the exit code."""
     verbose = options.has("verbose")
     exit_code = 0
     for id_ in await chosen_groups(cluster, GroupType.STREAMS, options, timeout_ms):
@@ -38,7 +38,7 @@ async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -
         if with_topology:
             exit_code |= _print_topology(group)
         elif options.has("state"):
-            _print_emptiness(group)
+            _print_state_note(group)
             widths = [15, 25, 15, 25, 15, 25] if verbose else [15, 25, 15, 25]
             _print(await _state(cluster, group, verbose=verbose), widths)
         elif group.state is not GroupState.DEAD and group.members:
@@ -51,10 +51,11 @@ async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -
 
 
 def _print_topology(group: DescribedStreamsGroup) -> int:
-    """Print the topology of the application, or why it is unknown. Return the exit code."""
+    """Print the application's topology, or the reason that it is unavailable. Return the exit code."""
     if group.description is not None:
         sys.stdout.write(topology_text(group.description) + "\n")
         return 0
+
     if group.description_status is DescriptionStatus.ERROR:
         print_error(
             f"The broker failed to fetch the topology description for streams group '{group.id}'. See the "
@@ -65,7 +66,7 @@ def _print_topology(group: DescribedStreamsGroup) -> int:
     return 1
 
 
-def _print_emptiness(group: DescribedStreamsGroup) -> None:
+def _print_state_note(group: DescribedStreamsGroup) -> None:
     if group.state is GroupState.DEAD:
         print_error(f"Streams group '{group.id}' does not exist.")
     elif group.state is GroupState.EMPTY:
@@ -73,9 +74,9 @@ def _print_emptiness(group: DescribedStreamsGroup) -> None:
 
 
 def _print(table: Table, widths: Sequence[int]) -> None:
-    """Print a table whose columns have at least these widths. Further columns are not padded."""
+    """Print a table, using `widths` as minimum column widths. Any remaining columns aren't padded."""
     columns = len(table[0])
-    widest = [max(width, *(len(row[at]) for row in table)) for at, width in enumerate(widths[:columns])]
+    widest = [max(width, *(len(row[index]) for row in table)) for index, width in enumerate(widths[:columns])]
     for row in table:
         cells = [f"{cell:{width}}" for cell, width in zip(row, widest, strict=False)]
         sys.stdout.write(" ".join([*cells, *row[len(cells) :]]) + "\n")
@@ -107,6 +108,7 @@ def _members(group: DescribedStreamsGroup, *, verbose: bool) -> Table:
             for member in group.members
         ]
         return [["GROUP", "MEMBER", "PROCESS", "CLIENT-ID", "ASSIGNMENTS"], *rows]
+
     titles = ["GROUP", "TARGET-ASSIGNMENT-EPOCH", "TOPOLOGY-EPOCH", "MEMBER", "MEMBER-PROTOCOL"]
     titles += ["MEMBER-EPOCH", "PROCESS", "CLIENT-ID", "ASSIGNMENTS"]
     return [
@@ -133,7 +135,7 @@ def _tasks(member: StreamsMember) -> str:
 
 
 def _by_role(tasks: MemberTasks, prefix: str) -> str:
-    """Return strings such as `ACTIVE: 0:[1,2]; `."""
+    """Format a member's tasks by role, such as `ACTIVE: 0:[1,2]; `."""
     text = ""
     for role, of_role in zip(_ROLES, tasks, strict=True):
         if of_role:
@@ -151,22 +153,24 @@ async def _offsets(
         subtopology.id: [*subtopology.source_topics, *subtopology.repartition_topics]
         for subtopology in group.subtopologies
     }
-    read = {
+    assigned = {
         TopicPartition(topic, number)
         for member in group.members
         for subtopology, numbers in member.tasks.active.items()
         for topic in sources.get(subtopology, ())
         for number in numbers
     }
+
     starts, ends = [
-        (await find_offsets(cluster, dict.fromkeys(read, at), timeout_ms=timeout_ms)).complete()
-        for at in (EARLIEST, LATEST)
+        (await find_offsets(cluster, dict.fromkeys(assigned, timestamp), timeout_ms=timeout_ms)).complete()
+        for timestamp in (EARLIEST, LATEST)
     ]
     committed = await cluster.call(fetch_offsets(group.id, None), timeout_ms)
+
     table = [["GROUP", "TOPIC", "PARTITION", "OFFSET-LAG"]]
     if verbose:
         table = [[*table[0][:3], "CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET", "OFFSET-LAG"]]
-    for topic_partition in sorted(read):
+    for topic_partition in sorted(assigned):
         current = committed.get(topic_partition)
         end = ends[topic_partition].offset
         lag = str(end - (starts[topic_partition].offset if current is None else current.offset))

@@ -1,4 +1,4 @@
-"""The internal topics of an application, which can be deleted together with its group."""
+"""Finds an application's internal topics, so that they can be deleted along with its group."""
 
 import re
 from typing import Final
@@ -14,15 +14,19 @@ _NAME: Final = re.compile(
 
 
 def is_internal(topic: str) -> bool:
-    """Return whether a name follows the pattern of Kafka Streams for internal topics."""
+    """Return whether a topic name follows the Kafka Streams naming pattern for internal topics."""
     return _NAME.fullmatch(topic) is not None
 
 
 async def internal_topics(cluster: Cluster, group: str, timeout_ms: int) -> list[str]:
-    """Return a group's internal topics, and report any with an unexpected name. Raises ApiError."""
+    """Return a group's internal topics, skipping and reporting any that have an unexpected name.
+
+    Raises ApiError if the group can't be described.
+    """
     subtopologies = (await cluster.call(describe_streams_group(group), timeout_ms)).subtopologies
     sources = {topic for subtopology in subtopologies for topic in subtopology.source_topics}
-    own = []
+
+    internal = []
     for topic in (
         name
         for subtopology in subtopologies
@@ -31,10 +35,10 @@ async def internal_topics(cluster: Cluster, group: str, timeout_ms: int) -> list
         if topic in sources:
             continue
         if topic.startswith(f"{group}-") and is_internal(topic):
-            own.append(topic)
+            internal.append(topic)
         else:
             print_error(
                 f"The internal topic '{topic}' is not inferred as internal and thus will not be deleted with "
                 f"the group '{group}'."
             )
-    return own
+    return internal

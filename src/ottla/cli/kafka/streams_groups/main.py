@@ -78,6 +78,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     about = "This tool helps to list, describe, delete and manage the offsets of streams groups."
     usage.help_or_version(options, arguments, about)
     usage.require(options, "bootstrap-server")
+
     if options.has("describe"):
         _check_describe(usage, options)
     if options.has("delete"):
@@ -89,11 +90,13 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     if options.has("reset-offsets"):
         _check_reset(usage, options)
     _check_internal_topics(usage, options)
+
     if not options.has("reset-offsets") and (options.has("dry-run") or options.has("execute")):
         usage.end("Only Option [reset-offsets] accepts [execute] or [dry-run]")
     usage.exclude(options, "list", "members", "offsets", "topology")
     usage.exclude(options, "group", "all-groups", "list")
     usage.exclude(options, "input-topic", "list", "describe", "delete")
+
     if sum(options.has(action) for action in _ACTIONS) != 1:
         usage.end(
             "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, or "

@@ -1,4 +1,4 @@
-"""`kafka-streams-groups --reset-offsets` and `--delete-offsets`."""
+"""Implements `kafka-streams-groups --reset-offsets` and `--delete-offsets`."""
 
 import sys
 
@@ -29,12 +29,14 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
         if not can_reset(group, state):
             plan[group] = {}
             continue
+
         partitions = await _partitions(cluster, group, usage, options, timeout_ms)
         offsets = await scenarios.offsets(group, partitions)
         plan[group] = {name: offsets[name] for name in hash_order(offsets, partition_hash)}
         if options.has("execute"):
             await commit_plan(cluster, group, offsets, timeout_ms)
             await _delete_internal_topics(cluster, group, options, timeout_ms)
+
     if options.has("export"):
         sys.stdout.write(plan_text(plan, with_group=len(options.texts("group")) != 1) + "\n")
     else:
@@ -51,7 +53,7 @@ async def delete_offsets(cluster: Cluster, options: Options, timeout_ms: int) ->
 
 
 async def _input_partitions(cluster: Cluster, group: str, timeout_ms: int) -> list[TopicPartition]:
-    """Return the partitions of source topics for which the group has offsets."""
+    """Return the source topic partitions for which the group has committed offsets."""
     described = await cluster.call(describe_streams_group(group), timeout_ms)
     sources = {topic for subtopology in described.subtopologies for topic in subtopology.source_topics}
     committed = await cluster.call(fetch_offsets(group, None), timeout_ms)
@@ -67,6 +69,7 @@ async def _partitions(
 ) -> list[TopicPartition]:
     if options.has("all-input-topics"):
         return await _input_partitions(cluster, group, timeout_ms)
+
     if options.has("input-topic"):
         partitions = await chosen_partitions(cluster, options.texts("input-topic"))
         await check_partitions(cluster, partitions)
@@ -83,6 +86,7 @@ async def _delete_internal_topics(cluster: Cluster, group: str, options: Options
     topics = options.texts("delete-internal-topic")
     if options.has("delete-all-internal-topics"):
         topics = await internal_topics(cluster, group, timeout_ms)
+
     if topics:
         try:
             await cluster.call(delete_topics(topics), timeout_ms)
@@ -95,7 +99,7 @@ async def _delete_internal_topics(cluster: Cluster, group: str, options: Options
 
 
 def _table(plan: Plan) -> str:
-    """Format the new offsets of groups. The columns have fixed widths, unlike those of consumer groups."""
+    """Format the groups' new offsets. Unlike in `kafka-consumer-groups`, the column widths are fixed."""
     lines = [
         f"\n{group:30} {topic:30} {index:10} {offset:15}" for group, topic, index, offset in plan_rows(plan)
     ]

@@ -1,4 +1,4 @@
-"""The text of `kafka-streams-groups --describe --topology`, like that of Java's `Topology.describe()`."""
+"""Formats the output of `kafka-streams-groups --describe --topology`, like Java's `Topology.describe()`."""
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
@@ -11,7 +11,7 @@ from ottla.protocol.wire.messages.streams_group_describe_response import (
 
 
 def topology_text(topology: TopologyDescription) -> str:
-    """Return each subtopology with its nodes, and each global store as a subtopology of its own."""
+    """Format each subtopology and its nodes, showing each global store as a separate subtopology."""
     text = "Topologies:\n"
     for subtopology in topology.subtopologies:
         text += f"   Sub-topology: {subtopology.subtopology_id}\n{_nodes_text(subtopology.nodes)}\n"

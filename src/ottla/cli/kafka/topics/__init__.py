@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-topics.sh`."""
+"""Ottla's version of `kafka-topics.sh`."""

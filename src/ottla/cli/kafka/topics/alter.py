@@ -1,4 +1,4 @@
-"""`kafka-topics --alter`: adds partitions to topics."""
+"""Implements `kafka-topics --alter`, which adds partitions to topics."""
 
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.topics.matching import ensure_topic_exists, matching_topics
@@ -14,6 +14,7 @@ async def alter_topics(cluster: Cluster, options: Options) -> None:
     ensure_topic_exists(names, options)
     if not names:
         return
+
     described = {description.name: description for description in await described_topics(cluster, names)}
     assert topic.partitions is not None, "checked before"
     replicas = {

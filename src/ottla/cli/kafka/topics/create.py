@@ -1,4 +1,4 @@
-"""`kafka-topics --create`."""
+"""Implements `kafka-topics --create`."""
 
 import sys
 
@@ -20,6 +20,7 @@ async def create_topic(cluster: Cluster, options: Options) -> None:
             "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') "
             "could collide. To avoid issues it is best to use either, but not both.\n"
         )
+
     if topic.replication_factor is not None and not 1 <= topic.replication_factor <= _FACTOR_MAX:
         raise IllegalArgument(f"The replication factor must be between 1 and {_FACTOR_MAX} inclusive")
     if topic.partitions is not None and topic.partitions < 1:
@@ -28,6 +29,7 @@ async def create_topic(cluster: Cluster, options: Options) -> None:
         raise ApiError(
             ErrorCode.INVALID_TOPIC_EXCEPTION, "The given topic name '' cannot be represented in a request."
         )
+
     call = topics.create_topic(
         topic.name,
         CLUSTER_DEFAULT if topic.partitions is None else topic.partitions,
@@ -41,4 +43,5 @@ async def create_topic(cluster: Cluster, options: Options) -> None:
         if error.code != ErrorCode.TOPIC_ALREADY_EXISTS or not options.has("if-not-exists"):
             raise
         return
+
     sys.stdout.write(f"Created topic {topic.name}.\n")

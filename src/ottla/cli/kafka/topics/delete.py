@@ -1,4 +1,4 @@
-"""`kafka-topics --delete`."""
+"""Implements `kafka-topics --delete`."""
 
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.topics.matching import ensure_topic_exists, matching_topics

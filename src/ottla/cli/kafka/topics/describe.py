@@ -1,4 +1,4 @@
-"""`kafka-topics --describe`."""
+"""Implements `kafka-topics --describe`."""
 
 import sys
 from collections.abc import Sequence
@@ -28,6 +28,7 @@ async def describe_topics(cluster: Cluster, options: Options) -> None:
     configs = await _configs(cluster, [topic.name for topic in described])
     live = {node.id for node in (await cluster.call(describe_cluster())).nodes}
     reassignments = await _reassignments(cluster, described)
+
     report = _Report(options, live, reassignments)
     for topic in described:
         sys.stdout.write(report.topic(topic, configs[topic.name]))
@@ -46,6 +47,7 @@ async def _selected_topics(cluster: Cluster, options: Options) -> list[Described
         if not ids and not options.has("if-exists"):
             raise IllegalArgument(f"TopicId '{uuid_text(wanted)}' does not exist as expected")
         return await cluster.call(admin.describe_topic_ids(ids)) if ids else []
+
     names = await matching_topics(cluster, options)
     ensure_topic_exists(names, options)
     names = hash_order(names, capacity=len(names))
@@ -56,10 +58,10 @@ async def _selected_topics(cluster: Cluster, options: Options) -> list[Described
 async def _configs(cluster: Cluster, topics: list[str]) -> dict[str, list[ConfigEntry]]:
     if not topics:
         return {}
-    found = await cluster.call(
+    configs = await cluster.call(
         describe_configs([ConfigResource(ConfigResourceType.TOPIC, topic) for topic in topics])
     )
-    return {resource.name: entries for resource, entries in found.items()}
+    return {resource.name: entries for resource, entries in configs.items()}
 
 
 async def _reassignments(
@@ -70,6 +72,7 @@ async def _reassignments(
         for topic in described
         for partition in topic.partitions
     ]
+
     try:
         return await cluster.call(list_reassignments(names))
     except UnsupportedVersion:
@@ -82,7 +85,7 @@ async def _reassignments(
 
 @dataclass(frozen=True, slots=True)
 class _Report:
-    """Selects and formats the lines of the description."""
+    """Formats a topic's description, including only the lines that the options ask for."""
 
     options: Options
     live: set[int]
@@ -94,6 +97,7 @@ class _Report:
         overridden = any(not entry.is_default for entry in configs)
         if self._shows_all and (overridden or not self.options.has("topics-with-overrides")):
             lines.append(self._head(topic, partitions[0], configs))
+
         if not self.options.has("topics-with-overrides"):
             min_isr = next(entry.value for entry in configs if entry.name == "min.insync.replicas")
             lines += [
@@ -120,7 +124,7 @@ class _Report:
         )
 
     def _replication_factor(self, topic: str, partition: DescribedPartition) -> int:
-        """Return the replication factor without replicas that a reassignment is adding."""
+        """Return the replication factor, excluding any replicas that a reassignment is adding."""
         moving = self.reassignments.get(TopicPartition(topic, partition.partition))
         if moving is None or not set(partition.replicas) & {*moving.adding, *moving.removing}:
             return len(partition.replicas)
@@ -129,7 +133,7 @@ class _Report:
     def _head(self, topic: DescribedTopic, first: DescribedPartition, configs: list[ConfigEntry]) -> str:
         values = {entry.name: entry for entry in configs}
         overridden = ",".join(
-            f"{name}={_shown(values[name].value)}"
+            f"{name}={_or_null(values[name].value)}"
             for name in hash_order(values)
             if not values[name].is_default
         )
@@ -156,5 +160,5 @@ def _ids(brokers: Sequence[int] | None) -> str:
     return "N/A" if brokers is None else ",".join(str(broker) for broker in brokers)
 
 
-def _shown(value: str | None) -> str:
+def _or_null(value: str | None) -> str:
     return "null" if value is None else value

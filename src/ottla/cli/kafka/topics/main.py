@@ -83,6 +83,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     usage.help_or_version(
         options, arguments, "This tool helps to create, delete, describe, or change a topic."
     )
+
     if sum(options.has(action) for action in _ACTIONS) != 1:
         usage.end(
             "Command must include exactly one action: --list, --describe, --create, --alter or --delete"
@@ -92,6 +93,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
             "delete-config option is no longer supported and deprecated since version 4.0. "
             "The config will be fully removed in future releases.\n"
         )
+
     _check_required(usage, options)
     _check_exclusions(usage, options)
 
@@ -107,6 +109,7 @@ def _check_required(usage: Usage, options: Options) -> None:
                 "Only topic id will be used when both --topic and --topic-id are specified and "
                 "topicId is not Uuid.ZERO_UUID\n"
             )
+
     if not options.has("list") and not options.has("describe"):
         usage.require(options, "topic")
     if options.has("alter"):
@@ -123,11 +126,13 @@ def _check_exclusions(usage: Usage, options: Options) -> None:
     _only_with(usage, options, "partitions", "alter", "create")
     _only_with(usage, options, "replication-factor", "create")
     _only_with(usage, options, "replica-assignment", "alter", "create")
+
     if options.has("create"):
         usage.exclude(options, "replica-assignment", "partitions", "replication-factor")
     for report in _REPORTS:
         _only_with(usage, options, report, "describe")
         usage.exclude(options, report, "topics-with-overrides")
+
     _only_with(usage, options, "topics-with-overrides", "describe")
     _only_with(usage, options, "if-exists", "alter", "delete", "describe")
     _only_with(usage, options, "if-not-exists", "create")

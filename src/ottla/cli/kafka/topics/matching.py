@@ -1,4 +1,4 @@
-"""Finds the topics for the option `--topic`."""
+"""Finds the topics that match the `--topic` option."""
 
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
@@ -9,10 +9,11 @@ from ottla.protocol.topics import is_internal
 
 
 async def matching_topics(cluster: Cluster, options: Options) -> list[str]:
-    """Return the sorted names of topics that match `--topic`, or of all topics."""
+    """Return the sorted names of the topics that match `--topic`, or of all topics if it wasn't given."""
     exclude_internal = options.has("exclude-internal")
     listed = await cluster.call(list_topics())
     names = sorted(topic.name for topic in listed if not (exclude_internal and topic.internal))
+
     wanted = options.text("topic")
     if wanted is None:
         return [name for name in names if not (exclude_internal and is_internal(name))]
@@ -21,7 +22,7 @@ async def matching_topics(cluster: Cluster, options: Options) -> list[str]:
 
 
 def ensure_topic_exists(found: list[str], options: Options) -> None:
-    """Raise IllegalArgument if no topic was found, unless `--if-exists` is given."""
+    """Raise IllegalArgument if no topic matched, unless `--if-exists` was given."""
     wanted = options.text("topic")
     if wanted and not options.has("if-exists") and not found:
         raise IllegalArgument(f"Topic '{wanted}' does not exist as expected")

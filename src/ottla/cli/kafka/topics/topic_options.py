@@ -14,7 +14,7 @@ _BLANK_EQUALS = re.compile(r"\s*=\s*")
 
 @dataclass(frozen=True, slots=True)
 class TopicOptions:
-    """The options of a topic in the command line. A field that is None gets the cluster's default."""
+    """The topic options given on the command line. None means that the cluster's default applies."""
 
     name: str
     partitions: int | None
@@ -24,7 +24,7 @@ class TopicOptions:
 
 
 def parse_topic_options(options: Options) -> TopicOptions:
-    """Parse the options. Raises JavaException, ConfigException."""
+    """Parse the topic options. Raises JavaException or ConfigException if they are invalid."""
     name = options.text("topic")
     assert name is not None, "checked before"
     partitions = options.number("partitions")
@@ -34,25 +34,26 @@ def parse_topic_options(options: Options) -> TopicOptions:
 
 
 def _assignment(text: str) -> dict[int, list[int]]:
-    """Parse the replicas of each partition, like `1:2,2:1`."""
-    found: dict[int, list[int]] = {}
+    """Parse a replica assignment such as `1:2,2:1`, which lists each partition's brokers."""
+    assignment: dict[int, list[int]] = {}
     for index, part in enumerate(split(text, ",")):
         brokers = [number(word.strip()) for word in split(part, ":")]
-        twice = {broker for broker in brokers if brokers.count(broker) > 1}
-        if twice:
+        duplicates = {broker for broker in brokers if brokers.count(broker) > 1}
+        if duplicates:
             raise JavaException(
                 "Partition replica lists may not contain duplicate entries: "
-                + ",".join(str(broker_id) for broker_id in sorted(twice)),
+                + ",".join(str(broker_id) for broker_id in sorted(duplicates)),
                 "org.apache.kafka.tools.AdminCommandFailedException",
             )
-        found[index] = brokers
-        if len(brokers) != len(found[0]):
+
+        assignment[index] = brokers
+        if len(brokers) != len(assignment[0]):
             listed = ", ".join(str(broker) for broker in brokers)
             raise JavaException(
                 f"Partition {index} has different replication factor: [{listed}]",
                 "org.apache.kafka.tools.AdminOperationException",
             )
-    return found
+    return assignment
 
 
 def _configs(options: Options) -> dict[str, str]:
@@ -62,6 +63,7 @@ def _configs(options: Options) -> dict[str, str]:
             "requirement failed: Invalid topic config: all configs to be added must be in the format "
             '"key=val".'
         )
+
     configs = {key.strip(): value.strip() for key, value in pairs}
     for name in configs:
         if name not in TOPIC:

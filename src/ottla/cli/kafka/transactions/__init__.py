@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-transactions.sh`."""
+"""Ottla's version of `kafka-transactions.sh`."""

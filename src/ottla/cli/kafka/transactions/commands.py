@@ -1,4 +1,4 @@
-"""The subcommands of kafka-transactions.sh, with Kafka's output."""
+"""Implements the `kafka-transactions.sh` subcommands, matching Kafka's output."""
 
 import time
 from argparse import Namespace
@@ -23,11 +23,11 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
 class TransactionCommandRefused(Exception):
-    """The command was refused. The message says why."""
+    """Raised when a subcommand can't be carried out, with a message that explains why."""
 
 
 def failed(what: str, error: Exception) -> TransactionCommandRefused:
-    """Return the refusal for an error of the cluster."""
+    """Wrap an error from the cluster in the exception that the tool reports."""
     return TransactionCommandRefused(
         f"{what}: {message_of(error)}. Enable debug logging for additional detail."
     )
@@ -46,6 +46,7 @@ async def _list(cluster: Cluster, given: Namespace) -> Iterable[str]:
         )
     except _Errors as error:
         raise failed("Failed to list transactions", error) from error
+
     rows = [
         (listing.transactional_id, listing.coordinator, listing.producer_id, listing.state)
         for listing in listed
@@ -56,23 +57,24 @@ async def _list(cluster: Cluster, given: Namespace) -> Iterable[str]:
 async def _describe(cluster: Cluster, given: Namespace) -> Iterable[str]:
     transactional_id = given.transactional_id
     try:
-        found = await cluster.call(describe_transaction(transactional_id))
+        described = await cluster.call(describe_transaction(transactional_id))
         coordinators = {
             listing.transactional_id: listing.coordinator for listing in await all_transactions(cluster)
         }
     except _Errors as error:
         what = f"Failed to describe transaction state of transactional-id `{transactional_id}`"
         raise failed(what, error) from error
-    started = found.started_at_ms
+
+    started = described.started_at_ms
     row = (
         coordinators.get(transactional_id, -1),
         transactional_id,
-        *found.producer,
-        found.state,
-        found.timeout_ms,
+        *described.producer,
+        described.state,
+        described.timeout_ms,
         started,
         None if started is None else _now_ms() - started,
-        ",".join(map(str, found.partitions)),
+        ",".join(map(str, described.partitions)),
     )
     headers = (
         "CoordinatorId",
@@ -97,6 +99,7 @@ async def _describe_producers(cluster: Cluster, given: Namespace) -> Iterable[st
         replica = "leader" if broker is None else f"broker {broker}"
         what = f"Failed to describe producers for partition {partition} on {replica}"
         raise failed(what, error) from error
+
     headers = (
         "ProducerId",
         "ProducerEpoch",
@@ -122,6 +125,7 @@ async def _abort(cluster: Cluster, given: Namespace) -> Iterable[str]:
     partition = _partition(given)
     start = given.start_offset
     producer, epoch = _given_producer(given) if start is None else await _open(cluster, partition, start)
+
     try:
         view = await cluster.refresh([partition.topic])
         leader = view.leader(partition)
@@ -138,29 +142,32 @@ async def _abort(cluster: Cluster, given: Namespace) -> Iterable[str]:
 
 
 def _given_producer(given: Namespace) -> tuple[ProducerIdAndEpoch, int]:
-    """Return the producer and its coordinator's epoch from the command line."""
+    """Return the producer and coordinator epoch given on the command line."""
     producer_id = given.producer_id
     if producer_id is None:
         raise TransactionCommandRefused(
             "The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or "
             "above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)"
         )
+
     for name, epoch in (
         ("producer-epoch", given.producer_epoch),
         ("coordinator-epoch", given.coordinator_epoch),
     ):
         if epoch is None:
             raise TransactionCommandRefused(f"Missing required argument --{name}")
+
     producer = ProducerIdAndEpoch(producer_id, given.producer_epoch)
     return producer, max(0, given.coordinator_epoch)
 
 
 async def _open(cluster: Cluster, partition: TopicPartition, start: int) -> tuple[ProducerIdAndEpoch, int]:
-    """Return the producer whose open transaction begins at `start`, and its coordinator's epoch."""
+    """Return the producer whose open transaction starts at offset `start`, and its coordinator epoch."""
     try:
         producers = (await producers_of(cluster, [partition]))[partition]
     except _Errors as error:
         raise failed(f"Failed to validate producer state for partition {partition}", error) from error
+
     for state in producers:
         if state.transaction_start == start:
             return state.producer, max(0, state.coordinator_epoch)
@@ -179,6 +186,7 @@ async def _find_hanging(cluster: Cluster, given: Namespace) -> Iterable[str]:
         )
     if given.partition is not None and topic is None:
         raise TransactionCommandRefused("The --partition argument requires --topic to be provided")
+
     try:
         hanging = await find_hanging_transactions(
             cluster,
@@ -189,6 +197,7 @@ async def _find_hanging(cluster: Cluster, given: Namespace) -> Iterable[str]:
         )
     except _Errors as error:
         raise failed("Failed to find hanging transactions", error) from error
+
     headers = (
         "Topic",
         "Partition",

@@ -12,24 +12,26 @@ _PARTITIONS_PER_REQUEST = 500
 async def find_hanging_transactions(
     cluster: Cluster, topic: str | None, partition: int | None, broker: int | None, *, older_than_ms: int
 ) -> list[tuple[TopicPartition, ActiveProducer]]:
-    """Search all partitions, or those of a topic or broker. Raises ApiError, CallTimedOut.
+    """Search for hanging transactions in all partitions, or only in one topic or on one broker.
 
-    Find only transactions whose last record is older than the wall-clock time `older_than_ms`.
+    A transaction is reported only if its last record is older than the wall-clock time `older_than_ms`.
+    Raises ApiError or CallTimedOut if a request fails.
     """
     partitions = await _partitions(cluster, topic, partition, broker)
-    found: list[tuple[TopicPartition, ActiveProducer]] = []
+    candidates: list[tuple[TopicPartition, ActiveProducer]] = []
     for start in range(0, len(partitions), _PARTITIONS_PER_REQUEST):
         producers = await producers_of(cluster, partitions[start : start + _PARTITIONS_PER_REQUEST], broker)
-        found += [
+        candidates += [
             (name, producer)
             for name, active in producers.items()
             for producer in active
             if producer.transaction_start is not None and producer.last_timestamp < older_than_ms
         ]
-    if not found:
+    if not candidates:
         return []
-    known = await _known_partitions(cluster, {producer.producer.id for _, producer in found})
-    return [(name, state) for name, state in found if name not in known.get(state.producer.id, ())]
+
+    known = await _known_partitions(cluster, {producer.producer.id for _, producer in candidates})
+    return [(name, state) for name, state in candidates if name not in known.get(state.producer.id, ())]
 
 
 async def _partitions(
@@ -37,12 +39,13 @@ async def _partitions(
 ) -> list[TopicPartition]:
     if topic is not None and partition is not None:
         return [TopicPartition(topic, partition)]
+
     view = await cluster.refresh(None if topic is None else [topic])
     return [
-        TopicPartition(found.name, metadata.partition)
-        for found in view.topics.values()
-        if topic in (None, found.name)
-        for metadata in found.partitions.values()
+        TopicPartition(topic_metadata.name, metadata.partition)
+        for topic_metadata in view.topics.values()
+        if topic in (None, topic_metadata.name)
+        for metadata in topic_metadata.partitions.values()
         if broker is None or broker in metadata.replicas
     ]
 
@@ -50,7 +53,7 @@ async def _partitions(
 async def _known_partitions(
     cluster: Cluster, producer_ids: set[int]
 ) -> dict[int, tuple[TopicPartition, ...]]:
-    """Return the partitions of the transactions that coordinators know, by producer id."""
+    """Return the partitions in each transaction that a coordinator knows about, by producer id."""
     known: dict[int, tuple[TopicPartition, ...]] = {}
     for listed in await all_transactions(cluster, producer_ids=producer_ids):
         try:

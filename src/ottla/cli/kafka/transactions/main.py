@@ -25,7 +25,7 @@ _COMMANDS: Final = {
 
 
 class _PrintVersion(Action):
-    """The option `--version`. It has the exit code 0, unlike `--help`."""
+    """Implements `--version`, which exits with code 0, unlike `--help`."""
 
     def __call__(self, *_: object, **__: object) -> NoReturn:
         sys.stdout.write(f"{KAFKA_VERSION} (Commit:unknown)\n")

@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-verifiable-consumer.sh`."""
+"""Ottla's version of `kafka-verifiable-consumer.sh`."""

@@ -1,4 +1,4 @@
-"""Consumes a topic in a group, and prints records, commits and assignments."""
+"""Consumes a topic as a group member, printing each record, commit and assignment as an event."""
 
 import asyncio
 from collections.abc import Sequence
@@ -20,18 +20,18 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
 class ConsumerParameters(NamedTuple):
-    """Parameters of the consumer. Negative `records` means no limit."""
+    """The consumer's parameters. A negative `records` means that there is no limit."""
 
     topic: str
     records: int
     commits: bool
-    """Whether to commit after each poll. Otherwise the consumer commits automatically."""
+    """Whether to commit explicitly after each poll, instead of relying on auto-commit."""
     verbose: bool
     close_timeout_s: float
 
 
 class _Partitions(RebalanceListener):
-    """Prints the changes of the assignment."""
+    """Prints an event whenever the assignment changes."""
 
     async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
         emit("partitions_assigned", partitions=named(partitions))
@@ -44,7 +44,10 @@ class _Partitions(RebalanceListener):
 
 
 async def consume(task: ConsumerParameters, properties: dict[str, str]) -> None:
-    """Read until all records have arrived or the process gets a stop signal. Raises JavaException."""
+    """Consume until the record limit is reached or the process receives a stop signal.
+
+    Raises JavaException if the consumer can't be created.
+    """
     partitions = _Partitions()
     stop = stop_event()
     async with consumer(
@@ -58,25 +61,27 @@ async def consume(task: ConsumerParameters, properties: dict[str, str]) -> None:
             log("ERROR", text, "org.apache.kafka.tools.VerifiableConsumer", error)
         if stop.is_set():
             emit("shutdown_requested")
+
     emit("shutdown_complete")
     if not stop.is_set():
         emit("shutdown_requested")
 
 
 async def _read(client: Consumer, task: ConsumerParameters, stop: asyncio.Event) -> None:
-    left = task.records
-    while left and not stop.is_set():
+    remaining = task.records
+    while remaining and not stop.is_set():
         polled = await until_stopped(client.poll(), stop)
         if polled:
-            left -= await _print_and_commit(client, task, polled, left)
+            remaining -= await _print_and_commit(client, task, polled, remaining)
 
 
 async def _print_and_commit(
-    client: Consumer, task: ConsumerParameters, polled: list[RawRecord], left: int
+    client: Consumer, task: ConsumerParameters, polled: list[RawRecord], remaining: int
 ) -> int:
-    """Print and commit up to `left` records, or all if `left` is negative. Return their number."""
-    wanted = polled if left < 0 else polled[:left]
-    found = []
+    """Print and commit up to `remaining` records (all of them if it is negative), and return the count."""
+    wanted = polled if remaining < 0 else polled[:remaining]
+
+    summaries = []
     offsets = {}
     for names, group in groupby(wanted, attrgetter("topic", "partition")):
         partition = TopicPartition(*names)
@@ -84,7 +89,7 @@ async def _print_and_commit(
         first = records[0].offset
         last = records[-1].offset
         place = {"topic": partition.topic, "partition": partition.partition}
-        found.append({**place, "count": len(records), "minOffset": first, "maxOffset": last})
+        summaries.append({**place, "count": len(records), "minOffset": first, "maxOffset": last})
         offsets[partition] = last + 1
         if task.verbose:
             for record in records:
@@ -95,7 +100,8 @@ async def _print_and_commit(
                     **place,
                     offset=record.offset,
                 )
-    emit("records_consumed", count=len(polled), partitions=found)
+
+    emit("records_consumed", count=len(polled), partitions=summaries)
     if task.commits:
         await _commit(client, offsets)
     return len(wanted)

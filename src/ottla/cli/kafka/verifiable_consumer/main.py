@@ -20,6 +20,7 @@ def run(arguments: list[str]) -> int:
     if not arguments:
         parser.print_help()
         return 0
+
     try:
         given = parser.parse(arguments)
         task = ConsumerParameters(
@@ -69,6 +70,7 @@ def _properties(given: Namespace) -> dict[str, str]:
         "auto.offset.reset": given.reset_policy or "earliest",
         "partition.assignment.strategy": given.assignment_strategy or _RANGE,
     }
+
     if given.group_instance_id is not None:
         properties["group.instance.id"] = given.group_instance_id
     if given.session_timeout is not None:

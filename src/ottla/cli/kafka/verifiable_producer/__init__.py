@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-verifiable-producer.sh`."""
+"""Ottla's version of `kafka-verifiable-producer.sh`."""

@@ -21,6 +21,7 @@ def run(arguments: list[str]) -> int:
     if not arguments:
         parser.print_help()
         return 0
+
     try:
         given = parser.parse(arguments)
         properties = {

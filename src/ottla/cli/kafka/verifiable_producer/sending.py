@@ -1,4 +1,4 @@
-"""Sends increasing numbers, and prints the result of each."""
+"""Sends a sequence of increasing numbers, and prints the result of each send."""
 
 import asyncio
 import itertools
@@ -17,7 +17,7 @@ from ottla.server.runtime.loop.clock import Clock
 
 
 class ProducerParameters(NamedTuple):
-    """Parameters of the producer. Negative `records` or `rate` means no limit."""
+    """The producer's parameters. A negative `records` or `rate` means that there is no limit."""
 
     topic: str
     records: int
@@ -34,14 +34,19 @@ class _Tally:
 
 
 async def send_numbers(task: ProducerParameters, properties: dict[str, str]) -> None:
-    """Send until all records are sent or the process gets a stop signal. Raises JavaException."""
+    """Send records until the limit is reached or the process receives a stop signal.
+
+    Raises JavaException if the producer can't be created.
+    """
     clock = Clock()
     tally = _Tally()
     began_ms = clock.mono_ms()
+
     async with producer(properties, "producer-1") as client:
         emit("startup_complete")
         await _send_all(client, task, tally)
     emit("shutdown_complete")
+
     elapsed_ms = max(1, clock.mono_ms() - began_ms)
     emit(
         "tool_data",
@@ -59,6 +64,7 @@ async def _send_all(client: Producer, task: ProducerParameters, tally: _Tally) -
     stamp_ms = task.first_stamp_ms
     throttle = Throttle(task.rate, asyncio.get_running_loop().time)
     keys = _keys(task.repeating_keys)
+
     while tally.sent != task.records and not stop.is_set():
         value = str(tally.sent) if task.value_prefix is None else f"{task.value_prefix}.{tally.sent}"
         await _send(client, task.topic, next(keys), value, stamp_ms, tally)

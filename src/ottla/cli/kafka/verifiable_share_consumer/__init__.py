@@ -1,1 +1,1 @@
-"""Kafka's tool `kafka-verifiable-share-consumer.sh`."""
+"""Ottla's version of `kafka-verifiable-share-consumer.sh`."""

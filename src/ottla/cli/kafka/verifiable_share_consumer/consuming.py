@@ -1,4 +1,4 @@
-"""Consumes a topic in a share group, and prints records and acknowledgements."""
+"""Consumes a topic as a share group member, printing records and acknowledgements as events."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -25,21 +25,24 @@ _POLL_MS = 5_000
 
 
 class ShareConsumerParameters(NamedTuple):
-    """Parameters of the consumer. Negative `records` means no limit."""
+    """The share consumer's parameters. A negative `records` means that there is no limit."""
 
     topic: str
     records: int
     commits: bool
-    """Whether to send acknowledgements after each poll. Otherwise they are sent with the next poll."""
+    """Whether to send acknowledgements right after each poll, instead of with the next one."""
     verbose: bool
     offset_reset: str
-    """`earliest` or `latest`, or an empty string to leave the configuration of the group as it is."""
+    """`earliest` or `latest`, or an empty string to leave the group's configuration unchanged."""
     pattern: Sequence[Acknowledgement]
-    """What to do with records, by offset. If it is empty, all are accepted."""
+    """The cycle of acknowledgements to apply, indexed by offset. If it is empty, every record is accepted."""
 
 
 async def consume(task: ShareConsumerParameters, properties: dict[str, str]) -> None:
-    """Read until enough records are acknowledged or the process gets a stop signal. Raises JavaException."""
+    """Consume until enough records are acknowledged or the process receives a stop signal.
+
+    Raises JavaException if the consumer can't be created.
+    """
     stop = stop_event()
     async with share_consumer(properties, "consumer-1", task.topic) as client:
         emit("startup_complete")
@@ -56,6 +59,7 @@ async def consume(task: ShareConsumerParameters, properties: dict[str, str]) -> 
             log("ERROR", message, _LOGGER, error)
         if stop.is_set():
             emit("shutdown_requested")
+
     emit("shutdown_complete")
     if not stop.is_set():
         emit("shutdown_requested")
@@ -69,7 +73,7 @@ async def _set_offset_reset(policy: str, properties: dict[str, str]) -> None:
 
 
 class _Acknowledger:
-    """Acknowledges records as `--ack-pattern` says, and prints the outcomes."""
+    """Acknowledges records according to `--ack-pattern`, and prints the outcomes."""
 
     def __init__(
         self, client: ShareConsumer[bytes | None, bytes | None], task: ShareConsumerParameters
@@ -77,28 +81,31 @@ class _Acknowledger:
         self._client = client
         self._task = task
         self._renewals: Counter[tuple[TopicPartition, int]] = Counter()
-        """How often a record was renewed, so that its next delivery uses the next entry of the pattern."""
+        """How many times each record has been renewed, so that each redelivery advances through the
+        pattern."""
         self._kinds: dict[tuple[TopicPartition, int], Acknowledgement] = {}
-        """Acknowledgements whose outcome is not known yet."""
+        """The acknowledgements that are still waiting for an outcome."""
         self.acknowledged = 0
         client.on_acknowledged = self._on_acknowledged
 
     async def process(self, records: list[RawRecord]) -> None:
         """Print and acknowledge records."""
-        found = []
+        summaries = []
         for names, group in groupby(records, attrgetter("topic", "partition")):
             partition = TopicPartition(*names)
-            of_partition = list(group)
+            partition_records = list(group)
             place = {"topic": partition.topic, "partition": partition.partition}
-            offsets = sorted({record.offset for record in of_partition})
-            found.append({**place, "count": len(offsets), "offsets": offsets})
-            for record in of_partition:
+            offsets = sorted({record.offset for record in partition_records})
+            summaries.append({**place, "count": len(offsets), "offsets": offsets})
+
+            for record in partition_records:
                 if self._task.pattern:
                     self._acknowledge(partition, record)
                 if self._task.verbose:
                     fields = {"key": text(record.key), "value": text(record.value)}
                     emit("record_data", **fields, **place, offset=record.offset)
-        emit("records_consumed", count=len(records), partitions=found)
+        emit("records_consumed", count=len(records), partitions=summaries)
+
         if self._task.commits:
             try:
                 await self._client.commit()
@@ -111,6 +118,7 @@ class _Acknowledger:
         kind = pattern[(record.offset + self._renewals[key]) % len(pattern)]
         self._client.acknowledge(record, kind)
         self._kinds[key] = kind
+
         if kind is Acknowledgement.RENEW:
             self._renewals[key] += 1
         else:
@@ -125,7 +133,7 @@ class _Acknowledger:
                 self._emit([outcome], success=False, error=message_of(outcome.error))
 
     def _emit(self, outcomes: Sequence[AcknowledgedOffsets], **result: object) -> int:
-        """Print the event for some partitions. Return the number of records."""
+        """Print an `offsets_acknowledged` event, and return the number of records that it covers."""
         count = sum(len(outcome.offsets) for outcome in outcomes)
         kinds = Counter(
             self._kinds.pop((outcome.partition, offset)).name
@@ -135,6 +143,7 @@ class _Acknowledger:
         )
         if kinds and "error" not in result:
             result["ackTypeCounts"] = dict(sorted(kinds.items()))
+
         partitions = [
             {
                 "topic": outcome.partition.topic,

@@ -1,4 +1,4 @@
-"""`ottla verifiable-share-consumer`: print events of a share group (kafka-verifiable-share-consumer.sh)."""
+"""`ottla verifiable-share-consumer`: print a share group's events (kafka-verifiable-share-consumer.sh)."""
 
 import asyncio
 import sys
@@ -23,6 +23,7 @@ def run(arguments: list[str]) -> int:
     if not arguments:
         parser.print_help()
         return 0
+
     try:
         given = parser.parse(arguments)
         mode = _choice(given.acknowledgement_mode or "auto", _MODES, _MODE_CLASS)
@@ -69,7 +70,7 @@ def _parser() -> ToolParser:
 
 
 def _pattern(parser: ToolParser, text: str, mode: str) -> list[Acknowledgement]:
-    """Parse `--ack-pattern`. Exit if the pattern would never finish a record."""
+    """Parse `--ack-pattern`, exiting if the pattern could never resolve a record."""
     words = text.split(",") if text else []
     kinds = [Acknowledgement[_choice(word.strip(), _TYPES, _TYPE_CLASS)] for word in words]
     if kinds and mode == "AUTO":
@@ -83,7 +84,7 @@ def _pattern(parser: ToolParser, text: str, mode: str) -> list[Acknowledgement]:
 
 
 def _choice(text: str, choices: tuple[str, ...], java_class: str) -> str:
-    """Return the chosen word in capitals. Raises IllegalArgument."""
+    """Return `text` in upper case, raising IllegalArgument if it isn't one of `choices`."""
     if text.upper() not in choices:
         raise IllegalArgument(f"No enum constant {java_class}.{text.upper()}")
     return text.upper()

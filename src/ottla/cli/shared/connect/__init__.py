@@ -1,1 +1,1 @@
-"""Starts a Connect worker, and reads its files."""
+"""Starts a Connect worker from its configuration files."""

@@ -1,4 +1,4 @@
-"""Reads the configuration of a worker or a connector from a file."""
+"""Reads worker and connector configuration files."""
 
 import json
 from codecs import BOM_UTF8
@@ -10,7 +10,7 @@ from ottla.connect.core.config_state import TargetState
 
 
 def read_properties(path: str) -> dict[str, str]:
-    """Return the settings of a properties file. Raises ConfigException."""
+    """Read the settings from a properties file, raising ConfigException if it is unreadable or invalid."""
     try:
         return parse_properties(_read(path))
     except ValueError as error:
@@ -18,9 +18,10 @@ def read_properties(path: str) -> dict[str, str]:
 
 
 def read_connector(path: str) -> tuple[dict[str, str], TargetState | None]:
-    """Return the configuration of a connector, and its initial state. Raises ConfigException.
+    """Read a connector's configuration and initial state from a file.
 
-    As in Kafka, the file has properties, or JSON: the settings alone, or the body of `POST /connectors`.
+    As in Kafka, the file may be in properties format or JSON. The JSON may be either just the settings, or
+    the body of a `POST /connectors` request. Raises ConfigException if the file is unreadable or invalid.
     """
     if not path.endswith(".json") and not _read(path).lstrip().startswith(b"{"):
         properties = read_properties(path)
@@ -30,6 +31,7 @@ def read_connector(path: str) -> tuple[dict[str, str], TargetState | None]:
             properties, target = _from_json(json.loads(_read(path)))
         except ValueError as error:
             raise ConfigException(f"{path}: {error}") from None
+
     if not properties.get("name", "").strip():
         raise ConfigException(f'{path}: Missing required configuration "name" which has no default value.')
     return properties | {"name": properties["name"].strip()}, target
@@ -56,6 +58,7 @@ def _texts(keys: dict[str, object]) -> dict[str, str]:
     for key, value in keys.items():
         if isinstance(value, dict | list):
             raise ValueError(f"The value of {key} must be a string. Separate the items of a list by commas.")
+
     given = {key: value for key, value in keys.items() if value is not None}
     return {key: value if isinstance(value, str) else json.dumps(value) for key, value in given.items()}
 

@@ -1,4 +1,4 @@
-"""Runs a Connect worker until the process receives a signal."""
+"""Runs a Connect worker until the process is signalled to stop."""
 
 import asyncio
 import signal
@@ -26,11 +26,12 @@ Setup = tuple[WorkerConfig, Connectors]
 
 
 def run_until_signal(set_up: Callable[[], Setup], on_ready: Callable[[str], None] = lambda url: None) -> int:
-    """Run the worker that `set_up` describes. Return 0 after SIGINT or SIGTERM, and 1 if it can't start."""
+    """Run the worker configured by `set_up`. Return 0 after SIGINT or SIGTERM, or 1 if it can't start."""
     sys.stdout = unbuffered_output()
     log_to_stdout()
     dump_stacks_on_sigquit()
     raise_open_files_limit()  # the worker needs three file descriptors for each task
+
     try:
         asyncio.run(_run(*set_up(), on_ready))
     except (ConfigException, ConnectError, KafkaError, OSError) as error:
@@ -40,34 +41,37 @@ def run_until_signal(set_up: Callable[[], Setup], on_ready: Callable[[str], None
 
 
 def distributed(worker_file: str) -> Setup:
-    """Read the configuration of a distributed worker. Raises ConfigException."""
+    """Read a distributed worker's configuration, raising ConfigException if it is invalid."""
     config = DistributedConfig.from_properties(read_properties(worker_file))
     config.settings_files = [Path(worker_file)]
     return config, []
 
 
 def standalone(worker_file: str, connector_files: Sequence[str]) -> Setup:
-    """Read the configuration of a standalone worker and its connectors. Raises ConfigException.
+    """Read the configuration for a standalone worker and its connectors.
 
-    The operator wrote these connectors, so the paths in their settings are added to `allowed.paths`.
+    These connectors come from the operator and are trusted, so the paths in their settings are added to
+    `allowed.paths`. Raises ConfigException if any configuration is invalid.
     """
     config = WorkerConfig.from_properties(read_properties(worker_file))
     config.settings_files = [Path(worker_file)]
+
     connectors = [read_connector(path) for path in connector_files]
     for path, (properties, _) in zip(connector_files, connectors, strict=True):
         try:
-            found = config.plugins.find(
+            connector_type = config.plugins.find(
                 Connector, ConnectorConfig.from_properties(properties).connector_class
             )
-            keys = [setting.key for setting in definitions(found) if setting.annotation is Path]
+            keys = [setting.key for setting in definitions(connector_type) if setting.annotation is Path]
             config.allowed_paths += [properties[key].strip() for key in keys if properties.get(key)]
             configure_connector(properties, config)
             _validate(properties, config)
-        except Exception as error:  # noqa: BLE001  # the code of a connector can raise anything
+        except Exception as error:  # noqa: BLE001  # connector code can raise anything
             raise ConfigException(f"Failed to create connector for {path}: {explain(error)}") from None
+
     names = [properties["name"] for properties, _ in connectors]
-    if twice := [name for name in names if names.count(name) > 1]:
-        raise ConfigException(f"Connector {twice[0]} already exists")
+    if duplicates := [name for name in names if names.count(name) > 1]:
+        raise ConfigException(f"Connector {duplicates[0]} already exists")
     return config, connectors
 
 
@@ -80,7 +84,7 @@ def _validate(properties: Mapping[str, str], config: WorkerConfig) -> None:
 
 
 def _start_resource_tracker() -> None:
-    """Start the helper process of `multiprocessing` with SIGQUIT blocked, as we can't give it a handler."""
+    """Start the `multiprocessing` helper process with SIGQUIT blocked, since we can't give it a handler."""
     previous = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGQUIT])
     try:
         resource_tracker.ensure_running()

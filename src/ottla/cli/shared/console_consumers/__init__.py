@@ -1,1 +1,1 @@
-"""Options and formatters that the two console consumers share."""
+"""Options and formatters shared by the console consumer and the console share consumer."""

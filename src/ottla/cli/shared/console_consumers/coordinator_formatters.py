@@ -1,4 +1,4 @@
-"""Formats records of the coordinators' topics as JSON (`CoordinatorRecordMessageFormatter`)."""
+"""Formats records from the coordinators' internal topics as JSON (`CoordinatorRecordMessageFormatter`)."""
 
 from collections.abc import Container
 from dataclasses import dataclass
@@ -15,21 +15,22 @@ _SHARE_GROUPS = (10, 11, 12, 13, 14, 15)
 
 
 def coordinator_formatter(name: str) -> "CoordinatorFormatter | None":
-    """Return the formatter for a Java class name, or None if Ottla does not have it."""
+    """Return the formatter for a Java class name, or None if Ottla doesn't implement it."""
     return _BY_NAME.get(name)
 
 
 @dataclass(frozen=True, slots=True)
 class CoordinatorFormatter:
-    """Formats the records of a coordinator with the given `types`, or all."""
+    """Formats a coordinator's records, optionally only those whose type is in `types`."""
 
     family: str
     types: Container[int] | None = None
 
     def __call__(self, record: RawRecord) -> bytes:
-        """Format a record without a line end, as Kafka does. Return b"" for records of other types."""
+        """Format a record without a trailing newline, as Kafka does. Other record types produce b""."""
         if record.key is None:
             return b""
+
         try:
             key, value, version = read_record(self.family, record.key, record.value)
         except UnknownType:
@@ -38,6 +39,7 @@ class CoordinatorFormatter:
             raise JavaException(f"Could not read record at offset {record.offset} due to: {error}") from error
         if self.types is not None and key.KEY not in self.types:
             return b""
+
         shown = {"key": {"type": key.KEY, "data": message_json(key, 0)}, "value": None}
         if value is not None:
             shown["value"] = {"version": version, "data": value_json(value, version)}

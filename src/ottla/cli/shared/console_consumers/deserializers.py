@@ -1,4 +1,4 @@
-"""Kafka's deserializers whose results can be printed."""
+"""Equivalents of the Kafka deserializers that produce printable values."""
 
 from collections.abc import Callable
 from struct import Struct
@@ -14,7 +14,7 @@ _SHORT, _INT, _LONG, _FLOAT, _DOUBLE = (Struct(code) for code in (">h", ">i", ">
 
 
 def deserializer(class_name: str) -> Deserializer | None:
-    """Return the deserializer for a Java class name, or None if Ottla does not have it."""
+    """Return the deserializer for a Java class name, or None if Ottla doesn't implement it."""
     return _BY_CLASS.get(class_name.removeprefix(_PACKAGE)) if class_name.startswith(_PACKAGE) else None
 
 
@@ -47,7 +47,7 @@ def _double(data: bytes) -> str:
 
 
 def _float(data: bytes) -> str:
-    """Return the shortest string that identifies this 32-bit float."""
+    """Return the shortest decimal string that round-trips to this 32-bit float."""
     from ottla.java.double import double_text
 
     _check_size("FloatDeserializer", data, 4)

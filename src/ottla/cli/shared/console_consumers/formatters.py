@@ -1,4 +1,4 @@
-"""Kafka's message formatters for the console consumer, by class name."""
+"""Equivalents of Kafka's message formatters for the console consumer, looked up by class name."""
 
 from collections.abc import Callable, Mapping
 from typing import Final
@@ -17,24 +17,26 @@ _PACKAGE: Final = "org.apache.kafka.tools.consumer."
 
 
 def formatter(class_name: str, properties: Mapping[str, str]) -> Formatter | None:
-    """Return the formatter for a Java class name, or None if Ottla does not have it."""
+    """Return the formatter for a Java class name, or None if Ottla doesn't implement it."""
     name = class_name.removeprefix(_PACKAGE)
     if name == class_name:
         from ottla.cli.shared.registered_json import RegisteredJson, kind_of
 
         return kind_of(class_name, "Formatter") and _registered(properties, RegisteredJson(properties).decode)
+
     if name in ("DefaultMessageFormatter", "LoggingMessageFormatter"):
-        # Kafka's logging formatter also logs at level INFO, which the tools do not show.
+        # Kafka's logging formatter also logs each record at INFO level, but the tools don't show that level.
         return DefaultFormatter(properties)
     if name == "NoOpMessageFormatter":
         return lambda record: b""
+
     from ottla.cli.shared.console_consumers.coordinator_formatters import coordinator_formatter
 
     return coordinator_formatter(name)
 
 
 def _registered(properties: Mapping[str, str], decode: Deserializer) -> Formatter:
-    """Return a formatter for data with schemas. A key without a schema is printed as text."""
+    """Return a formatter for data that has a registered schema. Keys without one are printed as text."""
 
     def decode_key(data: bytes) -> str:
         return data.decode(errors="replace") if split_id(data)[0] is None else decode(data)
@@ -47,7 +49,7 @@ def _registered(properties: Mapping[str, str], decode: Deserializer) -> Formatte
 
 
 class DefaultFormatter:
-    """Prints the chosen parts of a record in Kafka's order."""
+    """Formats the selected parts of a record, in the same order as Kafka."""
 
     def __init__(
         self,
@@ -55,7 +57,7 @@ class DefaultFormatter:
         key: Deserializer | None = None,
         value: Deserializer | None = None,
     ) -> None:
-        """Read the properties. `key` and `value` are the default deserializers."""
+        """Configure the formatter from `properties`. `key` and `value` are the default deserializers."""
         self._timestamp = _flag(properties, "print.timestamp")
         self._partition = _flag(properties, "print.partition")
         self._offset = _flag(properties, "print.offset")
@@ -64,10 +66,12 @@ class DefaultFormatter:
         self._headers = _flag(properties, "print.headers")
         self._key = _flag(properties, "print.key")
         self._value = _flag(properties, "print.value", default=True)
+
         self._separator = properties.get("key.separator", "\t").encode()
         self._line_end = properties.get("line.separator", "\n").encode()
         self._headers_separator = properties.get("headers.separator", ",").encode()
         self._null = properties.get("null.literal", "null").encode()
+
         self._key_deserializer = _deserializer(properties, "key.deserializer") or key
         self._value_deserializer = _deserializer(properties, "value.deserializer") or value
         self._headers_deserializer = _deserializer(properties, "headers.deserializer")
@@ -93,6 +97,7 @@ class DefaultFormatter:
             parts.append(self._deserialized(record.key, self._key_deserializer))
         if self._value:
             parts.append(self._deserialized(record.value, self._value_deserializer))
+
         return self._separator.join(parts) + self._line_end if parts else b""
 
     def _all_headers(self, headers: tuple[Header, ...]) -> bytes:
@@ -117,6 +122,7 @@ def _deserializer(properties: Mapping[str, str], name: str) -> Deserializer | No
     class_name = properties.get(name)
     if class_name is None:
         return None
+
     found = deserializer(class_name)
     if found is None:
         text = f"Unable to instantiate a deserializer from {class_name}"

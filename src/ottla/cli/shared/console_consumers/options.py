@@ -1,4 +1,4 @@
-"""What the command lines of both console consumers have in common."""
+"""Command-line handling that is common to both console consumers."""
 
 import sys
 from collections.abc import Mapping
@@ -11,7 +11,7 @@ from ottla.java.hash_order import hash_order
 
 
 class ConsoleConsumerOptions:
-    """A parsed command line. Exits or raises JavaException for the same errors as Kafka's tools."""
+    """A parsed command line. Invalid input exits or raises JavaException, just as in Kafka's tools."""
 
     def __init__(self, usage: Usage, arguments: list[str], about: str) -> None:
         self._usage = usage
@@ -28,12 +28,12 @@ class ConsoleConsumerOptions:
 
     @property
     def max_messages(self) -> int:
-        """Number of records to read, or -1 for no limit. Raises OptionFailure."""
+        """The number of records to read, or -1 for no limit. Raises OptionFailure if invalid."""
         number = self._options.number("max-messages")
         return -1 if number is None else number
 
     def _timeout_ms(self) -> int | None:
-        """Return how long to wait for a record, or None for no limit. Raises OptionFailure."""
+        """Return how long to wait for a record, or None to wait forever. Raises OptionFailure if invalid."""
         timeout = self._options.number("timeout-ms")
         return None if timeout is None or timeout < 0 else timeout
 
@@ -42,9 +42,9 @@ class ConsoleConsumerOptions:
         return self._options.has("enable-systest-events")
 
     def _given_properties(self, old_config: str) -> tuple[dict[str, str], dict[str, str]]:
-        """Return the properties in the file and those in the command line.
+        """Return the properties from the configuration file, and the properties from the command line.
 
-        `old_config` is the deprecated name of `--command-config`.
+        `old_config` is the deprecated alias for `--command-config`.
         """
         names = (("command-property", "consumer-property"), ("command-config", old_config))
         for new, old in names:
@@ -52,13 +52,14 @@ class ConsoleConsumerOptions:
                 self._usage.end(f"Options --{old} and --{new} cannot be specified together.")
         for new, old in names:
             if self._options.has(old):
-                _deprecated(old, new)
+                _warn_deprecated(old, new)
+
         config = self._text("command-config", old_config)
         from_file = {} if config is None else read_properties(config)
         return from_file, key_values(self._texts("command-property", "consumer-property"))
 
     def _group(self, *properties: Mapping[str, str], old_config: str) -> str | None:
-        """Return the group id, or None. Exits if several ids are given."""
+        """Return the group id, or None if there isn't one. Exits if the sources disagree."""
         named = [self._options.text("group"), *(source.get("group.id") for source in properties)]
         groups = list(dict.fromkeys(name for name in named if name is not None))
         if len(groups) > 1:
@@ -75,7 +76,8 @@ class ConsoleConsumerOptions:
         if options.has("formatter-property") and options.has("property"):
             self._usage.end("Options --property and --formatter-property cannot be specified together.")
         if options.has("property"):
-            _deprecated("property", "formatter-property")
+            _warn_deprecated("property", "formatter-property")
+
         config = options.text("formatter-config")
         try:
             properties = {} if config is None else read_properties(config)
@@ -86,6 +88,7 @@ class ConsoleConsumerOptions:
             if class_given:
                 properties[f"{name}.deserializer"] = class_given
         properties |= key_values(self._texts("formatter-property", "property"))
+
         try:
             found = formatter(class_name, properties)
         except JavaException as failure:
@@ -101,7 +104,7 @@ class ConsoleConsumerOptions:
         return self._options.texts(old if self._options.has(old) else new)
 
 
-def _deprecated(old: str, new: str) -> None:
+def _warn_deprecated(old: str, new: str) -> None:
     sys.stdout.write(
         f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead.\n"
     )

@@ -14,12 +14,12 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.host.signals import add_signal_handler
 
 _POLL_RECORDS: Final = 500
-"""The default of max.poll.records."""
+"""The default value of `max.poll.records`."""
 _TERMINATED: Final = 128 + signal.SIGTERM
 
 
 class Printer:
-    """Prints and counts records on standard output."""
+    """Prints records to standard output, and counts them."""
 
     def __init__(self, formatter: Formatter) -> None:
         sys.stdout.flush()
@@ -32,9 +32,9 @@ class Printer:
         return _POLL_RECORDS if max_messages == -1 else min(_POLL_RECORDS, max(max_messages - self._count, 0))
 
     def print(self, record: RawRecord) -> bool:
-        """Print a record. Return False if standard output was closed.
+        """Print a record, returning False if standard output has been closed.
 
-        Raises JavaException of the formatter.
+        Any JavaException raised by the formatter is passed on.
         """
         self._count += 1
         try:
@@ -45,7 +45,7 @@ class Printer:
         return True
 
     def flush(self) -> None:
-        """Show everything that was printed. Exits if standard output was closed."""
+        """Flush the printed records, exiting if standard output has been closed."""
         try:
             self._out.flush()
         except BrokenPipeError:
@@ -53,7 +53,7 @@ class Printer:
             raise ToolExit(0) from None
 
     def report(self, *, with_event: bool) -> None:
-        """Print the number of records at the end. `with_event` adds the event for system tests."""
+        """Print the final record count and, if `with_event` is true, the event for system tests."""
         sys.stdout.flush()
         sys.stderr.write(f"Processed a total of {self._count} messages\n")
         if with_event:
@@ -66,7 +66,7 @@ def _handle_closed_output() -> None:
 
 
 def run_until_terminated(work: Coroutine[None, None, None]) -> int:
-    """Run `work` until it ends or the process gets SIGTERM. Returns the exit code."""
+    """Run `work` until it finishes or the process receives SIGTERM, and return the exit code."""
 
     async def run() -> int:
         task = asyncio.ensure_future(work)

@@ -1,1 +1,1 @@
-"""Shared parts of Kafka's tools for consumer, share and streams groups."""
+"""Code shared by Kafka's consumer group, share group and streams group tools."""

@@ -1,4 +1,4 @@
-"""Runs the action of a tool for groups, and prints its errors as Apache Kafka's tools do."""
+"""Runs a group tool's action, and prints any error the way Apache Kafka's tools do."""
 
 import sys
 from collections.abc import Awaitable, Callable
@@ -23,9 +23,9 @@ _TIMEOUT_MS = 30_000
 def run_group_command(
     kind: str, usage: Usage, options: Options, action: Callable[[Cluster, int], Awaitable[Result]]
 ) -> Result | None:
-    """Call `action` with the cluster and the timeout in milliseconds. Return its result, None if it failed.
+    """Call `action` with the cluster and a timeout in ms, and return its result, or None if it fails.
 
-    `kind` is the kind of group in error messages.
+    `kind` names the type of group in error messages.
     """
     from ottla.cli.shared.cluster_connection import with_admin
 
@@ -57,5 +57,5 @@ def run_group_command(
 
 
 def print_error(text: str) -> None:
-    """Print an error to standard output, after an empty line. The tool continues."""
+    """Print a blank line and an error to standard output, without stopping the tool."""
     sys.stdout.write(f"\nError: {text}\n")

@@ -1,4 +1,4 @@
-"""Reads and writes plans for resetting offsets as CSV: `[group,]topic,partition,offset`."""
+"""Reads and writes offset reset plans in the CSV format `[group,]topic,partition,offset`."""
 
 import csv
 import io
@@ -10,7 +10,7 @@ from ottla.cli.shared.files import UnreadableFile, read_text
 from ottla.protocol.ids import TopicPartition
 
 Plan = dict[str, dict[TopicPartition, int]]
-"""The new offset of each partition, by group."""
+"""The new offset for each partition, by group."""
 
 
 def plan_text(plan: Mapping[str, Mapping[TopicPartition, int]], *, with_group: bool) -> str:
@@ -24,12 +24,16 @@ def plan_text(plan: Mapping[str, Mapping[TopicPartition, int]], *, with_group: b
 
 
 def read_plan(path: str, group: str | None) -> Plan:
-    """Read the plan in a file. Rows without a group belong to `group`. Raises JavaException."""
+    """Read a plan from a file, assigning any rows that don't name a group to `group`.
+
+    Raises JavaException if the file is unreadable or invalid.
+    """
     try:
         text = read_text(path)
     except UnreadableFile as error:
         advice = "--from-file needs a plan that --reset-offsets has printed with --export."
         raise JavaException(f"{thrown_text(error)}. {error.sentence} {advice}") from error
+
     plan: Plan = {}
     for row in filter(None, csv.reader(io.StringIO(text, newline=""))):
         owner, fields = (group, row) if group is not None and len(row) == 3 else (row[0], row[1:])

@@ -1,4 +1,4 @@
-"""Deletes groups, and prints the outcome as Apache Kafka's tools for groups do."""
+"""Deletes groups, and prints the outcome the way Apache Kafka's group tools do."""
 
 import sys
 from collections.abc import Iterable, Mapping
@@ -15,9 +15,10 @@ from ottla.protocol.errors import ApiError
 async def delete_all(
     cluster: Cluster, kind: str, groups: Iterable[str], refused: Mapping[str, Exception], timeout_ms: int
 ) -> list[str]:
-    """Delete groups and print the outcome. Returns the deleted ones.
+    """Delete groups, print the outcome, and return the groups that were deleted.
 
-    `kind` is the kind of the groups in the output. `refused` has the errors of groups that can't be deleted.
+    `kind` names the type of group in the output. `refused` maps the groups that are already known to be
+    undeletable to their errors.
     """
     deleted = list[str]()
     failed = dict(refused)
@@ -30,9 +31,11 @@ async def delete_all(
             failed[group] = error
         else:
             deleted.append(group)
+
     if not failed:
         sys.stdout.write(f"Deletion of requested {kind} groups ({quoted(deleted)}) was successful.\n")
         return deleted
+
     print_error(f"Deletion of some {kind} groups failed:")
     for group in hash_order(failed):
         sys.stdout.write(f"* Group '{group}' could not be deleted due to: {thrown_text(failed[group])}\n")
@@ -43,5 +46,5 @@ async def delete_all(
 
 
 def quoted(groups: Iterable[str]) -> str:
-    """Return the names in quotes, in the order of Java's hash maps."""
+    """Join the quoted names, in the order that a Java hash map would iterate over them."""
     return ", ".join(f"'{group}'" for group in hash_order(groups))

@@ -1,4 +1,4 @@
-"""Lists groups of one type, for `--list` and `--all-groups` of the tools for share and streams groups."""
+"""Lists share groups or streams groups, for the `--list` and `--all-groups` options."""
 
 import sys
 from typing import Final
@@ -21,7 +21,7 @@ _STATES: Final = {
         GroupState.NOT_READY,
     ),
 }
-"""The states that a group of each type can have."""
+"""The possible states for each type of group."""
 
 
 async def print_groups(cluster: Cluster, type_: GroupType, options: Options, timeout_ms: int) -> None:
@@ -29,6 +29,7 @@ async def print_groups(cluster: Cluster, type_: GroupType, options: Options, tim
         for group in await groups_of_type(cluster, type_, timeout_ms):
             sys.stdout.write(f"{group.id}\n")
         return
+
     groups = await groups_of_type(cluster, type_, timeout_ms, _states(type_, options.text("state")))
     width = max(_WIDTH_MIN, *(len(group.id) for group in groups), 0)
     for id_, state in [("GROUP", "STATE"), *((group.id, group.state.value) for group in groups)]:
@@ -38,13 +39,13 @@ async def print_groups(cluster: Cluster, type_: GroupType, options: Options, tim
 async def groups_of_type(
     cluster: Cluster, type_: GroupType, timeout_ms: int, states: tuple[GroupState, ...] = ()
 ) -> list[GroupListing]:
-    """Return the groups of a type in these states, or in any state."""
+    """Return the groups of the given type that are in one of `states`, or in any state if it is empty."""
     groups = {group.id: group for group in await all_groups(cluster, states, (type_,), timeout_ms)}
     return [groups[id_] for id_ in hash_order(groups)]
 
 
 async def chosen_groups(cluster: Cluster, type_: GroupType, options: Options, timeout_ms: int) -> list[str]:
-    """Return the groups in the command line, or all groups."""
+    """Return the groups named on the command line, or every group of this type with `--all-groups`."""
     if not options.has("all-groups"):
         return options.texts("group")
     return [group.id for group in await groups_of_type(cluster, type_, timeout_ms)]

@@ -1,4 +1,4 @@
-"""Parses partitions in command lines: `topic` or `topic:0,1`."""
+"""Parses partition arguments, which are written as `topic` or `topic:0,1`."""
 
 import re
 from collections.abc import Iterable
@@ -13,10 +13,11 @@ _NUMBER = re.compile(r"[+-]?[0-9]+")
 
 
 def named_partitions(text: str) -> list[TopicPartition]:
-    """Parse `topic:0,1`. Raises IllegalArgument."""
+    """Parse `topic:0,1`, raising IllegalArgument if it is malformed."""
     parts = text.rstrip(":").split(":")
     if len(parts) != 2:
         raise IllegalArgument(f"Invalid topic arg '{text}', expected topic name and partitions")
+
     topic, indexes = parts
     for index in indexes.split(","):
         if not _NUMBER.fullmatch(index):
@@ -25,21 +26,26 @@ def named_partitions(text: str) -> list[TopicPartition]:
 
 
 async def chosen_partitions(cluster: Cluster, texts: Iterable[str]) -> list[TopicPartition]:
-    """Return the given partitions, and all partitions of topics that are named alone. Raises ApiError."""
+    """Return the named partitions, expanding a bare topic name to all of its partitions.
+
+    Raises ApiError if a topic's metadata can't be fetched.
+    """
     texts = list(texts)
-    found = [name for text in texts if ":" in text for name in named_partitions(text)]
-    whole = [text for text in texts if ":" not in text]
-    await _refresh_topics(cluster, whole)
-    for topic in whole:
-        found += [TopicPartition(topic, index) for index in cluster.view.partitions_of(topic)]
-    return found
+    partitions = [name for text in texts if ":" in text for name in named_partitions(text)]
+    whole_topics = [text for text in texts if ":" not in text]
+
+    await _refresh_topics(cluster, whole_topics)
+    for topic in whole_topics:
+        partitions += [TopicPartition(topic, index) for index in cluster.view.partitions_of(topic)]
+    return partitions
 
 
 async def check_partitions(cluster: Cluster, partitions: Iterable[TopicPartition]) -> None:
-    """Check that all partitions exist and have a leader. Raises ApiError."""
+    """Raise ApiError unless every partition exists and has a leader."""
     partitions = list(partitions)
     await _refresh_topics(cluster, sorted({topic_partition.topic for topic_partition in partitions}))
     view = cluster.view
+
     missing = [
         str(topic_partition)
         for topic_partition in partitions
@@ -48,6 +54,7 @@ async def check_partitions(cluster: Cluster, partitions: Iterable[TopicPartition
     if missing:
         text = f'The partitions "{",".join(missing)}" do not exist'
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
+
     leaderless = [
         str(topic_partition) for topic_partition in partitions if view.leader(topic_partition) == NO_LEADER
     ]
@@ -59,6 +66,7 @@ async def check_partitions(cluster: Cluster, partitions: Iterable[TopicPartition
 async def _refresh_topics(cluster: Cluster, topics: list[str]) -> None:
     if not topics:
         return
+
     view = await cluster.refresh(topics)
     for topic in topics:
         if view.topics[topic].error:

@@ -27,7 +27,10 @@ Offsets = dict[TopicPartition, int]
 
 
 class Scenarios:
-    """The scenario in the command line, such as `--to-earliest`. Raises JavaException, IllegalArgument."""
+    """Computes offsets for the reset scenario chosen on the command line, such as `--to-earliest`.
+
+    Its methods raise JavaException or IllegalArgument on failure.
+    """
 
     def __init__(self, cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
         self._cluster = cluster
@@ -92,48 +95,50 @@ class Scenarios:
             path = self._options.text("from-file") or ""
             groups = self._options.texts("group")
             self._plan = read_plan(path, groups[0] if len(groups) == 1 else None)
+
         if group not in self._plan:
             print_error(f"No reset plan for group {group} found")
             return {}
         return await self._in_range(self._plan[group])
 
     async def _at_time(self, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
-        """Return the offset of the first record at or after `timestamp`.
+        """Return the offset of each partition's first record at or after `timestamp`.
 
-        If there is no such record, warn and return the log end offset.
+        If a partition has no such record, print a warning and use its log end offset.
         """
-        found = await self._find(dict.fromkeys(partitions, timestamp))
+        offsets = await self._find(dict.fromkeys(partitions, timestamp))
         late = [
             topic_partition
-            for topic_partition in hash_order(found, partition_hash)
-            if found[topic_partition] < 0
+            for topic_partition in hash_order(offsets, partition_hash)
+            if offsets[topic_partition] < 0
         ]
         for topic_partition in late:
             sys.stdout.write(
                 f"\nWarn: Partition {topic_partition.partition} from topic {topic_partition.topic} is empty. "
                 "Falling back to latest known offset.\n"
             )
-        return found | await self._at(late, LATEST)
+        return offsets | await self._at(late, LATEST)
 
     async def _at(self, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
         return await self._find(dict.fromkeys(partitions, timestamp))
 
     async def _in_range(self, wanted: Mapping[TopicPartition, int]) -> Offsets:
-        """Return the offsets, limited to the range of each log."""
+        """Clamp each offset to the range between its log's start and end offsets."""
         starts = await self._at(list(wanted), EARLIEST)
         ends = await self._at(list(wanted), LATEST)
-        found = {}
+
+        clamped = {}
         for name in hash_order(wanted, partition_hash):
             offset = wanted[name]
             start = starts[name]
             end = ends[name]
-            found[name] = end if offset > end else max(offset, start)
-            if found[name] != offset:
-                above = "higher than latest" if offset > end else "lower than earliest"
-                text = f"New offset ({offset}) is {above} offset for topic partition {name}. "
-                text += f"Value will be set to {found[name]}."
+            clamped[name] = end if offset > end else max(offset, start)
+            if clamped[name] != offset:
+                relation = "higher than latest" if offset > end else "lower than earliest"
+                text = f"New offset ({offset}) is {relation} offset for topic partition {name}. "
+                text += f"Value will be set to {clamped[name]}."
                 log("WARN", text, "org.apache.kafka.tools.GroupOffsetsResetter")
-        return found
+        return clamped
 
     async def _find(self, timestamps: dict[TopicPartition, int]) -> Offsets:
         try:

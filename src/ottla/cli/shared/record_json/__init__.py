@@ -1,1 +1,1 @@
-"""Formats records as JSON like Kafka's tools."""
+"""Formats records as JSON, the way Kafka's tools do."""

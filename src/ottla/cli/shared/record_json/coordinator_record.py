@@ -1,4 +1,4 @@
-"""Decodes records of the coordinators' topics, with Kafka's messages (`CoordinatorRecordSerde`)."""
+"""Decodes records from the coordinators' topics, with Kafka's error messages (`CoordinatorRecordSerde`)."""
 
 from typing import Any, Final, NamedTuple
 
@@ -22,7 +22,7 @@ _TRANSACTION_STATES: Final = (
 
 
 class UnknownType(Exception):
-    """The record has an unknown type, which tools skip."""
+    """Raised for a record of an unknown type, which the tools skip."""
 
     def __init__(self, type_: int) -> None:
         super().__init__(type_)
@@ -30,11 +30,11 @@ class UnknownType(Exception):
 
 
 class Unreadable(Exception):
-    """The record is invalid."""
+    """Raised for a record that can't be decoded."""
 
 
 class CoordinatorRecord(NamedTuple):
-    """A decoded record. A tombstone has no value."""
+    """A decoded coordinator record. `value` is None for a tombstone."""
 
     key: Message
     value: Message | None
@@ -42,18 +42,25 @@ class CoordinatorRecord(NamedTuple):
 
 
 def read_record(family: str, key: bytes, value: bytes | None) -> CoordinatorRecord:
-    """Decode a record. `family` is `group`, `transaction` or `share`. Raises UnknownType, Unreadable."""
+    """Decode a record written by the `group`, `transaction` or `share` coordinator.
+
+    Raises:
+        UnknownType: If the key's record type isn't known.
+        Unreadable: If the key or the value can't be decoded.
+    """
     type_ = _leading_number(key, "key")
     try:
         coordinator_key_class(family, type_)
     except UnsupportedVersion:
         raise UnknownType(type_) from None
+
     try:
         decoded = decode_coordinator_key(family, key)
     except ProtocolError as error:
         raise Unreadable(_could_not_read(type_, "key", error)) from None
     if value is None:
         return CoordinatorRecord(decoded, None, -1)
+
     version = _leading_number(value, "value")
     try:
         message, _ = decode_coordinator_value(family, type_, value)
@@ -65,7 +72,7 @@ def read_record(family: str, key: bytes, value: bytes | None) -> CoordinatorReco
 
 
 def value_json(value: Message, version: int) -> dict[str, Any]:
-    """Return the fields of a value. The status of a transaction is a name."""
+    """Convert a value's fields to JSON, showing a transaction's status by name."""
     shown = message_json(value, version)
     if isinstance(value, TransactionLogValue):
         status = value.transaction_status

@@ -1,4 +1,4 @@
-"""Converts messages to JSON, with the fields of one version (Kafka's generated `JsonConverter` classes)."""
+"""Converts a version of a message to JSON, like Kafka's generated `JsonConverter` classes."""
 
 import json
 from base64 import b64encode
@@ -10,21 +10,24 @@ from ottla.protocol.wire.message import Message
 
 
 def message_json(message: Message, version: int) -> dict[str, Any]:
-    """Return the fields in order. Tagged fields with their default are left out. Uuids are strings."""
+    """Return a message's fields as JSON values, in order.
+
+    Tagged fields are omitted if they have their default value, and UUIDs become strings.
+    """
     kind = type(message)
     defaults = kind()
-    found = {}
+    fields = {}
     for name, attribute, low, high, tagged, is_uuid in FIELDS[f"{_module(kind)}.{kind.__name__}"]:
         if not low <= version <= high:
             continue
         value = getattr(message, attribute)
         if not tagged or value != getattr(defaults, attribute):
-            found[name] = _json(value, version, is_uuid=is_uuid)
-    return found
+            fields[name] = _json(value, version, is_uuid=is_uuid)
+    return fields
 
 
 def json_text(value: Any) -> str:
-    """Encode a value without blanks, like Kafka's tools."""
+    """Encode a value as compact JSON, as Kafka's tools do."""
     return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
 
 

@@ -1,1 +1,1 @@
-"""Tells the user of another image which variables to use with Ottla's image."""
+"""Tells users who are migrating from another Kafka image which variables Ottla's image needs."""

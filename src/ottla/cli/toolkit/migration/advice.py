@@ -1,4 +1,4 @@
-"""The text for a container that has the variables of Bitnami's image, or of a broker with ZooKeeper."""
+"""Builds migration advice for a container that is configured for Bitnami's image or for ZooKeeper."""
 
 import json
 import os
@@ -31,12 +31,12 @@ from ottla.host.mounts import mount_sources
 from ottla.server.node.configuration.files import variable_name, variable_names
 
 GENERATED: Final = b"# The container writes this file at each start.\n"
-"""The first line of the node's properties, which distinguishes them from a file of the user."""
+"""The first line of a generated properties file, which distinguishes it from one that the user wrote."""
 _FOREIGN_VARIABLE: Final = re.compile(
     "KAFKA_CFG_.*|KAFKA_ENABLE_KRAFT|ALLOW_PLAINTEXT_LISTENER|KAFKA_ZOOKEEPER_CONNECT|KAFKA_ADVERTISED_HOST_NAME"
 )
 _BITNAMI_PREFIX: Final = "cfg."
-"""The start of the setting that a variable KAFKA_CFG_* names in Ottla's image."""
+"""The prefix that a setting ends up with when Ottla's image parses a KAFKA_CFG_* variable."""
 _BITNAMI_CLUSTER_ID: Final = "kraft.cluster.id"
 _OLD_PROPERTIES_FILES: Final = (
     "/bitnami/kafka/config/server.properties",
@@ -45,7 +45,8 @@ _OLD_PROPERTIES_FILES: Final = (
 )
 """Where users mount their settings for Bitnami's and Wurstmeister's images."""
 _WURSTMEISTER_LOG_DIR: Final = "/kafka/kafka-logs"
-"""Only a paste proposes it, because users also mount their scripts at /kafka."""
+"""Only ever suggested in the advice and never used automatically, because users also mount scripts at
+/kafka."""
 _BITNAMI: Final = (
     "This container uses variables from Bitnami's image, KAFKA_CFG_*, which Ottla does not read."
 )
@@ -68,7 +69,7 @@ class _OldContainer:
             if key.startswith(_BITNAMI_PREFIX)
         }
         self.names = {key: name for key, name in names.items() if not key.startswith(_BITNAMI_PREFIX)}
-        """The variable of each setting. KAFKA_CFG_* takes precedence over KAFKA_*."""
+        """The variable that supplies each setting. KAFKA_CFG_* takes precedence over KAFKA_*."""
         self.names |= bitnami_names
         given = {key: environment[name].strip() for key, name in self.names.items()}
         self.settings = {key: value for key, value in {**mounted, **given}.items() if value}
@@ -76,12 +77,13 @@ class _OldContainer:
         self.has_zookeeper = "zookeeper.connect" in self.settings
 
     def translate(self) -> dict[str, str]:
-        """Return the settings for Ottla's image. Raises Untranslatable."""
+        """Translate the settings for Ottla's image, raising Untranslatable if that can't be done safely."""
         if self.environment.get("HOSTNAME_COMMAND"):
             raise Untranslatable(
                 "Ottla does not run HOSTNAME_COMMAND. Remove it, and put the host name that clients use "
                 "into KAFKA_ADVERTISED_LISTENERS."
             )
+
         new = kraft_settings(self.settings, is_bitnami=self.is_bitnami)
         if self.has_zookeeper and int(new["node.id"]) > 1:  # each broker's paste would found its own cluster
             key = "node.id" if "node.id" in self.settings else "broker.id"
@@ -92,16 +94,17 @@ class _OldContainer:
         return new
 
     def log_dirs(self) -> list[str]:
-        """Return the configured directories if they have data or a volume, or else the default one."""
+        """Return the configured log directories if they hold data or are on a volume, else the default."""
         text = self.settings.get("log.dirs") or self.settings.get("log.dir", "")
         own = [path.strip() for path in text.split(",") if path.strip()]
         if cluster_id_in(_with_metadata_dir(own, self.settings)) or any(map(has_volume, own)):
             return own
+
         is_usable = has_volume(_WURSTMEISTER_LOG_DIR) and not is_read_only(_WURSTMEISTER_LOG_DIR)
         return [default_log_dir() or (_WURSTMEISTER_LOG_DIR if is_usable else IMAGE_VOLUME)]
 
     def valid_variables(self, new: Mapping[str, str]) -> dict[str, str]:
-        """Return the variables that already set a new setting to its value, by setting."""
+        """Return the existing variables that already match the new settings, keyed by setting."""
         variables = variable_names(self.environment).items()
         return {key: name for key, name in variables if new.get(key) == self.environment[name].strip()}
 
@@ -115,12 +118,15 @@ class _OldContainer:
 
 
 def foreign_variables(environment: Mapping[str, str]) -> list[str]:
-    """Return the variables that show that a container is set up for Bitnami's image or for ZooKeeper."""
+    """Return the variables that indicate a container was set up for Bitnami's image or ZooKeeper."""
     return sorted(name for name, value in environment.items() if value and _FOREIGN_VARIABLE.fullmatch(name))
 
 
 def renaming_advice(environment: Mapping[str, str]) -> str | None:
-    """Return the remedy if a KAFKA_CFG_X lacks its KAFKA_X, whose default could delete records."""
+    """Return advice to rename any KAFKA_CFG_X variable that has no matching KAFKA_X.
+
+    The setting would otherwise fall back to its default, which could delete records.
+    """
     new_names = {name: name.replace("KAFKA_CFG_", "KAFKA_") for name in foreign_variables(environment)}
     if lines := [f"  {old} -> {new}" for old, new in new_names.items() if not environment.get(new)]:
         return "\n".join([_BITNAMI, "Rename or remove them:", *lines])
@@ -128,18 +134,18 @@ def renaming_advice(environment: Mapping[str, str]) -> str | None:
 
 
 def old_properties_file() -> str | None:
-    """Return the user's properties file at a path that Ottla does not read, or None."""
+    """Return the path of a user's properties file that Ottla won't read, or None if there isn't one."""
     for path in filter(os.path.isfile, _OLD_PROPERTIES_FILES):
         is_generated = os.access(path, os.R_OK) and Path(path).read_bytes().startswith(GENERATED)
-        if not is_generated or Path(path) in mount_sources():  # the user may mount an edited copy
+        if not is_generated or Path(path) in mount_sources():  # the user may have mounted an edited copy
             return path
     return None
 
 
 def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str]) -> str:
-    """Return which variables to remove and to add, or why there is no translation. It has no secret.
+    """Explain which variables to remove and add, or why they can't be translated.
 
-    `mounted` has the settings of the user's properties file.
+    The advice never includes secrets. `mounted` holds the settings from the user's properties file.
     """
     old = _OldContainer(environment, mounted)
     causes = []
@@ -148,10 +154,12 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
     if old.has_zookeeper:
         causes.append(_ZOOKEEPER)
     causes = causes or [_OTHER_IMAGE]
+
     try:
         new = old.translate()
     except Untranslatable as reason:
         return _wrapped(*causes, f"Ottla can't translate this broker's variables. {reason}")
+
     log_dirs = old.log_dirs()
     new["log.dirs"] = ",".join(log_dirs)
     directories = _with_metadata_dir(log_dirs, new)
@@ -159,6 +167,7 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
     valid = old.valid_variables(new)
     missing = {key: value for key, value in new.items() if key not in valid and mounted.get(key) != value}
     added = {variable_name(key): value for key, value in sorted(missing.items()) if not is_secret(key)}
+
     cluster_id = cluster_id_in(directories) or old.settings.get(_BITNAMI_CLUSTER_ID)
     if cluster_id and cluster_id != environment.get("CLUSTER_ID"):
         added["CLUSTER_ID"] = cluster_id
@@ -176,9 +185,10 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
 
 
 def unused_data_advice(log_dir: str | None, settings: Mapping[str, str]) -> str | None:
-    """Return how to use a KRaft cluster's data, if the node would start empty beside it.
+    """Explain how to use an existing KRaft cluster's data, if the node would ignore it and start empty.
 
-    `log_dir` is the default log directory, or None if no usual directory has a volume or data.
+    `log_dir` is the default log directory, or None if none of the usual directories holds data or is on a
+    volume.
     """
     for directory in data_left_behind([log_dir]) if log_dir else sorted(glob(f"{_WURSTMEISTER_LOG_DIR}*")):
         if cluster_id := cluster_id_in(_with_metadata_dir([directory], settings)):
@@ -192,7 +202,7 @@ def unused_data_advice(log_dir: str | None, settings: Mapping[str, str]) -> str 
 
 
 def compose_lines(variables: Mapping[str, str]) -> str:
-    """Return variables to paste, in both forms that `environment` can have in a compose file."""
+    """Format variables for pasting into a compose file's `environment`, as both a mapping and a list."""
     escaped = {name: value.replace("$", "$$") for name, value in variables.items()}
     mapping = "\n".join(f"      {name}: {json.dumps(value)}" for name, value in escaped.items())
     items = "\n".join(f"      - {json.dumps(f'{name}={value}')}" for name, value in escaped.items())

@@ -1,4 +1,4 @@
-"""Finds the volume that a compose file has mounted for the data, at the path of any usual image."""
+"""Finds the data volume that a compose file has mounted, at the path used by any common Kafka image."""
 
 import os
 import re
@@ -18,7 +18,7 @@ from ottla.server.node.storage.meta_properties import (
 )
 
 IMAGE_VOLUME: Final = "/var/lib/kafka/data"
-"""Always writable: if the user mounts nothing here, the engine creates an anonymous volume."""
+"""This is always writable, because the container engine creates an anonymous volume if nothing is mounted."""
 _USUAL_DIRECTORIES: Final = (
     IMAGE_VOLUME,  # Confluent's image
     "/bitnami/kafka/data",
@@ -27,11 +27,11 @@ _USUAL_DIRECTORIES: Final = (
     "/tmp/kraft-combined-logs",  # noqa: S108  # Apache's image without roles
 )
 _ANONYMOUS_VOLUME: Final = re.compile(r"/[0-9a-f]{64}(/_data)?$")
-"""Engines name such a volume by a random id. `docker compose down` abandons it."""
+"""Matches an anonymous volume, which is named by a random id and is orphaned by `docker compose down`."""
 
 
 def has_volume(directory: str) -> bool:
-    """Return whether a directory is on a named volume or on the host, where a new container finds it."""
+    """Return whether a directory is on a named volume or a bind mount, and so outlives the container."""
     return _volume_of(directory) is not None
 
 
@@ -41,32 +41,34 @@ def is_read_only(directory: str) -> bool:
 
 
 def default_log_dir() -> str | None:
-    """Return the first usual directory that has data, or else the first that has a volume, or None."""
+    """Return the first of the usual directories to hold data or, failing that, to be on a volume."""
     with_data = next(filter(_meta_properties, _USUAL_DIRECTORIES), None)
     return with_data or next(filter(has_volume, _USUAL_DIRECTORIES), None)
 
 
 def cluster_id_in(directories: Collection[str]) -> str | None:
-    """Return the id of the KRaft cluster whose data a node's directories hold, or None."""
+    """Return the id of the KRaft cluster whose data is in a node's directories, or None."""
     if _zookeeper_data(directories):
         return None
     return next((meta.cluster_id for meta in map(_meta_properties, directories) if meta), None)
 
 
 def data_left_behind(log_dirs: Iterable[str], near: Iterable[str] = _USUAL_DIRECTORIES) -> list[str]:
-    """If a node would start empty in `log_dirs`, return the formatted directories on the volumes of `near`.
+    """If a node would start empty in `log_dirs`, return the formatted directories on `near`'s volumes.
 
-    A volume that the user has moved from /bitnami to another path has its data two levels down.
+    The search goes two levels deep, which is where the data ends up if the user moves a volume from /bitnami
+    to another path.
     """
     if any(os.path.exists(Path(directory, META_PROPERTIES_FILE)) for directory in log_dirs):
         return []
+
     volumes = filter(None, map(_volume_of, near))
     patterns = [f"{volume}/{'*/' * depth}{META_PROPERTIES_FILE}" for volume in volumes for depth in range(3)]
     return sorted({os.path.dirname(file) for pattern in patterns for file in glob(pattern)})
 
 
 def new_volume_advice(directories: Collection[str]) -> list[str]:
-    """Return a remedy if a node's directories, or else their volumes, have the data of ZooKeeper's broker."""
+    """Return advice if a node's directories, or their volumes, hold data from a ZooKeeper-based broker."""
     return [
         f"{directory} contains data from a ZooKeeper-based broker: no log directory has "
         f"{METADATA_PARTITION_DIRECTORY}. Keep that volume for the old image, and mount a new volume at "
@@ -76,11 +78,12 @@ def new_volume_advice(directories: Collection[str]) -> list[str]:
 
 
 def write_access_advice(directories: Iterable[str]) -> Iterator[str]:
-    """Yield a remedy for each directory that the node may not write to or create."""
+    """Yield advice for each directory that the node isn't allowed to create or write to."""
     for directory in directories:
         path = _nearest_existing(Path(directory))
         if os.access(path, os.W_OK):
             continue
+
         owner = path.stat().st_uid
         remedy = f"Mount a writable volume at {directory}"
         if owner != os.getuid() and has_volume(directory) and not is_read_only(directory):
@@ -92,12 +95,14 @@ def write_access_advice(directories: Iterable[str]) -> Iterator[str]:
 
 
 def _zookeeper_data(directories: Collection[str]) -> list[str]:
-    """Return those of a node's directories that a broker with ZooKeeper has written.
+    """Return the directories that were written by a ZooKeeper-based broker.
 
-    A broker that was migrated to KRaft can keep version 0 of `meta.properties`, but has a metadata log.
+    A broker that was migrated to KRaft may still use version 0 of `meta.properties`, but it can be recognized
+    by its metadata log.
     """
     if any(os.path.exists(Path(directory, METADATA_PARTITION_DIRECTORY)) for directory in directories):
         return []
+
     return [path for path in directories if (meta := _meta_properties(path)) and meta.version == VERSION_0]
 
 
@@ -118,5 +123,5 @@ def _nearest_existing(directory: Path) -> Path:
 def _meta_properties(directory: str) -> MetaProperties | None:
     try:
         return parse_meta_properties(Path(directory, META_PROPERTIES_FILE).read_bytes())
-    except (OSError, InvalidMetaProperties):  # the node reports a file that it can't read
+    except (OSError, InvalidMetaProperties):  # leave it to the node to report an unreadable file
         return None

@@ -1,4 +1,4 @@
-"""Translates the settings of Bitnami's image and of brokers with ZooKeeper to those of a KRaft node."""
+"""Translates Bitnami and ZooKeeper-based broker settings into settings for a KRaft node."""
 
 import re
 from collections.abc import Mapping
@@ -30,19 +30,19 @@ _BITNAMI_SECURITY: Final = (
     *("client.users", "client.passwords", "inter.broker.user", "controller.user"),
     *("certificate.password", "tls.type", "tls.client.auth"),
 )
-"""Bitnami's own variables, from which its scripts set up logins and TLS."""
+"""Bitnami's own variables, which its scripts use to set up authentication and TLS."""
 _OLD_ADDRESS: Final = ("advertised.host.name", "advertised.port", "port")
-"""The settings that named a broker's address before it had listeners."""
+"""The settings that defined a broker's address before listeners were introduced."""
 TRANSLATED: Final = ("zookeeper.connect", "broker.id", *_OLD_ADDRESS)
-"""The settings that others replace."""
+"""The old settings that the translation replaces with new ones."""
 
 
 class Untranslatable(Exception):
-    """The settings have no safe translation. The message says why, and what to do."""
+    """Raised when the settings can't be translated safely. The message explains why, and what to do."""
 
 
 def has_equivalent(key: str, value: str) -> bool:
-    """Return whether Apache Kafka 4 still has a setting, and Ottla supports it with this value."""
+    """Return whether a setting still exists in Apache Kafka 4, and Ottla supports this value for it."""
     try:
         check_supported({key: value})
     except ConfigException:
@@ -51,23 +51,28 @@ def has_equivalent(key: str, value: str) -> bool:
 
 
 def is_secret(key: str) -> bool:
-    """Return whether a value may be a secret. That of a plug-in's setting may always be one."""
+    """Return whether a setting's value may be a secret. Plug-in settings are always assumed to be."""
     definition = BROKER.get(without_listener(key))
     return definition is None or definition.is_sensitive
 
 
 def kraft_settings(old: Mapping[str, str], *, is_bitnami: bool) -> dict[str, str]:
-    """Return the settings of a KRaft node that serves the same clients. Raises Untranslatable."""
+    """Return the settings for a KRaft node that can serve the same clients as the old broker.
+
+    Raises Untranslatable if there is no safe translation.
+    """
     if old.get("authorizer.class.name"):
         raise Untranslatable(_protected("authorizes its clients"))
     if names := [variable_name(key) for key in _BITNAMI_SECURITY if key in old]:
         raise Untranslatable(_protected(f"has {', '.join(names)}"))
+
     has_quorum = "zookeeper.connect" not in old and bool(old.keys() & {"process.roles", _VOTERS})
     old = {"process.roles": "broker,controller", **old} if has_quorum else old
     new = {key: value for key, value in old.items() if key not in TRANSLATED and has_equivalent(key, value)}
     node_id = old.get("node.id") or old.get("broker.id", "")
-    new["node.id"] = node_id if node_id.isdecimal() else "1"  # with -1, ZooKeeper chose the id
+    new["node.id"] = node_id if node_id.isdecimal() else "1"  # -1 meant that ZooKeeper assigned the id
     new |= _client_listeners(old, is_bitnami=is_bitnami)
+
     try:
         new |= _quorum(new) if has_quorum else _single_node(new)
         if "broker" in new["process.roles"] and not _has_three_combined_nodes(new):
@@ -76,7 +81,7 @@ def kraft_settings(old: Mapping[str, str], *, is_bitnami: bool) -> dict[str, str
         if is_bitnami:
             new = _bitnami_inter_broker(new) | new
         if new["process.roles"] == "controller" and _BOOTSTRAP_SERVERS not in new:
-            new.pop("advertised.listeners", None)  # the image refuses it, and the voters have the address
+            new.pop("advertised.listeners", None)  # the image rejects it, and the voter list has the address
         check_node_supported(node_config(new))
     except ConfigException as error:
         raise Untranslatable(
@@ -87,7 +92,7 @@ def kraft_settings(old: Mapping[str, str], *, is_bitnami: bool) -> dict[str, str
 
 
 def _has_three_combined_nodes(settings: Mapping[str, str]) -> bool:
-    """Return whether a broker is one of at least three voters, which are then taken to be brokers too."""
+    """Return whether a broker is one of at least three voters, which are all assumed to be brokers too."""
     values = BrokerValues(settings)
     voters = values.words(_VOTERS) or values.words(_BOOTSTRAP_SERVERS)
     return "controller" in values.words("process.roles") and len(voters) >= _DEFAULT_REPLICAS
@@ -96,20 +101,22 @@ def _has_three_combined_nodes(settings: Mapping[str, str]) -> bool:
 def _client_listeners(old: Mapping[str, str], *, is_bitnami: bool) -> dict[str, str]:
     """Return the listeners that the old image would have derived from other settings."""
     port = old.get("port", "")
-    port = port if port.isdecimal() else "9092"  # Kubernetes puts a URL into KAFKA_PORT
-    found = {}
+    port = port if port.isdecimal() else "9092"  # Kubernetes sets KAFKA_PORT to a URL
+
+    derived = {}
     if (host := old.get("advertised.host.name")) and "advertised.listeners" not in old:
-        found["advertised.listeners"] = f"PLAINTEXT://{host}:{old.get('advertised.port', port)}"
+        derived["advertised.listeners"] = f"PLAINTEXT://{host}:{old.get('advertised.port', port)}"
     if "listeners" in old:
-        return found
+        return derived
+
     if "advertised.listeners" in old and not is_bitnami:
         return {"listeners": re.sub("://[^:]*:", "://:", old["advertised.listeners"])}
     controller = f",{_CONTROLLER}://:9093" if "controller" in old.get("process.roles", "") else ""
-    return found | {"listeners": f"PLAINTEXT://:{port}{controller}"}
+    return derived | {"listeners": f"PLAINTEXT://:{port}{controller}"}
 
 
 def _bitnami_inter_broker(settings: Mapping[str, str]) -> dict[str, str]:
-    """Return Bitnami's default for the listener between brokers, if the node has that listener."""
+    """Return Bitnami's default inter-broker listener setting, if the node has that listener."""
     has_listener = "INTERNAL" in read_listeners(BrokerValues(settings)).names
     if has_listener and "security.inter.broker.protocol" not in settings:
         return {"inter.broker.listener.name": "INTERNAL"}
@@ -123,6 +130,7 @@ def _single_node(settings: Mapping[str, str]) -> dict[str, str]:
     for key in _REPLICA_COUNTS:
         if key in settings and values.number(key) > 1:
             raise Untranslatable(f"It is one of several brokers, because {key} is above 1. {SEVERAL_BROKERS}")
+
     listeners = read_listeners(values)
     brokers = [listener for listener in listeners.bound if listener not in listeners.controllers]
     port = next(port for port in range(9093, 65_536) if all(broker.port != port for broker in brokers))
@@ -136,21 +144,22 @@ def _single_node(settings: Mapping[str, str]) -> dict[str, str]:
 
 
 def _quorum(settings: Mapping[str, str]) -> dict[str, str]:
-    """Return what a KRaft node needs because Bitnami's scripts no longer format it."""
+    """Return the quorum settings that a KRaft node needs once Bitnami's scripts no longer format it."""
     values = BrokerValues(settings)
-    found = {"controller.listener.names": settings.get("controller.listener.names", _CONTROLLER)}
+    quorum = {"controller.listener.names": settings.get("controller.listener.names", _CONTROLLER)}
     servers = values.words(_BOOTSTRAP_SERVERS)
     if _VOTERS in settings or "controller" not in values.words("process.roles"):
-        return found
+        return quorum
     if len(servers) > 1:
-        return found | {"controller.quorum.auto.join.enable": "true"}
-    controllers = read_listeners(BrokerValues({**settings, **found})).controllers
+        return quorum | {"controller.quorum.auto.join.enable": "true"}
+
+    controllers = read_listeners(BrokerValues({**settings, **quorum})).controllers
     addresses = servers or [local_address(listener) for listener in controllers]
-    return found | {_VOTERS: f"{settings['node.id']}@{addresses[0]}"} if addresses else found
+    return quorum | {_VOTERS: f"{settings['node.id']}@{addresses[0]}"} if addresses else quorum
 
 
 def _check_plaintext(settings: Mapping[str, str]) -> None:
-    """Refuse TLS and logins, whose keys and users the old image may have set up from files."""
+    """Reject TLS and SASL, because the old image may have set up their keys and users from files."""
     listeners = read_listeners(BrokerValues(settings))
     for name in (*listeners.names, *listeners.controller_names):
         protocol = listeners.protocols.get(name, SecurityProtocol.PLAINTEXT)
