@@ -41,7 +41,9 @@ def with_full_command(arguments: list[str], commands: Collection[str]) -> list[s
     while index < len(arguments) and arguments[index].startswith("-"):
         index += 1 if "=" in arguments[index] else 2
     matches = [name for name in commands if index < len(arguments) and name.startswith(arguments[index])]
-    return [*arguments[:index], *matches, *arguments[index + 1 :]] if len(matches) == 1 else arguments
+    if len(matches) == 1:
+        return [*arguments[:index], *matches, *arguments[index + 1 :]]
+    return arguments
 
 
 def int32(text: str) -> int:

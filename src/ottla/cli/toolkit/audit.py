@@ -40,9 +40,8 @@ async def audit_request(
     account = _account()
     user = cluster.settings.sasl_username or account
     line = audit_line(user, socket.gethostname(), action, {"consumer": reader, **details, "account": account})
-    key = (
-        f"audit {current_ports().entropy.below(2**60):015x}".encode()
-    )  # unique, because a state topic is compacted
+    # The key must be unique, because state topics are compacted.
+    key = f"audit {current_ports().entropy.below(2**60):015x}".encode()
 
     if await find_topic(cluster, topic) is None:
         raise NotFound(Text("There is no topic {name}.", name=topic))

@@ -119,9 +119,8 @@ def run_connected(
         cluster = Cluster(addresses_of(target.bootstrap), settings)
         try:
             async with asyncio.timeout(timeout_s):
-                connect = partial(
-                    cluster.channel, ANYONE
-                )  # fails if no broker listens, while a call would retry
+                # Opening a channel fails at once if no broker is listening, whereas a call would retry.
+                connect = partial(cluster.channel, ANYONE)
                 await (serve_when_cluster_is_ready(connect) if is_service else connect())
                 return await work(cluster)
         finally:

@@ -108,7 +108,8 @@ class ContainerRestore:
 
         repository = await open_backup(self._url, self._key_file)
         manifest = await find_point(repository, self._point_ms)
-        if manifest.point_ms != self._point_ms:  # nodes could choose different points of a running backup
+        # Require an exact match, since nodes could otherwise choose different points from a running backup.
+        if manifest.point_ms != self._point_ms:
             time = time_text(manifest.point_ms)
             raise BackupError(f"OTTLA_RESTORE_AT is not a restore point. The latest one before it is {time}.")
         return repository, manifest, await repository.history(manifest)

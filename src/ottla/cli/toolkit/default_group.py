@@ -34,6 +34,5 @@ class DefaultGroup(click.Group):
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         if incomplete.startswith("-"):
             return self._default.shell_complete(ctx, incomplete)
-        return super().shell_complete(ctx, incomplete) + self._default.params[0].shell_complete(
-            ctx, incomplete
-        )
+        subcommands = super().shell_complete(ctx, incomplete)
+        return subcommands + self._default.params[0].shell_complete(ctx, incomplete)

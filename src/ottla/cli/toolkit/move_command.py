@@ -78,7 +78,8 @@ class MoveCommand:
             raise click.exceptions.Exit(128 + signal.SIGTERM) from None
 
         if self.as_json:
-            status = "planned" if self.dry_run else "cancelled" if self.cancel else "done"
+            outcome = "cancelled" if self.cancel else "done"
+            status = "planned" if self.dry_run else outcome
             print(json.dumps({"status": status, **plan_json(layout, moves)}, indent=2))
 
     def _move(self, layout: Layout) -> list[Move]:

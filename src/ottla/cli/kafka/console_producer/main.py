@@ -62,7 +62,8 @@ def _schema_reader(options: ProducerOptions) -> Callable[[str], Line]:
     reader = LineReader(properties)
     registered = RegisteredJson(properties)
 
-    for part in ("key", "value") if any(name.startswith("key.schema") for name in properties) else ("value",):
+    has_key_schema = any(name.startswith("key.schema") for name in properties)
+    for part in ("key", "value") if has_key_schema else ("value",):
         registered.prepare(kind, options.topic, part)
 
     def read(text: str) -> Line:

@@ -79,9 +79,8 @@ async def measure(test: Test) -> None:
                 "timeout.\n"
             )
         if not test.detailed:
-            times = (
-                f"{formatted(test.date_format, start_wall_ms)}, {formatted(test.date_format, end_wall_ms)}"
-            )
+            start = formatted(test.date_format, start_wall_ms)
+            times = f"{start}, {formatted(test.date_format, end_wall_ms)}"
             sys.stdout.write(f"{times}, {_rates(read, _Totals(0), end_ms - start_ms, rebalances.total_ms)}\n")
 
 

@@ -59,7 +59,9 @@ def _levels(given: Namespace) -> dict[str, int]:
         if metadata is not None or features:
             raise JavaException("Can not specify `release-version` with other feature flags.")
         levels = default_levels(release)
-        return levels if given.command != "upgrade" else {feature: at for feature, at in levels.items() if at}
+        if given.command == "upgrade":
+            return {feature: level for feature, level in levels.items() if level}
+        return levels
 
     first = []
     if metadata is not None:

@@ -58,9 +58,8 @@ def _run(arguments: list[str]) -> int:
     properties = {**({} if config is None else read_properties(config)), "client.id": "GetOffsetShell"}
 
     async def run_action(cluster: Cluster) -> int:
-        await report_offsets(
-            cluster, wanted, timestamp, exclude_internal=options.has("exclude-internal-topics")
-        )
+        exclude_internal = options.has("exclude-internal-topics")
+        await report_offsets(cluster, wanted, timestamp, exclude_internal=exclude_internal)
         return 0
 
     return with_admin(options.text("bootstrap-server") or "", properties, run_action)

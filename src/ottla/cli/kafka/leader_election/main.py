@@ -42,7 +42,8 @@ def _check(usage: Usage, options: Options) -> None:
 
     usage.exclude(options, "admin.config", "command-config")
     if sum(options.has(name) for name in _PARTITION_OPTIONS) != 1:
-        text = f"One and only one of the following options is required: {', '.join(_PARTITION_OPTIONS)}"
+        choices = ", ".join(_PARTITION_OPTIONS)
+        text = f"One and only one of the following options is required: {choices}"
         raise JavaException(text, COMMAND)
     if options.has("topic") and not options.has("partition"):
         raise JavaException("Missing required option(s): partition", COMMAND)

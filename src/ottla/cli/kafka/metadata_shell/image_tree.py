@@ -80,7 +80,8 @@ def _features(image: MetadataImage) -> Entries:
     level = image.features.metadata_version
     name = "Optional.empty" if level is None else f"Optional[{metadata_version.NAMES[level]}]"
     others = image.features.levels.sorted_items()
-    return {"metadataVersion": name, **{f"finalized_{feature}": str(value) for feature, value in others}}
+    finalized = {f"finalized_{feature}": str(value) for feature, value in others}
+    return {"metadataVersion": name, **finalized}
 
 
 def _provenance(provenance: Provenance) -> str:

@@ -42,7 +42,10 @@ def split_words(line: str) -> list[str]:
         if char == "\\":
             words[-1] += next(chars, "")
         elif quote:
-            quote, words[-1] = ("", words[-1]) if char == quote else (quote, words[-1] + char)
+            if char == quote:
+                quote = ""
+            else:
+                words[-1] += char
         elif char in "'\"":
             quote = char
         elif char.isspace():

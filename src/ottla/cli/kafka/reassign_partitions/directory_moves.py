@@ -97,9 +97,8 @@ async def _start_moves(
             if error is None:
                 started.append(replica)
             elif error.code is not ErrorCode.REPLICA_NOT_AVAILABLE:
-                raise JavaException(f"Failed to alter dir for {replica}", COMMAND) from execution_failure(
-                    error
-                )
+                cause = execution_failure(error)
+                raise JavaException(f"Failed to alter dir for {replica}", COMMAND) from cause
     return started
 
 

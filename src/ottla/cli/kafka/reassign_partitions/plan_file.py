@@ -79,10 +79,8 @@ def check_executable(plan: Plan) -> None:
     names = [name for name, _ in plan.targets]
     duplicates = hash_order((name for name in names if names.count(name) > 1), partition_hash)
     if duplicates:
-        raise JavaException(
-            f"Partition reassignment contains duplicate topic partitions: {_joined(duplicates)}",
-            values.COMMAND,
-        )
+        text = f"Partition reassignment contains duplicate topic partitions: {_joined(duplicates)}"
+        raise JavaException(text, values.COMMAND)
 
     repeated = [
         f"{name} contains multiple entries for {_joined(brokers)}"

@@ -76,7 +76,8 @@ def _print_state_note(group: DescribedStreamsGroup) -> None:
 def _print(table: Table, widths: Sequence[int]) -> None:
     """Print a table, using `widths` as minimum column widths. Any remaining columns aren't padded."""
     columns = len(table[0])
-    widest = [max(width, *(len(row[index]) for row in table)) for index, width in enumerate(widths[:columns])]
+    minimums = widths[:columns]
+    widest = [max(width, *(len(row[index]) for row in table)) for index, width in enumerate(minimums)]
     for row in table:
         cells = [f"{cell:{width}}" for cell, width in zip(row, widest, strict=False)]
         sys.stdout.write(" ".join([*cells, *row[len(cells) :]]) + "\n")

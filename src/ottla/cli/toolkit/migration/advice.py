@@ -85,7 +85,8 @@ class _OldContainer:
             )
 
         new = kraft_settings(self.settings, is_bitnami=self.is_bitnami)
-        if self.has_zookeeper and int(new["node.id"]) > 1:  # each broker's paste would found its own cluster
+        # If every broker in a cluster followed the advice, each would form a separate cluster.
+        if self.has_zookeeper and int(new["node.id"]) > 1:
             key = "node.id" if "node.id" in self.settings else "broker.id"
             raise Untranslatable(
                 f"It seems to be one of several brokers, because its id is above 1. {SEVERAL_BROKERS} "

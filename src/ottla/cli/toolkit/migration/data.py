@@ -22,7 +22,8 @@ IMAGE_VOLUME: Final = "/var/lib/kafka/data"
 _USUAL_DIRECTORIES: Final = (
     IMAGE_VOLUME,  # Confluent's image
     "/bitnami/kafka/data",
-    "/var/lib/kafka/kafka-logs",  # for a volume at /var/lib/kafka, whose `data` the anonymous volume hides
+    # For a volume mounted at /var/lib/kafka, whose `data` directory is hidden by the anonymous volume.
+    "/var/lib/kafka/kafka-logs",
     "/tmp/kafka-logs",  # noqa: S108  # Apache's image with roles
     "/tmp/kraft-combined-logs",  # noqa: S108  # Apache's image without roles
 )

@@ -81,7 +81,8 @@ def kraft_settings(old: Mapping[str, str], *, is_bitnami: bool) -> dict[str, str
         if is_bitnami:
             new = _bitnami_inter_broker(new) | new
         if new["process.roles"] == "controller" and _BOOTSTRAP_SERVERS not in new:
-            new.pop("advertised.listeners", None)  # the image rejects it, and the voter list has the address
+            # The image rejects this setting, and the voter list already provides the address.
+            new.pop("advertised.listeners", None)
         check_node_supported(node_config(new))
     except ConfigException as error:
         raise Untranslatable(
