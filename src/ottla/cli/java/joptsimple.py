@@ -57,7 +57,7 @@ class Options:
         return [value for given, value in self.given if given == name and value is not None]
 
     def text(self, name: str) -> str | None:
-        """Return the option's value, or None. Raises OptionFailure if it was given more than one."""
+        """Return the option's value, or None. Raises OptionFailure if it has several values."""
         values = self.texts(name)
         if len(values) > 1:
             raise OptionFailure(

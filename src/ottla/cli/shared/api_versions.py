@@ -11,7 +11,7 @@ from ottla.protocol.wire.index import BY_KEY
 
 
 async def api_versions_text(cluster: Cluster, node: NodeAddress) -> str:
-    """Format a node's APIs, one per line, or the error if the node can't be reached."""
+    """Format a line for the node and one for each of its APIs, or the error if it can't be reached."""
     name = f"{node.host}:{node.port} (id: {node.id} rack: {node.rack or 'null'} isFenced: false)"
     try:
         served = (await cluster.channel(Node(node.id))).connection.versions

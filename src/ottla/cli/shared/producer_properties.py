@@ -47,7 +47,8 @@ def producer_arguments(properties: ClientProperties, client_id: str, *, idempote
 def is_idempotent(properties: ClientProperties) -> bool:
     """Return whether the producer should be idempotent.
 
-    Raises ConfigException if idempotence is required but conflicts with another property.
+    Conflicting `retries` or `acks` turn idempotence off, or raise ConfigException if it was explicitly
+    enabled. An idempotent producer with more than five in-flight requests also raises ConfigException.
     """
     is_explicit = "enable.idempotence" in properties.given
     if not properties["enable.idempotence"]:

@@ -70,7 +70,7 @@ class RegisteredJson:
         self._writers[part] = id_prefix(number), schema
 
     def encode(self, part: str, text: bytes | None) -> bytes | None:
-        """Encode JSON with the key's or value's schema. If there is no schema, return it unchanged."""
+        """Encode JSON with the key's or value's schema. Without a schema, return `text` unchanged."""
         if text is None or part not in self._writers:
             return text
         prefix, schema = self._writers[part]

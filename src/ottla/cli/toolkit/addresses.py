@@ -162,7 +162,10 @@ class TargetCluster:
         return {key: value for key, value in properties.items() if key != BROKERS.key}
 
     def registry_properties(self) -> dict[str, str]:
-        """Return the schema registry client's properties. Raises UsageError or ConfigException if invalid."""
+        """Return the schema registry client's properties.
+
+        Raises UsageError if the registry has no address, or ConfigException if a config provider fails.
+        """
         return resolve_variables(self._properties) | {REGISTRY.key: self.address(REGISTRY)}
 
 
@@ -204,7 +207,8 @@ def resolve_target(
 
     variables = {service: text for service in _SERVICES if (text := os.environ.get(service.variable))}
     if BROKERS in variables and (variables | named)[BROKERS] == variables[BROKERS]:
-        properties = environment_properties() | properties  # never send these to another cluster
+        # The credentials in the environment must never be sent to another cluster.
+        properties = environment_properties() | properties
     return TargetCluster(variables | named, properties, path, has_default_worker)
 
 

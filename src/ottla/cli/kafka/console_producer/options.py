@@ -30,7 +30,7 @@ _RENAMED = (
 
 
 class ProducerOptions:
-    """The console producer's parsed command line, validated in the same way as by Kafka's tool."""
+    """The console producer's parsed command line. Exits on the same errors as Kafka's tool."""
 
     def __init__(self, arguments: list[str]) -> None:
         self._usage = Usage(__file__)

@@ -33,7 +33,11 @@ class RunningNode(NamedTuple):
 
 
 def run(arguments: list[str]) -> int:
-    """Signal the selected nodes to stop. Return 0 on success, or 1 if no nodes could be found."""
+    """Signal the selected nodes to stop, and return the exit code.
+
+    The code is 1 if no running node is found, or if selecting nodes fails because none of their properties
+    files can be read. Otherwise it is 0, even if no node matches the selection.
+    """
     if "--help" in arguments or "-h" in arguments:
         sys.stdout.write(with_runnable_commands(HELP))
         return 0

@@ -13,7 +13,7 @@ _TIMEOUT_MS = 10_000
 
 
 async def require_no_members(cluster: Cluster, options: Options) -> None:
-    """Raise JavaException if the group has members or, with `--force`, remove them instead."""
+    """Raise JavaException if the group has members. With `--force`, remove them instead."""
     group = options.text("application-id") or ""
     try:
         members = (await described_group(cluster, group, _TIMEOUT_MS)).members

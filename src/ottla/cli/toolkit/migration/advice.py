@@ -45,8 +45,7 @@ _OLD_PROPERTIES_FILES: Final = (
 )
 """Where users mount their settings for Bitnami's and Wurstmeister's images."""
 _WURSTMEISTER_LOG_DIR: Final = "/kafka/kafka-logs"
-"""Only ever suggested in the advice and never used automatically, because users also mount scripts at
-/kafka."""
+"""Suggested in the advice but never used automatically, because users also mount scripts at /kafka."""
 _BITNAMI: Final = (
     "This container uses variables from Bitnami's image, KAFKA_CFG_*, which Ottla does not read."
 )

@@ -42,7 +42,7 @@ def is_read_only(directory: str) -> bool:
 
 
 def default_log_dir() -> str | None:
-    """Return the first of the usual directories to hold data or, failing that, to be on a volume."""
+    """Return the first usual directory that holds data, or else the first on a volume, or else None."""
     with_data = next(filter(_meta_properties, _USUAL_DIRECTORIES), None)
     return with_data or next(filter(has_volume, _USUAL_DIRECTORIES), None)
 
