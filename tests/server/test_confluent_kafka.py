@@ -1,4 +1,4 @@
-"""confluent-kafka (librdkafka) works with Ottla."""
+"""Tests for Ottla's compatibility with confluent-kafka (librdkafka)."""
 
 import time
 from collections.abc import Iterator
@@ -148,7 +148,7 @@ def test_partitions_are_reassigned_when_members_join_and_leave(
 
 @pytest.mark.integration
 @pytest.mark.parametrize("assignor", ["uniform", "range"])
-def test_the_broker_assigns_the_partitions_to_consumers_of_the_new_protocol(
+def test_the_new_consumer_protocol_assigns_partitions_on_the_broker(
     node: Kafka, topic: str, assignor: str
 ) -> None:
     members = [a_new_consumer(node, f"g-{topic}", **{"group.remote.assignor": assignor}) for _ in range(3)]
@@ -188,7 +188,7 @@ def test_a_group_is_upgraded_one_consumer_at_a_time(node: Kafka, topic: str) -> 
     back.close()
 
 
-def test_consumers_of_the_new_protocol_can_subscribe_to_a_regular_expression(node: Kafka, topic: str) -> None:
+def test_new_protocol_consumers_can_subscribe_to_a_regex(node: Kafka, topic: str) -> None:
     consumer = a_new_consumer(node, f"g-{topic}")
     consumer.subscribe([f"^{topic[:-1]}.$"])
     wait_for_assignment([consumer], 4)
@@ -261,7 +261,7 @@ def test_many_partitions_are_written_and_read(admin: AdminClient, node: Kafka) -
 
 
 @pytest.mark.integration
-def test_a_group_continues_from_its_committed_offset_and_can_seek_back(node: Kafka, topic: str) -> None:
+def test_a_group_resumes_from_its_committed_offset_and_can_seek_back(node: Kafka, topic: str) -> None:
     produce(node, topic, 40)
     first = a_consumer(node, f"g-{topic}")
     first.subscribe([topic])
@@ -294,7 +294,7 @@ def committed(admin: AdminClient, group: str) -> tuple[int, str | None]:
     return partition.offset, partition.metadata
 
 
-def test_offsets_are_found_by_timestamp(admin: AdminClient, node: Kafka, topic: str) -> None:
+def test_offsets_can_be_looked_up_by_timestamp(admin: AdminClient, node: Kafka, topic: str) -> None:
     produce(node, topic, 10)
     partitions = [TopicPartition(topic, index) for index in range(4)]
     ends = admin.list_offsets(dict.fromkeys(partitions, LATEST))
@@ -324,7 +324,7 @@ def test_records_are_deleted_up_to_an_offset(admin: AdminClient, node: Kafka, to
     assert admin.delete_records([partition])[partition].result(60).low_watermark == 3
 
 
-def test_a_producer_creates_a_missing_topic(node: Kafka) -> None:
+def test_producing_auto_creates_a_missing_topic(node: Kafka) -> None:
     name = f"auto-{uuid4().hex}"
     produce(node, name, 5)
     consumer = a_consumer(node, f"g-{name}")

@@ -1,4 +1,5 @@
-"""`make simulate`. The code is in another module, because the workers of a pool can't import this one."""
+"""The entry point for `make simulate`. The code lives in another module because pool workers can't import
+this one."""
 
 import sys
 

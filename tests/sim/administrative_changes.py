@@ -1,4 +1,4 @@
-"""Administrative changes, each with a check of what it promises when it is acknowledged."""
+"""Administrative changes, each with a check of the guarantee that holds once it is acknowledged."""
 
 import asyncio
 from collections.abc import Awaitable, Callable

@@ -1,4 +1,5 @@
-"""Logs with many small batches in a simulated cluster, and the operations that must read them in steps."""
+"""Builds logs with many small batches in a simulated cluster, and defines the operations that must read them
+in steps."""
 
 import asyncio
 import itertools

@@ -1,4 +1,4 @@
-"""Runs a test in a simulated cluster without faults: controllers, and three brokers with a rack each."""
+"""Runs a test in a fault-free simulated cluster with controllers and three brokers, each in its own rack."""
 
 import asyncio
 from collections.abc import Awaitable, Callable

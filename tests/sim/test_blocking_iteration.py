@@ -1,4 +1,5 @@
-"""An application that blocks the event loop for each record of a backlog does not starve its own client."""
+"""Tests that an application that blocks the event loop on each record of a backlog doesn't starve its own
+client."""
 
 import asyncio
 
@@ -12,7 +13,7 @@ from tests.sim.scenarios.single_node import single_node
 pytestmark = pytest.mark.integration
 
 
-def test_a_request_gets_its_response_while_the_application_works_through_a_backlog() -> None:
+def test_a_request_completes_while_the_application_works_through_a_backlog() -> None:
     world = SimWorld(1)
     machine = single_node(world)
 

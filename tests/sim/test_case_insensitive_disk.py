@@ -1,4 +1,5 @@
-"""On a case-insensitive disk, topics whose names differ only in case can't share a log directory."""
+"""Tests that topics whose names differ only in case can't share a log directory on a case-insensitive
+disk."""
 
 import asyncio
 import logging
@@ -116,7 +117,7 @@ def test_either_topic_can_be_kept(deleted: str, kept: str, records: int) -> None
     run(story)
 
 
-def test_a_new_topic_waits_until_the_directory_of_a_deleted_one_is_renamed() -> None:
+def test_a_new_topic_waits_until_the_deleted_topic_directory_is_renamed() -> None:
     class SlowDisk(CaseInsensitiveDisk):
         def change_later(self, work: Callable[[], None], done: Done) -> None:
             asyncio.get_running_loop().call_later(3, super().change_later, work, done)
@@ -130,7 +131,7 @@ def test_a_new_topic_waits_until_the_directory_of_a_deleted_one_is_renamed() -> 
     run(story, SlowDisk)
 
 
-def test_a_move_next_to_the_other_topic_fails_and_both_stay_available() -> None:
+def test_moving_a_log_next_to_the_conflicting_topic_fails_and_both_stay_available() -> None:
     async def story(machine: SimMachine) -> None:
         topics = [AlterReplicaLogDirTopic(name="Admissions", partitions=[0])]
         await change(AlterReplicaLogDirsRequest(dirs=[AlterReplicaLogDir(path="/data", topics=topics)]), 2)

@@ -1,4 +1,4 @@
-"""An operation that runs in steps stays correct, whatever happens to its log between two steps.
+"""Tests that a stepwise operation stays correct, whatever happens to its log between steps.
 
 Steps take no virtual time, so each test suspends its operation midway, changes the log, and resumes.
 """
@@ -178,7 +178,7 @@ async def change_while_suspended(change: Change, log: LongLog, steps: Suspending
 
 
 @each_change
-def test_a_lookup_by_time_returns_the_right_offset_or_a_retriable_error(change: Change) -> None:
+def test_a_timestamp_lookup_returns_the_right_offset_or_a_retriable_error(change: Change) -> None:
     async def check(log: LongLog) -> None:
         steps = broker_of(log.broker.running).workers._steps = SuspendingQueue(0)
 
@@ -191,7 +191,7 @@ def test_a_lookup_by_time_returns_the_right_offset_or_a_retriable_error(change: 
 
 
 @each_change
-def test_a_move_survives_a_change_while_it_copies(change: Change) -> None:
+def test_a_move_survives_a_log_change_while_copying(change: Change) -> None:
     async def check(log: LongLog) -> None:
         steps = broker_of(log.broker.running).moves._copy_steps = SuspendingQueue(3)
         await log.start_move()
@@ -204,7 +204,7 @@ def test_a_move_survives_a_change_while_it_copies(change: Change) -> None:
 
 
 @each_change
-def test_a_move_survives_a_change_during_its_switch(change: Change) -> None:
+def test_a_move_survives_a_log_change_during_the_switchover(change: Change) -> None:
     async def check(log: LongLog) -> None:
         steps = broker_of(log.broker.running).moves._switch_steps = SuspendingQueue(0)
         usual_sync_s = log.broker.disk.mean_sync_s
@@ -329,7 +329,7 @@ def test_a_deep_truncation_does_not_delay_other_partitions(monkeypatch: pytest.M
 
 
 @each_follower_change
-def test_a_follower_that_catches_up_ends_with_the_leader_s_state(
+def test_a_follower_that_catches_up_ends_in_the_same_state_as_the_leader(
     change: Change, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def check(log: LongLog) -> None:

@@ -1,4 +1,4 @@
-"""A follower does not mistake the gaps that compaction leaves for records that a power cut has removed."""
+"""Tests that a follower doesn't mistake compaction gaps for records lost in a power cut."""
 
 import asyncio
 
@@ -37,7 +37,7 @@ def _log(machine: SimMachine) -> PartitionLog:
 
 
 @pytest.mark.parametrize("copies_late", [False, True], ids=["own compaction", "compaction of the leader"])
-def test_a_killed_follower_keeps_all_keys_for_the_case_that_its_leader_is_lost(copies_late: bool) -> None:
+def test_a_killed_follower_keeps_all_keys_in_case_its_leader_is_lost(copies_late: bool) -> None:
     world = SimWorld(1)
     members = create_cluster(world, 1, 2, _SETTINGS)
     leader, follower = members.brokers

@@ -1,4 +1,4 @@
-"""Power losses at every rename of a file, before or after the rename reaches the medium."""
+"""Tests for power loss at every file rename, before or after the rename reaches the disk."""
 
 import asyncio
 from collections.abc import Callable
@@ -110,7 +110,7 @@ def _survives(turn: int, is_kept: bool) -> bool:
     [False, pytest.param(True, marks=pytest.mark.slow)],
     ids=["the old name stays", "the new name is there"],
 )
-def test_a_power_loss_at_a_rename_loses_no_acknowledged_record(is_kept: bool) -> None:
+def test_acknowledged_records_survive_a_power_loss_at_any_rename(is_kept: bool) -> None:
     turn = 1
     while _survives(turn, is_kept):
         turn += 1

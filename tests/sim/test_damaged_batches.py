@@ -1,4 +1,4 @@
-"""A corrupt batch affects only consumers of its own partition."""
+"""Tests that a corrupt batch affects only consumers of its own partition."""
 
 import logging
 from typing import Any
@@ -65,7 +65,7 @@ DAMAGE = pytest.mark.parametrize(
 
 
 @DAMAGE
-def test_a_fetch_names_the_damaged_partition_and_reads_the_others(
+def test_a_fetch_reports_the_corrupt_partition_and_reads_the_others(
     byte: int, bit: int, caplog: pytest.LogCaptureFixture
 ) -> None:
     wanted = [FetchPartition(partition=n, fetch_offset=1, partition_max_bytes=10_000) for n in (0, 1)]
@@ -79,7 +79,7 @@ def test_a_fetch_names_the_damaged_partition_and_reads_the_others(
 
 
 @DAMAGE
-def test_a_lookup_by_time_names_the_damaged_partition_and_answers_for_the_others(byte: int, bit: int) -> None:
+def test_a_timestamp_lookup_reports_the_corrupt_partition_and_serves_the_others(byte: int, bit: int) -> None:
     wanted = [ListOffsetsPartition(partition_index=n, timestamp=1_002) for n in (0, 1)]
     request = ListOffsetsRequest(topics=[ListOffsetsTopic(name="t", partitions=wanted)])
     found = responses(request, 7, byte=byte, bit=bit)

@@ -1,4 +1,4 @@
-"""If a file of the metadata log is damaged, the node does not start, and its error names the file."""
+"""Tests that a node with a corrupt metadata log file fails to start and names the file in its error."""
 
 import pytest
 
@@ -23,7 +23,7 @@ FOLDER = "/data/__cluster_metadata-0"
         ),
     ],
 )
-def test_the_error_names_the_damaged_file(name: str, content: bytes, named: str) -> None:
+def test_the_error_names_the_corrupt_file(name: str, content: bytes, named: str) -> None:
     world = SimWorld(1)
     machine = single_node(world)
 
@@ -39,7 +39,7 @@ def test_the_error_names_the_damaged_file(name: str, content: bytes, named: str)
     world.run(live())
 
 
-def test_the_only_controller_starts_without_its_quorum_state() -> None:
+def test_a_sole_controller_starts_without_its_quorum_state_file() -> None:
     world = SimWorld(1)
     machine = single_node(world)
 

@@ -1,4 +1,4 @@
-"""DeleteRecords succeeds only after all running replicas have deleted the records."""
+"""Tests that DeleteRecords succeeds only after all running replicas have deleted the records."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -60,7 +60,7 @@ def test_all_running_replicas_have_deleted_the_records_when_the_response_arrives
     _in_a_cluster(check)
 
 
-def test_the_leader_does_not_wait_for_a_replica_that_has_failed() -> None:
+def test_the_leader_does_not_wait_for_a_failed_replica() -> None:
     async def check(world: SimWorld, cluster: Cluster, brokers: Brokers) -> None:
         leader, follower, dead = brokers
         dead.cut_power()

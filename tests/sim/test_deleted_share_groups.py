@@ -1,4 +1,5 @@
-"""A share group is deleted only after its states, so that none of them fences a new group with its id."""
+"""Tests that a share group is deleted only after its stored state, so that stale state can't fence a new
+group with the same id."""
 
 import asyncio
 from typing import Any
@@ -34,7 +35,7 @@ async def join_and_leave(cluster: SmallCluster) -> list[int]:
 
 
 @pytest.mark.integration
-def test_a_group_whose_deletion_was_interrupted_can_be_deleted_and_created_again() -> None:
+def test_a_group_can_be_deleted_and_recreated_after_an_interrupted_deletion() -> None:
     async def check(cluster: SmallCluster) -> None:
         await ask(
             cluster, ShareGroupHeartbeatRequest(group_id="g", member_id="m", subscribed_topic_names=["x"])

@@ -1,4 +1,4 @@
-"""The delivery checker reports each anomaly and accepts valid histories."""
+"""Tests that the delivery checker reports every anomaly and accepts valid histories."""
 
 import pytest
 
@@ -25,7 +25,7 @@ def test_acknowledged_records_that_were_read_are_valid(seen: DeliveryChecker) ->
     seen.check()
 
 
-def test_a_record_without_a_result_may_be_read(seen: DeliveryChecker) -> None:
+def test_a_record_with_an_unknown_outcome_may_be_read(seen: DeliveryChecker) -> None:
     seen.consume("r", T0, 2, b"c")
     seen.check()
 
@@ -64,7 +64,7 @@ def test_a_value_that_was_never_sent_is_a_phantom(seen: DeliveryChecker) -> None
         seen.check()
 
 
-def test_a_refused_record_must_not_be_read(seen: DeliveryChecker) -> None:
+def test_a_rejected_record_must_not_be_read(seen: DeliveryChecker) -> None:
     seen.fail(b"c")
     seen.check()
     seen.consume("r", T0, 2, b"c")
@@ -72,13 +72,13 @@ def test_a_refused_record_must_not_be_read(seen: DeliveryChecker) -> None:
         seen.check()
 
 
-def test_a_record_in_another_partition_is_misrouted(seen: DeliveryChecker) -> None:
+def test_a_record_in_the_wrong_partition_is_misrouted(seen: DeliveryChecker) -> None:
     seen.consume("r", T1, 0, b"c")
     with pytest.raises(Violation, match=r"^DATA_INTEGRITY: misroute"):
         seen.check()
 
 
-def test_an_offset_has_one_value(seen: DeliveryChecker) -> None:
+def test_an_offset_must_not_have_two_values(seen: DeliveryChecker) -> None:
     with pytest.raises(Violation, match=r"^CONSISTENT_READS: inconsistent-offsets"):
         seen.consume("other", T0, 0, b"c")
 

@@ -1,4 +1,4 @@
-"""A seed gives the same simulation in every process, with every hash seed and every Python version."""
+"""Tests that a seed produces the same simulation in every process, with any hash seed and Python version."""
 
 import os
 import subprocess
@@ -44,14 +44,14 @@ def _traces(python: str, hash_seed: str, runs: tuple[str, ...] = _RUNS) -> list[
 @pytest.mark.parametrize(
     "kind", [pytest.param(kind, marks=() if kind == "node" else pytest.mark.slow) for kind in _KINDS]
 )
-def test_two_processes_simulate_the_same(kind: str) -> None:
+def test_two_processes_produce_identical_traces(kind: str) -> None:
     runs = (f"{kind} 3",)
     assert _traces(sys.executable, "0", runs) == _traces(sys.executable, "4711", runs)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("python", [pytest.param(name, marks=pytest.mark.needs(name)) for name in _PYTHONS])
-def test_the_version_of_python_and_its_hash_seed_do_not_matter(
+def test_traces_do_not_depend_on_the_python_version_or_hash_seed(
     python: str, traces: list[str], tmp_path: Path
 ) -> None:
     command = [python, "-m", "tools.environment", "run", f"--into={tmp_path}"]

@@ -1,4 +1,5 @@
-"""A replica whose log has diverged returns after the leader has deleted the records at that offset."""
+"""Tests for a diverged replica that returns after the leader has deleted the records at the diverging
+offset."""
 
 import asyncio
 
@@ -44,7 +45,7 @@ def test_a_former_leader_forgets_a_transaction_whose_marker_was_deleted() -> Non
     in_a_cluster(check, {"transaction.state.log.num.partitions": "1"})
 
 
-def test_a_follower_that_has_deleted_the_same_records_keeps_their_producers() -> None:
+def test_a_follower_that_deleted_the_same_records_keeps_their_producer_state() -> None:
     async def check(cluster: SmallCluster) -> None:
         brokers = {broker.config.node_id: broker for broker in cluster.brokers}
         observer = cluster.brokers[0].running.replica

@@ -1,4 +1,4 @@
-"""`ottla status` knows whether a power cut can lose records."""
+"""Tests that `ottla status` reports whether a power cut can lose records."""
 
 import asyncio
 
@@ -13,7 +13,7 @@ from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
 
 @pytest.mark.integration
-def test_a_cluster_is_durable_if_all_brokers_sync_and_no_topic_overrides_that() -> None:
+def test_a_cluster_is_durable_if_all_brokers_fsync_and_no_topic_opts_out() -> None:
     async def check(cluster: SmallCluster) -> None:
         admin = cluster.members.connect("operator")
 

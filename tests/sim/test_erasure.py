@@ -1,4 +1,4 @@
-"""After a tombstone, the old values of its key leave all disks within `max.compaction.lag.ms`."""
+"""Tests that a tombstone erases its key's old values from all disks within `max.compaction.lag.ms`."""
 
 import asyncio
 
@@ -26,7 +26,9 @@ def _stored(machine: SimMachine) -> bytes:
     [(0, False), (3_000_000, False), (0, True)],
     ids=["idle", "timestamps in the future", "a restart in between"],
 )
-def test_no_replica_of_an_idle_partition_keeps_an_erased_value(ahead_ms: int, restarts: bool) -> None:
+def test_an_erased_value_is_removed_from_every_replica_of_an_idle_partition(
+    ahead_ms: int, restarts: bool
+) -> None:
     world = SimWorld(1)
     members = create_cluster(world, 1, 2, {"log.cleaner.backoff.ms": f"{_PASS_S}000"})
     leader, follower = members.brokers

@@ -1,4 +1,4 @@
-"""A move to a log directory without enough space fails, and harms nothing else."""
+"""Tests that a move to a log directory without enough space fails without harming anything else."""
 
 import asyncio
 import errno

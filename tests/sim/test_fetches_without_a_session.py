@@ -1,4 +1,4 @@
-"""A fetch without a session gets the same response on a used connection as on a new one."""
+"""Tests that a sessionless fetch gets the same response on a reused connection as on a new one."""
 
 import asyncio
 from contextlib import closing
@@ -272,7 +272,7 @@ async def _fetch_amid_changes(changes: Changes, random: Random) -> None:
 
 
 @pytest.mark.parametrize("seed", blocks(40, quick=2))
-def test_a_used_connection_gets_the_same_responses_as_a_new_one(
+def test_a_reused_connection_gets_the_same_responses_as_a_new_one(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def check(cluster: SmallCluster) -> None:

@@ -1,4 +1,4 @@
-"""What clients get from followers."""
+"""Tests for client requests served by followers."""
 
 import asyncio
 
@@ -22,7 +22,7 @@ from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_
 pytestmark = pytest.mark.integration
 
 
-def test_a_consumer_that_reads_from_a_follower_gets_new_records_at_once() -> None:
+def test_a_consumer_reading_from_a_follower_gets_new_records_immediately() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.produce(1)
         async with cluster.consumer(client_rack=cluster.brokers[1].host) as consumer:
@@ -35,7 +35,7 @@ def test_a_consumer_that_reads_from_a_follower_gets_new_records_at_once() -> Non
     in_a_cluster(check, {"replica.selector.class": RACK_AWARE})
 
 
-def test_a_follower_that_missed_a_deletion_inside_a_batch_starts_where_the_leader_does() -> None:
+def test_a_follower_that_missed_a_mid_batch_deletion_adopts_the_leader_log_start() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader, follower, _ = cluster.brokers
         await follower.stop()
@@ -57,7 +57,7 @@ def test_a_follower_that_missed_a_deletion_inside_a_batch_starts_where_the_leade
         (2, ErrorCode.UNKNOWN_LEADER_EPOCH),
     ],
 )
-def test_a_follower_checks_the_leader_epoch_of_a_lookup_first(epoch: int, error: ErrorCode) -> None:
+def test_a_follower_validates_the_leader_epoch_before_an_offset_lookup(epoch: int, error: ErrorCode) -> None:
     by_time = ListOffsetsTopic(
         name=ORDERS.topic, partitions=[ListOffsetsPartition(current_leader_epoch=epoch)]
     )

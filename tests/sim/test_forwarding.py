@@ -1,4 +1,4 @@
-"""Requests that a broker forwards while the active controller changes."""
+"""Tests for requests that a broker forwards while the active controller changes."""
 
 import asyncio
 
@@ -13,7 +13,7 @@ from tests.sim.small_cluster import SmallCluster, in_a_cluster
 pytestmark = pytest.mark.integration
 
 
-def test_a_request_that_waits_at_a_resigning_controller_is_sent_to_the_next_one() -> None:
+def test_a_request_pending_at_a_resigning_controller_is_resent_to_its_successor() -> None:
     async def check(cluster: SmallCluster) -> None:
         loop, active = cluster.world.loop, find_holder(Role.ACTIVE, cluster.members)
         for machine in cluster.members.controllers:
@@ -29,7 +29,7 @@ def test_a_request_that_waits_at_a_resigning_controller_is_sent_to_the_next_one(
 
 
 @pytest.mark.parametrize("is_connected", [False, True])
-def test_requests_that_wait_at_a_frozen_controller_are_sent_to_its_successor(is_connected: bool) -> None:
+def test_requests_pending_at_a_frozen_controller_are_resent_to_its_successor(is_connected: bool) -> None:
     async def check(cluster: SmallCluster) -> None:
         async def create(broker: SimMachine, name: str) -> int:
             topic = CreatableTopic(name=name, num_partitions=1, replication_factor=1)

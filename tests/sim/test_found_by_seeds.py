@@ -1,4 +1,4 @@
-"""Bugs that simulations have found, each with the shortest steps that reproduce it."""
+"""Regression tests for bugs found by simulation, each reduced to the shortest steps that reproduce it."""
 
 import asyncio
 import errno
@@ -112,7 +112,7 @@ def test_compaction_waits_until_newer_records_are_synced(mean_sync_s: float, is_
     run(world, live())
 
 
-def test_a_fetch_session_forgets_a_topic_that_is_deleted() -> None:
+def test_a_fetch_session_drops_a_deleted_topic() -> None:
     world = SimWorld(1)
     machine = single_node(world)
 
@@ -132,7 +132,7 @@ def test_a_fetch_session_forgets_a_topic_that_is_deleted() -> None:
     run(world, live())
 
 
-def test_a_channel_is_closed_when_its_opening_is_cancelled() -> None:
+def test_a_channel_is_closed_if_cancelled_while_opening() -> None:
     world = SimWorld(1)
     world.network.cut([("", "node")])
 

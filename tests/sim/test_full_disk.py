@@ -1,4 +1,4 @@
-"""A full disk loses no acknowledged record, at whichever byte it becomes full."""
+"""Tests that no acknowledged record is lost, at whichever byte the disk fills up."""
 
 import asyncio
 
@@ -35,7 +35,7 @@ def _fill(partition: Partition, now: Now) -> list[bytes]:
 
 
 @pytest.mark.parametrize("free_bytes", range(0, 2_400, 150))
-def test_acknowledged_records_are_in_the_log_after_space_was_freed(free_bytes: int) -> None:
+def test_acknowledged_records_are_still_in_the_log_after_space_is_freed(free_bytes: int) -> None:
     world = SimWorld(1)
     machine = single_node(world)
 

@@ -1,4 +1,4 @@
-"""Checks of a consumer group's assignments and committed offsets."""
+"""Tests for the checker of consumer group assignments and committed offsets."""
 
 import pytest
 
@@ -14,7 +14,7 @@ def group() -> GroupChecker:
     return GroupChecker([T0, T1], lambda: None)
 
 
-def test_a_partition_has_one_owner_in_a_generation(group: GroupChecker) -> None:
+def test_a_partition_has_only_one_owner_per_generation(group: GroupChecker) -> None:
     group.record_owner("a", 1, [T0])
     group.record_owner("b", 1, [T1])
     group.record_owner("b", 2, [T0, T1])

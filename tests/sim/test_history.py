@@ -1,4 +1,4 @@
-"""The history of a single node's clients reports contradictions."""
+"""Tests that the client history of a single-node simulation reports contradictions."""
 
 import pytest
 
@@ -53,7 +53,7 @@ def test_a_committed_offset_decreases_only_after_a_power_loss() -> None:
     history.check_commit("group", NAME, 6)
 
 
-def test_a_partition_has_one_owner_in_a_generation() -> None:
+def test_a_partition_has_only_one_owner_per_generation() -> None:
     history = History()
     history.note_owner("group", 1, NAME, "a")
     history.note_owner("group", 2, NAME, "b")

@@ -1,4 +1,4 @@
-"""Readers of history share a cache of limited size. All sizes here are 1/1024 of the real ones."""
+"""Tests that readers of tiered data share a bounded cache. All sizes here are 1/1024 of the real ones."""
 
 import asyncio
 
@@ -59,7 +59,7 @@ def small_sizes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(scrubber, "_BYTES_PER_ROUND", 1)  # so the leader checks no copy beside the reader
 
 
-def test_a_reader_of_36_partitions_causes_one_download_of_each_block() -> None:
+def test_reading_36_partitions_downloads_each_block_only_once() -> None:
     world = SimWorld(1)
     store = CountingObjects()
     partitions = [TopicPartition("vitals", index) for index in range(36)]

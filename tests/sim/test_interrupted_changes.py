@@ -1,4 +1,4 @@
-"""Crashes a node at every disk operation of every administrative change. What was acknowledged must hold."""
+"""Tests that acknowledged administrative changes survive a node crash at every disk operation."""
 
 import asyncio
 from collections.abc import Callable
@@ -143,7 +143,7 @@ def _sweep(change: Change, crash: Crash, step: int) -> None:
 
 
 @pytest.mark.parametrize("name", ["create a topic again", "delete records", "move to another directory"])
-def test_an_acknowledged_change_survives_a_kill_at_some_disk_operations(name: str) -> None:
+def test_an_acknowledged_change_survives_a_kill_at_sampled_disk_operations(name: str) -> None:
     _sweep(CHANGES[name], SimMachine.kill, step=25)
 
 

@@ -1,4 +1,5 @@
-"""Sequences of faults that made Kafka or similar systems lose records. Ottla must lose none."""
+"""Tests that Ottla loses no records in the fault sequences that caused data loss in Kafka and similar
+systems."""
 
 import pytest
 
@@ -24,7 +25,7 @@ def simulate(seed: int, *plan: Fault, flushes: bool = False) -> None:
     run_cluster(seed, ClusterOptions(plan=plan, flushes=flushes))
 
 
-def test_the_last_replica_in_sync_is_cut_off_and_dies(seed: int) -> None:
+def test_no_data_loss_when_the_last_in_sync_replica_is_isolated_and_dies(seed: int) -> None:
     simulate(
         seed,
         Fault(2.0, Kind.ISOLATE, FOLLOWER, 9.0),
@@ -33,7 +34,7 @@ def test_the_last_replica_in_sync_is_cut_off_and_dies(seed: int) -> None:
     )
 
 
-def test_a_follower_restarts_just_before_its_leader_dies(seed: int) -> None:
+def test_no_data_loss_when_a_follower_restarts_just_before_its_leader_dies(seed: int) -> None:
     """KIP-101: a follower that truncated to its high watermark lost committed records."""
     simulate(
         seed,
@@ -44,7 +45,7 @@ def test_a_follower_restarts_just_before_its_leader_dies(seed: int) -> None:
     )
 
 
-def test_leaders_die_one_after_the_other(seed: int) -> None:
+def test_no_data_loss_when_leaders_die_in_quick_succession(seed: int) -> None:
     """KIP-279: after two fast fail-overs, leader and follower compared epochs that only one of them had."""
     simulate(
         seed,
@@ -56,13 +57,13 @@ def test_leaders_die_one_after_the_other(seed: int) -> None:
 
 
 @pytest.mark.slow
-def test_an_old_leader_does_not_know_that_it_was_replaced(seed: int) -> None:
+def test_no_data_loss_when_a_stale_leader_is_unaware_it_was_replaced(seed: int) -> None:
     """KIP-320: consumers and replicas continued to fetch from the old leader."""
     simulate(seed, Fault(2.0, Kind.SPLIT, LEADER, 8.0), Fault(12.0, Kind.SPLIT, LEADER, 4.0))
 
 
 @pytest.mark.slow
-def test_a_leader_fails_before_it_learns_that_its_isr_has_grown(seed: int) -> None:
+def test_no_data_loss_when_a_leader_fails_before_learning_of_an_isr_expansion(seed: int) -> None:
     simulate(
         seed,
         Fault(2.0, Kind.FREEZE, FOLLOWER, 6.0),
@@ -72,12 +73,12 @@ def test_a_leader_fails_before_it_learns_that_its_isr_has_grown(seed: int) -> No
 
 
 @pytest.mark.slow
-def test_a_replica_that_has_lost_records_returns_before_the_controller_notices(seed: int) -> None:
+def test_no_data_loss_when_a_replica_loses_records_and_rejoins_unnoticed(seed: int) -> None:
     """KIP-903: it rejoined the ISR because of the records that it had before the restart."""
     simulate(seed, Fault(2.0, Kind.POWER, FOLLOWER, 0.05), Fault(2.5, Kind.KILL, LEADER, 4.0))
 
 
-def test_the_last_replica_in_sync_loses_power(seed: int) -> None:
+def test_no_data_loss_when_the_last_in_sync_replica_loses_power(seed: int) -> None:
     simulate(
         seed,
         Fault(2.0, Kind.POWER, OTHER, 12.0),
@@ -88,7 +89,7 @@ def test_the_last_replica_in_sync_loses_power(seed: int) -> None:
 
 
 @pytest.mark.slow
-def test_the_last_replica_in_sync_returns_first_with_an_empty_disk(seed: int) -> None:
+def test_no_data_loss_when_the_last_in_sync_replica_returns_first_with_an_empty_disk(seed: int) -> None:
     """KIP-966: it led again, and the other replicas truncated their logs."""
     simulate(
         seed,
@@ -99,17 +100,17 @@ def test_the_last_replica_in_sync_returns_first_with_an_empty_disk(seed: int) ->
 
 
 @pytest.mark.slow
-def test_controllers_lose_power_one_after_the_other(seed: int) -> None:
+def test_no_data_loss_when_controllers_lose_power_in_succession(seed: int) -> None:
     """A voter that had lost unsynced records voted for a candidate without all committed records."""
     simulate(seed, *(Fault(2.0 + 0.4 * turn, Kind.POWER, Role.ACTIVE, 1.0) for turn in range(12)))
 
 
 @pytest.mark.slow
-def test_coordinators_move_while_offsets_are_committed(seed: int) -> None:
+def test_no_data_loss_when_coordinators_move_during_offset_commits(seed: int) -> None:
     simulate(seed, *(Fault(2.0 + 3 * turn, Kind.KILL, Role.COORDINATOR, 1.0) for turn in range(5)))
 
 
-def test_nodes_that_were_isolated_for_long_load_a_snapshot(seed: int) -> None:
+def test_nodes_load_a_snapshot_after_a_long_isolation(seed: int) -> None:
     """Seed 1 found a consumer that never looked up the replica which its leader recommended."""
     simulate(
         seed,
@@ -120,5 +121,5 @@ def test_nodes_that_were_isolated_for_long_load_a_snapshot(seed: int) -> None:
 
 
 @pytest.mark.slow
-def test_a_broker_with_an_empty_disk_gets_everything_back(seed: int) -> None:
+def test_a_broker_with_an_empty_disk_recovers_all_its_data(seed: int) -> None:
     simulate(seed, Fault(3.0, Kind.WIPE, FOLLOWER, 4.0), Fault(12.0, Kind.WIPE, LEADER, 4.0))

@@ -1,4 +1,5 @@
-"""Each kind of reader survives a key that keeps failing, and all that the brokers let expire."""
+"""Tests that each kind of reader survives a persistently failing key, and the expiry of everything that
+brokers can expire."""
 
 import pytest
 
@@ -19,5 +20,5 @@ _QUICK_SEEDS = (5, 8)
         for seed in range(len(KINDS))
     ],
 )
-def test_a_reader_handles_healthy_records_once_and_soon(seed: int) -> None:
+def test_a_reader_handles_healthy_records_once_and_promptly(seed: int) -> None:
     LongLifeRun(seed, Options(seconds=300)).run()

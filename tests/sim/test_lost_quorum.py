@@ -1,4 +1,5 @@
-"""A broker refuses controllers that have lost committed metadata, and works again when they have it back."""
+"""Tests that a broker rejects controllers that have lost committed metadata, and recovers once it is
+restored."""
 
 import asyncio
 
@@ -26,7 +27,7 @@ async def _restart(controller: SimMachine, times: int) -> None:
     [(0, 0, 0), (0, 0, 40), (0, 3, 0), (2, 0, 0)],
     ids=["a shorter log", "a longer log", "a higher epoch", "a lower epoch"],
 )
-def test_a_broker_refuses_a_quorum_that_started_with_empty_disks(
+def test_a_broker_rejects_a_quorum_that_started_with_empty_disks(
     old_restarts: int, new_restarts: int, age_s: int, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def check(cluster: SmallCluster) -> None:
@@ -60,7 +61,7 @@ def test_a_broker_refuses_a_quorum_that_started_with_empty_disks(
     in_a_cluster(check, {"initial.broker.registration.timeout.ms": "5000"})
 
 
-def test_a_running_broker_refuses_a_quorum_that_returns_with_empty_disks() -> None:
+def test_a_running_broker_rejects_a_quorum_that_returns_with_empty_disks() -> None:
     async def check(cluster: SmallCluster) -> None:
         (controller,) = cluster.members.controllers
         broker, *others = cluster.brokers

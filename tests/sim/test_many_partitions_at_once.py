@@ -1,4 +1,5 @@
-"""A broker creates and deletes many partitions in small steps, between which anything can happen."""
+"""Tests that a broker creates and deletes many partitions in small steps, between which anything can
+happen."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -56,7 +57,7 @@ async def _until_there_are(count: int, machine: SimMachine) -> list[int]:
     return seen
 
 
-def test_only_a_few_partitions_are_created_or_deleted_in_one_iteration() -> None:
+def test_only_a_few_partitions_are_created_or_deleted_per_iteration() -> None:
     async def scene(machine: SimMachine, cluster: Cluster) -> None:
         for change, goal in ((create_topic("wide", _MANY, 1), _MANY), (delete_topics(["wide"]), 0)):
             changing = asyncio.ensure_future(cluster.call(change))
@@ -67,7 +68,7 @@ def test_only_a_few_partitions_are_created_or_deleted_in_one_iteration() -> None
     _play(scene)
 
 
-def test_a_topic_that_is_deleted_during_its_creation_leaves_no_files() -> None:
+def test_a_topic_deleted_during_creation_leaves_no_files_behind() -> None:
     async def scene(machine: SimMachine, cluster: Cluster) -> None:
         await cluster.call(create_topic("wide", _MANY, 1))
         assert 0 < _count(machine) < _MANY
@@ -78,7 +79,7 @@ def test_a_topic_that_is_deleted_during_its_creation_leaves_no_files() -> None:
     _play(scene)
 
 
-def test_a_topic_can_be_created_again_while_the_old_one_is_being_deleted() -> None:
+def test_a_topic_can_be_recreated_while_the_old_one_is_being_deleted() -> None:
     async def scene(machine: SimMachine, cluster: Cluster) -> None:
         await cluster.call(create_topic("wide", _MANY, 1))
         await _until_there_are(_MANY, machine)
@@ -96,7 +97,7 @@ def test_a_topic_can_be_created_again_while_the_old_one_is_being_deleted() -> No
 
 
 @pytest.mark.parametrize("is_clean", [True, False])
-def test_a_node_that_stops_during_the_creation_has_all_partitions_after_its_restart(is_clean: bool) -> None:
+def test_a_node_stopped_during_topic_creation_has_all_partitions_after_restart(is_clean: bool) -> None:
     async def scene(machine: SimMachine, cluster: Cluster) -> None:
         await cluster.call(create_topic("wide", _MANY, 1))
         assert 0 < _count(machine) < _MANY

@@ -1,4 +1,4 @@
-"""A failing simulation is reduced to the faults that it needs."""
+"""Tests for reducing a failing simulation to the faults needed to reproduce it."""
 
 from collections.abc import Sequence
 
@@ -8,7 +8,7 @@ from tests.sim.scenarios.minimise import smallest
 
 
 @pytest.mark.parametrize("needed", [set(), {7}, {1, 2}, {3, 11}, {2, 9, 16}, set(range(1, 17))])
-def test_faults_that_are_not_needed_are_left_out(needed: set[int]) -> None:
+def test_unnecessary_faults_are_removed(needed: set[int]) -> None:
     def still_fails(rest: Sequence[int]) -> bool:
         return needed <= set(rest)
 

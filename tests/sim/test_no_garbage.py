@@ -1,4 +1,4 @@
-"""A node creates no reference cycles, because garbage collections block the event loop."""
+"""Tests that a node creates no reference cycles, because garbage collection blocks the event loop."""
 
 import asyncio
 import gc
@@ -17,7 +17,7 @@ _FORGOTTEN_S = 70
 
 
 @pytest.mark.slow
-def test_topics_that_are_created_and_deleted_leave_no_reference_cycles() -> None:
+def test_creating_and_deleting_topics_leaves_no_reference_cycles() -> None:
     world = SimWorld(1)
     machine = single_node(world)
     found = []

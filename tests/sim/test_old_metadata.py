@@ -1,4 +1,4 @@
-"""A node starts from its latest metadata snapshot, however long the log before it is."""
+"""Tests that a node starts from its latest metadata snapshot, however long the preceding log is."""
 
 import asyncio
 
@@ -11,7 +11,7 @@ from tests.sim.scenarios.single_node import single_node
 
 
 @pytest.mark.integration
-def test_a_starting_node_replays_no_metadata_before_its_latest_snapshot() -> None:
+def test_startup_does_not_replay_metadata_older_than_the_latest_snapshot() -> None:
     world = SimWorld(1)
     machine = single_node(world, {"metadata.log.max.snapshot.interval.ms": "3000"})
     read = MetadataLog.read

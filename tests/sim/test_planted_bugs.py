@@ -1,4 +1,4 @@
-"""The simulation finds each planted bug, and the same seeds succeed without it."""
+"""Tests that the simulation catches each planted bug, and that the same seeds pass without it."""
 
 from collections.abc import Callable
 from functools import cache
@@ -47,7 +47,7 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
 
 
 @pytest.mark.parametrize("bug", _BUGS, ids=str)
-def test_the_first_seeds_find_a_planted_bug(bug: PlantedBug) -> None:
+def test_the_first_seeds_catch_a_planted_bug(bug: PlantedBug) -> None:
     """No seed is picked by hand. If this test fails, give the bug a scenario that makes it likely."""
     seeds, misses = [], []
     for seed in _SEEDS:
@@ -72,11 +72,11 @@ def test_every_invariant_has_a_planted_bug() -> None:
     assert len(ALL) >= 40
 
 
-def test_the_short_form_names_only_existing_bugs() -> None:
+def test_the_short_bug_list_contains_only_existing_bugs() -> None:
     assert {bug.name for bug in ALL} >= _SHORT_FORM
 
 
 @pytest.mark.parametrize("bug", ALL, ids=str)
-def test_the_code_that_a_bug_replaces_exists(bug: PlantedBug) -> None:
+def test_every_planted_bug_patches_code_that_exists(bug: PlantedBug) -> None:
     with bug.scenario(), bug.plant():
         pass

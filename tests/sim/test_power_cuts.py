@@ -1,4 +1,5 @@
-"""All nodes lose power at once. Only a durable cluster keeps all that it has acknowledged."""
+"""Tests for simultaneous power loss on all nodes. Only a durable cluster keeps everything that it has
+acknowledged."""
 
 import pytest
 
@@ -22,6 +23,6 @@ def test_a_durable_cluster_loses_nothing_in_five_power_cuts(seed: int) -> None:
     assert PowerCutRun(seed, ClusterOptions(seconds=50)).run().faults["power"] == 5 * 6
 
 
-def test_the_checkers_report_a_loss_if_brokers_do_not_sync() -> None:
+def test_the_checkers_report_data_loss_if_brokers_do_not_fsync() -> None:
     with pytest.raises(Violation, match=r"DURABILITY|LEADER_COMPLETENESS|CONSISTENT_READS|COMMITTED_OFFSETS"):
         PowerCutRun(1, ClusterOptions(seconds=50, flushes=False)).run()

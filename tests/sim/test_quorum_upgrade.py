@@ -1,4 +1,4 @@
-"""A static quorum becomes a dynamic one when its cluster is upgraded to a release (KIP-853)."""
+"""Tests that a release upgrade converts a static quorum to a dynamic one (KIP-853)."""
 
 import asyncio
 
@@ -34,7 +34,7 @@ async def _kraft_versions(cluster: SmallCluster) -> set[int]:
     }
 
 
-def test_the_quorum_works_after_its_upgrade_and_a_restart() -> None:
+def test_the_quorum_works_after_an_upgrade_and_a_restart() -> None:
     async def check(cluster: SmallCluster) -> None:
         assert not await _upgrade(cluster)
         assert await _kraft_versions(cluster) == {1}
@@ -57,7 +57,7 @@ def test_a_dry_run_leaves_the_quorum_static() -> None:
     in_a_cluster(check)
 
 
-def test_the_upgrade_is_refused_if_the_leader_does_not_know_all_voters() -> None:
+def test_the_upgrade_is_rejected_if_the_leader_does_not_know_all_voters() -> None:
     async def check(cluster: SmallCluster) -> None:
         cluster.members.controllers[0].kill()  # before it has sent UpdateRaftVoter
         (error,) = await _upgrade(cluster)
@@ -67,7 +67,7 @@ def test_the_upgrade_is_refused_if_the_leader_does_not_know_all_voters() -> None
     in_a_cluster(check, controllers=3)
 
 
-def test_the_upgrade_does_not_succeed_unless_a_majority_has_its_records() -> None:
+def test_the_upgrade_fails_unless_a_majority_replicates_its_records() -> None:
     update = FeatureUpdateKey(feature="kraft.version", max_version_level=1, upgrade_type=1)
 
     async def check(cluster: SmallCluster) -> None:

@@ -1,4 +1,4 @@
-"""A topic that was deleted and created again is a different topic, also for nodes with old metadata."""
+"""Tests that a deleted and recreated topic is a different topic, even to nodes with stale metadata."""
 
 import asyncio
 
@@ -54,7 +54,7 @@ def test_a_consumer_of_a_deleted_topic_does_not_recreate_it() -> None:
     world.run(live())
 
 
-def test_a_recreated_topic_has_no_records_of_the_old_one_while_an_old_leader_still_serves() -> None:
+def test_a_recreated_topic_stays_separate_from_the_old_one_despite_a_stale_leader() -> None:
     """Old records must not return, and records sent to the old leader must not be accepted."""
     world = SimWorld(1)
     members = create_cluster(world, 3, 3, {"broker.session.timeout.ms": f"{_SESSION_S}000"})

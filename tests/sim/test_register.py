@@ -1,9 +1,9 @@
-"""Values that a read of a register may return while several clients write to it."""
+"""Tests for the values that a register read may return while several clients write to it."""
 
 from ottla.sim.checkers.register import Register
 
 
-def test_an_unacknowledged_write_may_be_read_or_not() -> None:
+def test_an_unacknowledged_write_may_or_may_not_be_read() -> None:
     register = Register()
     register.write(5, 1.0)
     assert register.may_be_read(None, 2.0)
@@ -26,7 +26,7 @@ def test_a_newer_write_replaces_the_older_one() -> None:
     assert not register.may_be_read(5, 5.0)
 
 
-def test_either_of_two_concurrent_writes_may_be_the_last() -> None:
+def test_either_of_two_concurrent_writes_may_win() -> None:
     register = Register()
     register.write(5, 1.0).acknowledged_s = 4.0
     register.write(6, 2.0).acknowledged_s = 3.0

@@ -1,4 +1,4 @@
-"""How followers fetch: their connections to a leader, and responses that exceed a segment."""
+"""Tests for follower fetching: connections to the leader, and responses larger than a segment."""
 
 import asyncio
 
@@ -34,7 +34,7 @@ def test_a_broker_opens_one_connection_per_fetcher_to_each_leader(fetchers: int)
 
 
 @pytest.mark.integration
-def test_a_follower_catches_up_although_a_response_exceeds_its_segment_size() -> None:
+def test_a_follower_catches_up_even_if_a_response_exceeds_its_segment_size() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader, follower, _ = cluster.brokers
         await follower.stop()

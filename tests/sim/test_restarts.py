@@ -1,4 +1,4 @@
-"""`ottla may-stop` and `/ready` tell the truth while nodes fail and return."""
+"""Tests that `ottla may-stop` and `/ready` stay accurate while nodes fail and return."""
 
 import asyncio
 
@@ -12,7 +12,7 @@ from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 pytestmark = pytest.mark.integration
 
 
-def test_no_broker_may_stop_from_the_crash_of_another_until_that_is_in_sync() -> None:
+def test_no_broker_may_stop_until_a_crashed_broker_is_back_in_sync() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader, crashed, _ = cluster.brokers
         crashed.kill()
@@ -50,7 +50,7 @@ def test_a_broker_is_not_ready_until_it_has_caught_up() -> None:
     in_a_cluster(check)
 
 
-def test_nodes_that_start_at_once_become_ready_and_stay_ready_when_others_fail() -> None:
+def test_nodes_started_together_become_ready_and_stay_ready_when_others_fail() -> None:
     async def check(cluster: SmallCluster) -> None:
         machines = cluster.members.machines
         await cluster.produce(10)
@@ -67,7 +67,7 @@ def test_nodes_that_start_at_once_become_ready_and_stay_ready_when_others_fail()
     in_a_cluster(check, controllers=3)
 
 
-def test_a_broker_is_not_ready_while_no_controller_confirms_its_heartbeats() -> None:
+def test_a_broker_is_not_ready_while_its_heartbeats_go_unacknowledged() -> None:
     async def check(cluster: SmallCluster) -> None:
         [controller] = cluster.members.controllers
         node = cluster.brokers[0].running
@@ -82,7 +82,7 @@ def test_a_broker_is_not_ready_while_no_controller_confirms_its_heartbeats() -> 
     in_a_cluster(check)
 
 
-def test_the_result_is_current_although_the_first_broker_has_old_metadata() -> None:
+def test_the_stop_check_is_current_even_if_the_first_broker_has_stale_metadata() -> None:
     async def check(cluster: SmallCluster) -> None:
         stale = cluster.members.brokers[0].running.replica
         assert stale is not None

@@ -1,4 +1,5 @@
-"""In Streams and in transactions, a record's retries depend only on its own errors and the chosen delays."""
+"""Tests that in Streams and in transactions, a record's retries depend only on its own errors and the
+configured delays."""
 
 import asyncio
 from collections import Counter

@@ -1,4 +1,4 @@
-"""A replica that was offline or has crashed brings back nothing that was deleted."""
+"""Tests that a replica returning from an outage or a crash doesn't resurrect deleted data."""
 
 import asyncio
 import errno
@@ -55,7 +55,7 @@ def test_an_idle_replica_in_a_failed_directory_stays_out_of_the_isr() -> None:
 
 
 @pytest.mark.parametrize("restarts", [False, True], ids=["stays down", "restarts in between"])
-def test_a_broker_that_was_killed_after_creating_a_log_does_not_use_it_for_a_new_topic(
+def test_a_log_created_just_before_a_kill_is_not_reused_for_a_new_topic(
     restarts: bool,
 ) -> None:
     async def check(cluster: SmallCluster) -> None:

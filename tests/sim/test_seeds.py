@@ -1,4 +1,4 @@
-"""Simulations of nodes and clusters, including seeds that have failed before."""
+"""Runs node and cluster simulations, including seeds that have failed before."""
 
 import tomllib
 from pathlib import Path
@@ -68,12 +68,12 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
 
 
 @pytest.mark.parametrize(("world", "seed"), [*_SHORT_FORM, *_LONG_FORM])
-def test_simulations_keep_all_invariants(world: str, seed: int) -> None:
+def test_all_invariants_hold_in_simulations(world: str, seed: int) -> None:
     _simulate(Run(world, seed))
 
 
 @pytest.mark.parametrize(("world", "seed"), _FAILED_BEFORE)
-def test_a_seed_that_has_failed_before_succeeds(world: str, seed: int) -> None:
+def test_a_previously_failing_seed_passes(world: str, seed: int) -> None:
     _simulate(Run(world, seed))
 
 

@@ -1,4 +1,4 @@
-"""The heartbeats that initialize the partitions of a share group."""
+"""Tests for the heartbeats that initialize a share group's partitions."""
 
 import asyncio
 
@@ -34,7 +34,7 @@ def join(topic: str, member_id: str = "m") -> ShareGroupHeartbeatRequest:
     return ShareGroupHeartbeatRequest(group_id="g", member_id=member_id, subscribed_topic_names=[topic])
 
 
-def test_partitions_that_are_initialized_late_do_not_start_at_their_first_record() -> None:
+def test_late_initialized_partitions_do_not_start_from_the_earliest_offset() -> None:
     async def check(cluster: SmallCluster) -> None:
         await create(cluster, "jobs")
         await ask(cluster, join(ORDERS.topic))
@@ -52,7 +52,7 @@ def test_partitions_that_are_initialized_late_do_not_start_at_their_first_record
     in_a_cluster(check, ONE_REPLICA_OF_EACH_STATE)
 
 
-def test_a_member_that_initializes_partitions_learns_of_its_new_assignment() -> None:
+def test_a_member_that_initializes_partitions_receives_its_new_assignment() -> None:
     async def check(cluster: SmallCluster) -> None:
         await ask(cluster, join(ORDERS.topic, member_id="n"))
         joined = await ask(cluster, join("jobs"))

@@ -1,4 +1,5 @@
-"""Work on logs with many small batches leaves the event loop to other clients after a few milliseconds."""
+"""Tests that work on logs with many small batches yields the event loop to other clients every few
+milliseconds."""
 
 import asyncio
 import sys
@@ -88,7 +89,7 @@ async def load(logs: list[LongLog]) -> None:
 @pytest.mark.parametrize(
     ("operation", "partitions"), [(look_up, 1), (compact, 1), (move, 1), (move, 10), (load, 1), (load, 10)]
 )
-def test_no_iteration_is_long(operation: Operation, partitions: int) -> None:
+def test_event_loop_iterations_stay_short(operation: Operation, partitions: int) -> None:
     async def check(logs: list[LongLog]) -> None:
         assert await longest_iteration(operation(logs)) < _CALLS_MAX
 
@@ -102,7 +103,7 @@ async def start_switch(log: LongLog) -> None:
     assert not log.partition.log.directory.startswith(log.other_directory)
 
 
-def test_the_switch_of_a_move_copies_its_backlog_in_steps() -> None:
+def test_a_move_copies_its_backlog_in_steps_during_the_switchover() -> None:
     async def check(logs: list[LongLog]) -> None:
         (log,) = logs
         await start_switch(log)
@@ -115,7 +116,7 @@ def test_the_switch_of_a_move_copies_its_backlog_in_steps() -> None:
     with_long_logs(check)
 
 
-def test_a_switch_ends_although_producers_write_more_than_a_step_copies() -> None:
+def test_a_switchover_completes_even_if_producers_write_more_than_a_step_copies() -> None:
     async def check(logs: list[LongLog]) -> None:
         (log,) = logs
         await start_switch(log)
@@ -137,7 +138,7 @@ def test_a_switch_ends_although_producers_write_more_than_a_step_copies() -> Non
     with_long_logs(check)
 
 
-def test_the_copy_of_a_move_does_not_accumulate_completed_transactions() -> None:
+def test_a_future_log_does_not_accumulate_completed_transactions() -> None:
     async def check(logs: list[LongLog]) -> None:
         (log,) = logs
         await start_switch(log)

@@ -1,4 +1,4 @@
-"""The simulated disk keeps synced data, and loses other data only at a power loss."""
+"""Tests that the simulated disk keeps synced data, and loses unsynced data only on power loss."""
 
 import asyncio
 from random import Random
@@ -21,7 +21,7 @@ def a_disk(seed: int) -> SimDisk:
 
 
 @given(seed=st.integers(0, 1_000), synced=st.binary(min_size=1), later=st.binary(min_size=1))
-def test_a_power_loss_keeps_all_synced_data(seed: int, synced: bytes, later: bytes) -> None:
+def test_synced_data_survives_a_power_loss(seed: int, synced: bytes, later: bytes) -> None:
     disk = a_disk(seed)
     mount = Mount(disk)
     file = mount.open("/file")
@@ -34,7 +34,7 @@ def test_a_power_loss_keeps_all_synced_data(seed: int, synced: bytes, later: byt
 
 
 @given(seed=st.integers(0, 1_000), content=st.binary(min_size=1))
-def test_a_kill_keeps_all_data(seed: int, content: bytes) -> None:
+def test_all_data_survives_a_process_kill(seed: int, content: bytes) -> None:
     disk = a_disk(seed)
     Mount(disk).open("/file").write(0, content)
     disk.kill()
@@ -51,7 +51,7 @@ def test_a_file_may_be_lost_if_its_directory_was_not_synced() -> None:
     assert kept == {True, False}
 
 
-def test_a_removed_file_that_returns_also_has_its_directory() -> None:
+def test_a_removed_file_reappears_only_together_with_its_directory() -> None:
     back = set()
     for seed in range(20):
         disk = a_disk(seed)
@@ -110,7 +110,7 @@ def test_a_flipped_bit_survives_a_power_loss() -> None:
     assert Mount(disk).read_all("/file") == b"aca"
 
 
-def test_a_sync_ends_in_time_although_several_faults_slow_the_disk() -> None:
+def test_a_sync_finishes_in_bounded_time_even_if_several_faults_slow_the_disk() -> None:
     loop = SimLoop()
     ended: list[float] = []
     disk = SimDisk(loop, Random(1), Trace())
@@ -121,7 +121,7 @@ def test_a_sync_ends_in_time_although_several_faults_slow_the_disk() -> None:
     assert ended == [SLOWEST_S]
 
 
-def test_callbacks_of_a_stopped_process_are_not_called() -> None:
+def test_callbacks_from_a_stopped_process_are_not_called() -> None:
     loop = SimLoop()
     disk = SimDisk(loop, Random(0), Trace())
     heard: list[OSError | None] = []

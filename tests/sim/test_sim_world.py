@@ -1,4 +1,4 @@
-"""A simulated world leaves nothing behind, and hides no exception."""
+"""Tests that a simulated world leaves nothing behind and never hides an exception."""
 
 from asyncio import create_task, sleep
 
@@ -19,7 +19,7 @@ async def _fail() -> None:
 
 
 @pytest.mark.parametrize("is_referenced", [False, True])
-def test_an_unretrieved_exception_of_a_task_fails_the_run(*, is_referenced: bool) -> None:
+def test_an_unretrieved_task_exception_fails_the_run(*, is_referenced: bool) -> None:
     tasks = []
 
     async def live() -> None:
@@ -41,7 +41,7 @@ def test_an_exception_that_is_retrieved_late_does_not_fail_the_run() -> None:
     SimWorld(seed=1).run(live())
 
 
-def test_a_client_on_any_host_has_the_simulated_clock_and_random_numbers() -> None:
+def test_a_client_on_any_host_uses_the_simulated_clock_and_random_numbers() -> None:
     world = SimWorld(1)
 
     async def check() -> None:

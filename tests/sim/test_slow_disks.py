@@ -1,4 +1,5 @@
-"""A node on a slow or failing disk. Each simulation also checks that the event loop never waits for it."""
+"""Tests for a node on a slow or failing disk. Each simulation also checks that the event loop never blocks on
+the disk."""
 
 import asyncio
 import errno
@@ -108,7 +109,7 @@ def on_a_slow_disk(
     world.run(live())
 
 
-def test_a_fetch_that_may_not_wait_for_new_records_waits_for_cold_ones() -> None:
+def test_a_fetch_with_no_max_wait_still_waits_for_cold_records() -> None:
     async def check(node: Node) -> None:
         await node.produce()
         for _ in range(3):  # repeats take the fast path
@@ -119,7 +120,7 @@ def test_a_fetch_that_may_not_wait_for_new_records_waits_for_cold_ones() -> None
 
 
 @pytest.mark.parametrize(("timestamp", "offset"), [(START_MS + 3, 3), (-3, 5)])
-def test_offsets_are_found_by_time_in_cold_segments(timestamp: int, offset: int) -> None:
+def test_timestamp_lookups_work_in_cold_segments(timestamp: int, offset: int) -> None:
     async def check(node: Node) -> None:
         for ms in range(6):
             await node.produce(ms)
@@ -130,7 +131,7 @@ def test_offsets_are_found_by_time_in_cold_segments(timestamp: int, offset: int)
 
 
 @pytest.mark.parametrize("read", [Node.fetch, lambda node: node.offset_at(0)], ids=["Fetch", "ListOffsets"])
-def test_a_failed_read_is_a_storage_error_and_one_line(
+def test_a_failed_read_returns_a_storage_error_and_logs_one_line(
     read: Callable[[Node], Any], caplog: pytest.LogCaptureFixture
 ) -> None:
     async def check(node: Node) -> None:
@@ -155,7 +156,7 @@ def test_producers_wait_when_the_disk_falls_behind() -> None:
     on_a_slow_disk(check)
 
 
-def test_producers_without_acknowledgements_wait_for_the_disk_too() -> None:
+def test_producers_with_acks_0_also_wait_for_the_disk() -> None:
     async def check(node: Node) -> None:
         log = node.partition.log
         for _ in range(5 * UNSYNCED_SEGMENTS_MAX):
@@ -177,7 +178,7 @@ def kill_before_sync(node: Node, path: str) -> Inode:
     return inode
 
 
-def test_a_power_cut_after_a_kill_keeps_the_topic_id_of_acknowledged_records() -> None:
+def test_the_topic_id_survives_a_kill_followed_by_a_power_cut() -> None:
     async def check(node: Node) -> None:
         await node.fetch()
         kill_before_sync(node, f"{node.partition.log.directory}/partition.metadata")
@@ -194,7 +195,7 @@ def test_a_power_cut_after_a_kill_keeps_the_topic_id_of_acknowledged_records() -
 
 @pytest.mark.parametrize("records", [0, 1])
 @pytest.mark.parametrize("seed", range(3))
-def test_a_power_cut_right_after_the_creation_of_a_topic_loses_nothing(seed: int, records: int) -> None:
+def test_a_power_cut_right_after_topic_creation_loses_nothing(seed: int, records: int) -> None:
     async def check(node: Node) -> None:
         for _ in range(records):
             await node.produce()
@@ -226,7 +227,7 @@ def test_repeated_requests_with_acks_1_wait_for_the_flush() -> None:
     on_a_slow_disk(check, _SYNCED)
 
 
-def test_acks_1_waits_only_for_the_disk_of_the_leader() -> None:
+def test_acks_1_waits_only_for_the_leader_disk() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader, *followers = cluster.brokers
         for follower in followers:
@@ -251,7 +252,7 @@ def test_idle_replicas_are_flushed_when_the_cluster_becomes_durable() -> None:
     in_a_cluster(check)
 
 
-def test_acks_all_means_that_each_replica_in_sync_has_synced() -> None:
+def test_acks_all_waits_for_every_in_sync_replica_to_fsync() -> None:
     async def check(cluster: SmallCluster) -> None:
         for written, slow in enumerate(cluster.brokers, 1):
             slow.disk.mean_sync_s *= 200
@@ -266,7 +267,7 @@ def test_acks_all_means_that_each_replica_in_sync_has_synced() -> None:
 @pytest.mark.parametrize(
     "seed", [*range(2), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 24))]
 )
-def test_an_interrupted_switch_of_directories_loses_no_acknowledged_record(seed: int, end: str) -> None:
+def test_acknowledged_records_survive_an_interrupted_directory_switch(seed: int, end: str) -> None:
     acknowledged = [0]
 
     async def write(node: Node) -> None:

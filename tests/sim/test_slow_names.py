@@ -1,4 +1,4 @@
-"""A cluster recovers although name lookups take longer than its connection timeouts."""
+"""Tests that a cluster recovers even when DNS lookups take longer than its connection timeouts."""
 
 import asyncio
 
@@ -11,7 +11,7 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.mark.parametrize("lookup_s", [0, 5])
-def test_a_quorum_elects_a_leader_while_the_name_of_a_stopped_controller_takes_ten_seconds(
+def test_a_leader_is_elected_even_if_resolving_a_stopped_controller_takes_ten_seconds(
     lookup_s: float,
 ) -> None:
     async def check(cluster: SmallCluster) -> None:

@@ -1,4 +1,4 @@
-"""Brokers that stop, freeze or lose their disk."""
+"""Tests for brokers that stop, freeze or lose their disk."""
 
 import asyncio
 from itertools import pairwise
@@ -11,7 +11,7 @@ from tests.sim.small_cluster import SmallCluster, in_a_cluster, replica_at
 pytestmark = pytest.mark.integration
 
 
-def test_no_record_is_lost_if_the_last_broker_that_stopped_returns_with_an_empty_disk() -> None:
+def test_no_record_is_lost_if_the_last_broker_to_stop_returns_with_an_empty_disk() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.produce(100)
         last, *others = cluster.brokers
@@ -27,7 +27,7 @@ def test_no_record_is_lost_if_the_last_broker_that_stopped_returns_with_an_empty
     in_a_cluster(check)
 
 
-def test_an_empty_disk_does_not_lead_after_all_brokers_were_killed() -> None:
+def test_a_broker_with_an_empty_disk_is_not_elected_after_all_brokers_are_killed() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.produce(100)
         last, *others = cluster.brokers
@@ -44,7 +44,7 @@ def test_an_empty_disk_does_not_lead_after_all_brokers_were_killed() -> None:
     in_a_cluster(check)
 
 
-def test_a_broker_that_was_stopped_cleanly_gets_replicas_of_new_topics() -> None:
+def test_a_cleanly_stopped_broker_is_assigned_replicas_of_new_topics() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.brokers[0].stop()
         await cluster.client.call(create_topic("new", 1, 3))
@@ -52,7 +52,7 @@ def test_a_broker_that_was_stopped_cleanly_gets_replicas_of_new_topics() -> None
     in_a_cluster(check)
 
 
-def test_a_broker_serves_until_a_slow_controller_has_moved_its_partitions() -> None:
+def test_a_broker_keeps_serving_until_a_slow_controller_has_moved_its_partitions() -> None:
     async def check(cluster: SmallCluster) -> None:
         (controller,), leader = cluster.members.controllers, cluster.brokers[0]
         epoch = replica_at(leader).replica.epoch
@@ -71,7 +71,7 @@ def test_a_broker_serves_until_a_slow_controller_has_moved_its_partitions() -> N
     in_a_cluster(check)
 
 
-def test_a_broker_stops_within_seconds_if_no_controller_runs() -> None:
+def test_a_broker_stops_within_seconds_if_no_controller_is_running() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.members.controllers[0].stop()
         async with asyncio.timeout(3):
@@ -80,7 +80,7 @@ def test_a_broker_stops_within_seconds_if_no_controller_runs() -> None:
     in_a_cluster(check)
 
 
-def test_a_broker_that_is_frozen_for_less_than_its_session_is_not_fenced() -> None:
+def test_a_broker_frozen_for_less_than_the_session_timeout_is_not_fenced() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader = cluster.brokers[0]
         epoch = replica_at(leader).replica.epoch
@@ -94,7 +94,7 @@ def test_a_broker_that_is_frozen_for_less_than_its_session_is_not_fenced() -> No
     in_a_cluster(check)
 
 
-def test_a_starting_broker_pauses_while_it_replays_many_small_batches_of_metadata() -> None:
+def test_a_starting_broker_yields_while_replaying_many_small_metadata_batches() -> None:
     async def check(cluster: SmallCluster) -> None:
         broker = cluster.brokers[0]
         for machine in cluster.brokers:

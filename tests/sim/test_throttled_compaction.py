@@ -1,4 +1,4 @@
-"""`log.cleaner.io.max.bytes.per.second` limits the bytes that compaction reads and writes."""
+"""Tests that `log.cleaner.io.max.bytes.per.second` limits the bytes that compaction reads and writes."""
 
 import asyncio
 
@@ -8,7 +8,7 @@ from ottla.sim.checkers.whole_node import partitions_of
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
 
 
-def test_compaction_is_no_faster_than_its_limit() -> None:
+def test_compaction_respects_its_throughput_limit() -> None:
     async def check(cluster: SmallCluster) -> None:
         configs = {"cleanup.policy": "compact", "max.compaction.lag.ms": "1000"}
         await cluster.client.call(create_topic("table", assignment={0: [2]}, configs=configs))

@@ -1,4 +1,4 @@
-"""Rare histories of a tiered partition, which few seeds would reach."""
+"""Tests for rare tiered partition histories that few seeds would reach."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
@@ -127,7 +127,7 @@ async def rounds(count: int) -> None:
     await asyncio.sleep(count * _ROUND_S)
 
 
-def test_after_an_unclean_election_readers_get_no_copy_of_the_lost_records() -> None:
+def test_records_lost_in_an_unclean_election_are_not_served_from_remote_storage() -> None:
     async def check(cluster: Tiered) -> None:
         leader, follower, _ = cluster.members.brokers
         kept = await cluster.write("kept", 3)
@@ -148,7 +148,7 @@ def test_after_an_unclean_election_readers_get_no_copy_of_the_lost_records() -> 
     in_a_tiered_cluster(check)
 
 
-def test_a_corrupt_segment_does_not_replace_the_valid_one_of_a_follower() -> None:
+def test_a_corrupt_segment_does_not_replace_the_valid_one_on_a_follower() -> None:
     async def check(cluster: Tiered) -> None:
         leader = cluster.members.brokers[0]
         values = await cluster.write("valid", 2)
@@ -184,7 +184,7 @@ def test_a_follower_keeps_the_segments_that_its_leader_has_copied_to_another_sto
 
 
 @pytest.mark.parametrize("allowed", [Operation.READ, Operation.WRITE])
-def test_a_leader_logs_the_permission_that_it_lacks_for_the_list_of_copies(
+def test_a_leader_logs_a_missing_permission_for_the_remote_log_metadata(
     allowed: Operation, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def check(cluster: Tiered) -> None:
@@ -197,7 +197,7 @@ def test_a_leader_logs_the_permission_that_it_lacks_for_the_list_of_copies(
     in_a_tiered_cluster(check)
 
 
-def test_copies_that_expired_unknown_to_a_replica_are_not_reported_as_damage() -> None:
+def test_copies_that_expired_without_a_replica_knowing_are_not_reported_as_corrupt() -> None:
     async def check(cluster: Tiered) -> None:
         leader, follower, _ = cluster.members.brokers
         await cluster.write("old", 7)
@@ -233,7 +233,7 @@ def test_a_late_upload_for_a_deleted_topic_is_removed_even_if_the_store_fails_at
     in_a_tiered_cluster(check)
 
 
-def test_a_former_leader_removes_a_late_upload_whose_record_is_gone() -> None:
+def test_a_former_leader_removes_a_late_upload_whose_metadata_record_is_gone() -> None:
     async def check(cluster: Tiered) -> None:
         leader, _, lister = cluster.members.brokers
         network = cluster.world.network
@@ -253,7 +253,7 @@ def test_a_former_leader_removes_a_late_upload_whose_record_is_gone() -> None:
     in_a_tiered_cluster(check)
 
 
-def test_a_late_upload_is_removed_although_the_former_leader_is_killed_before_it_notices(
+def test_a_late_upload_is_removed_even_if_the_former_leader_is_killed_before_noticing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(abandoned_copies, "_LATE_UPLOAD_MS", 1000 * 8 * _ROUND_S)
@@ -279,7 +279,7 @@ def test_a_late_upload_is_removed_although_the_former_leader_is_killed_before_it
     in_a_tiered_cluster(check)
 
 
-def test_history_that_the_metadata_topic_does_not_list_is_an_error_and_keeps_its_epochs(
+def test_tiered_data_missing_from_the_metadata_topic_is_reported_and_keeps_its_epochs(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """So it is if another `remote.log.metadata.manager.class.name` has listed the copies."""
@@ -329,7 +329,7 @@ def test_expired_copies_count_as_lag_until_the_store_has_deleted_them() -> None:
 
 
 @pytest.mark.parametrize("suffix", [".log", ".indexes", ".rsm-manifest"])
-def test_a_lost_object_is_a_finding_without_a_reader_until_it_is_back(suffix: str) -> None:
+def test_a_lost_object_is_reported_until_it_is_restored_even_with_no_readers(suffix: str) -> None:
     async def check(cluster: Tiered) -> None:
         await cluster.write("old", 7)
         await rounds(3)
@@ -345,7 +345,7 @@ def test_a_lost_object_is_a_finding_without_a_reader_until_it_is_back(suffix: st
     in_a_tiered_cluster(check)
 
 
-def test_one_replica_of_the_list_of_copies_on_three_brokers_is_a_finding() -> None:
+def test_a_single_remote_log_metadata_replica_on_three_brokers_is_reported() -> None:
     async def check(cluster: Tiered) -> None:
         assert "__remote_log_metadata has too few replicas" in await cluster.findings()
 

@@ -1,4 +1,4 @@
-"""After an unclean election, a consumer continues where the new leader's log differs (KIP-320)."""
+"""Tests that after an unclean election, a consumer resumes where the new leader's log diverges (KIP-320)."""
 
 import asyncio
 from typing import Any
@@ -83,7 +83,7 @@ def test_a_consumer_reads_all_records_that_replace_truncated_ones(*, restarts: b
     assert _read_after_truncation("latest", restarts=restarts) == _NEW
 
 
-def test_without_a_reset_policy_a_truncation_is_an_error() -> None:
+def test_truncation_raises_an_error_without_a_reset_policy() -> None:
     with pytest.raises(
         LogTruncation, match="Truncation detected for partition pulse-0 at offset 1"
     ) as raised:
@@ -91,7 +91,7 @@ def test_without_a_reset_policy_a_truncation_is_an_error() -> None:
     assert raised.value.divergent_offsets == {("pulse", 0): 1}
 
 
-def test_a_batch_has_no_record_whose_offset_was_used_again() -> None:
+def test_a_batch_excludes_truncated_records_whose_offsets_were_reused() -> None:
     handled: list[bytes | None] = []
 
     async def check(cluster: SmallCluster) -> None:

@@ -1,4 +1,4 @@
-"""A corrupt batch stops compaction for one log, and a metric reports it."""
+"""Tests that a corrupt batch stops compaction for one log, and that a metric reports it."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -78,7 +78,7 @@ def with_a_corrupt_batch(story: Callable[[SimMachine, SimClient], Awaitable[None
     world.run(live())
 
 
-def test_a_log_is_reported_until_its_damaged_records_are_deleted_and_the_broker_restarts() -> None:
+def test_a_log_is_reported_until_its_corrupt_records_are_deleted_and_the_broker_restarts() -> None:
     async def story(machine: SimMachine, client: SimClient) -> None:
         assert await uncleanable_count(machine) == 1
         topic = DeleteRecordsTopic(name="patients", partitions=[DeleteRecordsPartition(offset=1)])

@@ -1,4 +1,5 @@
-"""While a change of a group waits for replicas, administrators get the committed state immediately."""
+"""Tests that administrators see the committed state immediately while a group change waits for
+replication."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsRequest
@@ -24,7 +25,7 @@ def a_commit(cluster: SmallCluster, offset: int) -> OffsetCommitRequest:
     return OffsetCommitRequest(group_id="g", topics=[topic])
 
 
-def test_groups_are_listed_and_described_while_too_few_replicas_are_in_sync() -> None:
+def test_groups_can_be_listed_and_described_while_too_few_replicas_are_in_sync() -> None:
     async def check(cluster: SmallCluster) -> None:
         coordinator = await cluster.coordinator("g")
         await cluster.ask(coordinator, a_commit(cluster, 1))

@@ -1,4 +1,5 @@
-"""With any time setting at 0 or 1 ms, a client is refused, works or raises a KafkaError. It never spins."""
+"""Tests that with any time setting at 0 or 1 ms, a client rejects the setting, works or raises KafkaError,
+but never spins."""
 
 import asyncio
 import inspect
@@ -44,7 +45,7 @@ async def _use(client: Any) -> None:
 
 @pytest.mark.parametrize("value_ms", [0, pytest.param(1, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("kind", _KINDS)
-def test_a_client_ends_its_calls_with_any_time_setting_near_zero(kind: str, value_ms: int) -> None:
+def test_client_calls_terminate_with_any_time_setting_near_zero(kind: str, value_ms: int) -> None:
     class_, given = _CLIENTS[kind]
     names = [name for name in inspect.signature(class_).parameters if name.endswith("_ms")]
     world = SimWorld(1)

@@ -1,4 +1,4 @@
-"""Applications run against Ottla and against Apache Kafka."""
+"""Fixtures that run applications against both Ottla and Apache Kafka."""
 
 from collections.abc import Iterator
 

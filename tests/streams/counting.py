@@ -1,4 +1,4 @@
-"""An application that tests kill: counts the records of each key.
+"""An application that counts records per key, for tests to kill.
 
 Arguments: address, id, input topic, and optionally a directory for the state and a `group_instance_id`.
 """

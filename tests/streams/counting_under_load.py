@@ -1,4 +1,4 @@
-"""Runs processes of `counting.py`, sends them records all the time, and checks each of their results."""
+"""Runs `counting.py` processes, sends them a continuous stream of records, and checks every result."""
 
 import asyncio
 import re

@@ -1,4 +1,4 @@
-"""Runs applications beside one simulated node, so that a test controls what happens when."""
+"""Runs applications alongside one simulated node, so that a test controls the timing of events."""
 
 import asyncio
 from collections.abc import Awaitable, Callable

@@ -1,4 +1,4 @@
-"""A simulated cluster without random faults, on which a test starts processes of an application."""
+"""A simulated cluster without random faults, on which a test starts application processes."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable

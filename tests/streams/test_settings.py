@@ -1,4 +1,5 @@
-"""Wrong settings and topics are refused when an application is created, or before it processes records."""
+"""Tests that invalid settings and topics are rejected when an application is created, or before it processes
+records."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -26,7 +27,7 @@ from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
         ({"bootstrap_servers": "localhost"}, "not an address like 'localhost:9092'"),
     ],
 )
-def test_a_wrong_setting_is_refused(settings: dict[str, Any], message: str) -> None:
+def test_an_invalid_setting_is_rejected(settings: dict[str, Any], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         App("word-count", **settings)
 
@@ -38,19 +39,19 @@ def write_to_name(app: App, name: Any) -> None:
 @pytest.mark.parametrize(
     "use", [lambda app, name: app.stream(name), lambda app, name: app.table(name), write_to_name]
 )
-def test_a_topic_without_types_is_refused(use: Callable[[App, Any], object]) -> None:
+def test_a_topic_without_types_is_rejected(use: Callable[[App, Any], object]) -> None:
     with pytest.raises(TypeError, match="'lines' has no types"):
         use(App("word-count"), "lines")
 
 
-def test_a_state_directory_that_cant_be_written_is_named(tmp_path: Path) -> None:
+def test_an_unwritable_state_directory_is_named_in_the_error(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     app = App("word-count", state_dir=str(tmp_path / "file"))
     with pytest.raises(UnusableSetting, match="Choose another state_dir"):
         app.run()
 
 
-def test_an_address_that_another_process_uses_is_refused(ottla_servers: str) -> None:
+def test_an_address_already_in_use_is_rejected(ottla_servers: str) -> None:
     app = App("word-count", bootstrap_servers=ottla_servers, application_server=ottla_servers)
     app.stream(Topic("lines", value=str))
     with pytest.raises(UnusableSetting, match="Choose another application_server"):
@@ -58,7 +59,7 @@ def test_an_address_that_another_process_uses_is_refused(ottla_servers: str) -> 
 
 
 @pytest.mark.parametrize(("compression", "is_small"), [("none", False), ("zstd", True)])
-def test_results_are_compressed_as_the_application_says(compression: Any, *, is_small: bool) -> None:
+def test_results_use_the_configured_compression(compression: Any, *, is_small: bool) -> None:
     async def check(node: SimulatedNode) -> None:
         lines, copies = Topic("lines", key=str, value=str), Topic("copies", key=str, value=str)
         app = App("copy", bootstrap_servers=SERVERS, compression_type=compression)

@@ -1,4 +1,4 @@
-"""Each change over HTTP logs its author, in every service."""
+"""Tests that every service logs who made each change over HTTP."""
 
 import asyncio
 import json
@@ -124,7 +124,7 @@ def routes_of(url: str) -> list[Route]:
 
 
 @pytest.mark.parametrize("start", [connect, registry, console])
-def test_exactly_the_routes_that_change_something_log_one_line(
+def test_only_mutating_routes_log_an_audit_line(
     start: Start, guarded: Guarded, tmp_path: Path, lines: Lines
 ) -> None:
     expected = []
@@ -141,7 +141,7 @@ def test_exactly_the_routes_that_change_something_log_one_line(
     assert lines() == expected
 
 
-def test_a_deleted_connector_leaves_its_name_and_its_authors(
+def test_the_audit_log_keeps_the_name_and_authors_of_a_deleted_connector(
     guarded: Guarded, tmp_path: Path, lines: Lines
 ) -> None:
     config = {"connector.class": "MllpSource", "topic": "patients"}
@@ -158,31 +158,31 @@ def test_a_deleted_connector_leaves_its_name_and_its_authors(
     ]
 
 
-def test_no_log_level_hides_a_change(guarded: Guarded, tmp_path: Path, lines: Lines) -> None:
+def test_changes_are_audited_at_every_log_level(guarded: Guarded, tmp_path: Path, lines: Lines) -> None:
     with running(guarded[0], connect(guarded[1], tmp_path)) as url:
         status_of(url, "PUT", "/admin/loggers/ottla.audit", {"level": "OFF"})
     logging.getLogger("ottla.audit").setLevel(logging.NOTSET)
     assert [line["status"] for line in lines()] == [200]
 
 
-def test_a_change_that_is_cancelled_has_a_line_without_a_status(lines: Lines) -> None:
+def test_a_cancelled_change_is_logged_without_a_status(lines: Lines) -> None:
     with service_at(timeout_s=0.5) as url:
         status_of(url, "PUT", "/hang")
     assert [line["status"] for line in lines()] == [None]
 
 
-def test_a_name_that_was_not_verified_is_no_author(lines: Lines) -> None:
+def test_an_unverified_user_name_is_logged_as_anonymous(lines: Lines) -> None:
     with service_at() as url:
         status_of(url, "POST", "/echo")
     assert [line["user"] for line in lines()] == ["ANONYMOUS"]
 
 
-def test_a_certificate_names_its_subject_whatever_name_comes_with_it() -> None:
+def test_the_certificate_subject_overrides_any_supplied_user_name() -> None:
     user = asyncio.run(CertificateAuthenticator().verify(Credentials("root", "any", subject="CN=ana")))
     assert user.name == "CN=ana"
 
 
-def test_a_token_names_the_same_user_as_on_the_brokers(
+def test_a_token_maps_to_the_same_user_as_on_the_brokers(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, lines: Lines
 ) -> None:
     monkeypatch.setenv("KAFKA_OPTS", allowing(tmp_path / "keys"))

@@ -1,4 +1,4 @@
-"""Who may use a service."""
+"""Tests for HTTP service authentication."""
 
 import asyncio
 import ssl
@@ -41,7 +41,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WithLogins]:
         yield found
 
 
-def test_only_a_right_password_opens_more_than_public_paths(with_file: str) -> None:
+def test_non_public_paths_require_the_correct_password(with_file: str) -> None:
     users = ("ana:secret", "ana:wrong", "ana:", "eva:", "none:secret", None)
     assert [call(f"{with_file}/echo/a", user=each).status for each in users] == [200, 401, 401, 401, 401, 401]
     assert call(f"{with_file}/public").status == 200
@@ -50,11 +50,11 @@ def test_only_a_right_password_opens_more_than_public_paths(with_file: str) -> N
 @pytest.mark.parametrize(
     "header", ["Basic", "Basic !", "Basic /w==", "Basic ñ", "Bearer a", "Bearer", "Other a"]
 )
-def test_other_credentials_are_refused(with_file: str, header: str) -> None:
+def test_unsupported_credentials_are_rejected(with_file: str, header: str) -> None:
     assert call(f"{with_file}/echo/a", headers={"Authorization": header}).status == 401
 
 
-def test_guessing_ends_after_five_failures_and_then_confirms_no_password(with_file: str) -> None:
+def test_five_failed_logins_lock_out_the_user_even_with_the_correct_password(with_file: str) -> None:
     url = f"{with_file}/echo/a"
     assert call(url, user="ana:secret").status == 200
     with ThreadPoolExecutor(8) as pool:
@@ -64,11 +64,11 @@ def test_guessing_ends_after_five_failures_and_then_confirms_no_password(with_fi
     assert call(url, user="ben:secret").status == 200
 
 
-def test_guessing_with_many_names_is_bounded_too(with_file: str) -> None:
+def test_password_guessing_across_many_user_names_is_also_limited(with_file: str) -> None:
     assert 429 in [call(f"{with_file}/echo/a", user=f"user{at}:a").status for at in range(50)]
 
 
-def test_a_removed_user_is_refused_when_the_session_ends(
+def test_a_removed_user_is_rejected_when_the_session_ends(
     with_file: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sessions, "SESSION_S", 0)
@@ -77,7 +77,7 @@ def test_a_removed_user_is_refused_when_the_session_ends(
     assert call(f"{with_file}/echo/a", user="ana:secret").status == 401
 
 
-def test_a_password_file_without_users_is_refused(tmp_path: Path) -> None:
+def test_a_password_file_without_users_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "users").touch()
     with pytest.raises(ConfigException, match="doesn't contain any users"):
         PasswordFile(tmp_path / "users")
@@ -93,7 +93,7 @@ def test_credentials_do_not_leave_the_machine_without_tls() -> None:
 
 
 @pytest.mark.integration
-def test_the_cluster_decides_on_logins_and_permissions(cluster: WithLogins) -> None:
+def test_authentication_and_authorization_can_be_delegated_to_the_cluster(cluster: WithLogins) -> None:
     with Admin(bootstrap_servers=cluster.open) as admin:
         admin.create_topic("vitals", 1)
     cluster.allow("ana", Operation.READ, "vitals")
@@ -105,7 +105,7 @@ def test_the_cluster_decides_on_logins_and_permissions(cluster: WithLogins) -> N
 
 
 @pytest.mark.integration
-def test_only_named_certificates_log_in(cluster: WithLogins) -> None:
+def test_only_allowlisted_certificates_can_log_in(cluster: WithLogins) -> None:
     files = cluster.certificates
     tls = TlsSettings(str(files.server), truststore_location=str(files.authority), client_auth="required")
     with service_at("https", tls=tls, authenticator=CertificateAuthenticator(["CN=client"])) as url:
@@ -135,7 +135,7 @@ def test_a_renewed_certificate_is_used_without_a_restart(cluster: WithLogins, tm
 @pytest.mark.parametrize(
     "implementation", ["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))]
 )
-def test_a_service_with_oauth_takes_tokens_and_passwords(implementation: str, tmp_path: Path) -> None:
+def test_a_service_with_oauth_accepts_both_tokens_and_passwords(implementation: str, tmp_path: Path) -> None:
     with secured_node(tmp_path, implementation) as node:
         own = ClientSettings(
             bootstrap_servers=node.sasl,
@@ -161,7 +161,7 @@ async def add_scram_user(settings: ClientSettings, name: str, password: str) -> 
 
 
 @pytest.mark.integration
-def test_a_user_of_scram_can_log_in_to_a_service_that_uses_plain(tmp_path: Path) -> None:
+def test_a_scram_user_can_log_in_to_a_service_that_uses_plain(tmp_path: Path) -> None:
     authenticator: dict[str, Any] = {"security_protocol": "SASL_SSL", "sasl_mechanism": "PLAIN"}
     authenticator |= {"sasl_username": "ana", "sasl_password": "secret"}
     with secured_node(tmp_path, "ottla") as node:

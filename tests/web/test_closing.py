@@ -1,4 +1,5 @@
-"""A service that has ended leaves nothing open, and its callers learn why they get no response."""
+"""Tests that a stopped service leaves nothing open, and that its callers are told why they get no
+response."""
 
 import asyncio
 import socket
@@ -16,7 +17,7 @@ SERVICE = Service(name="The service", listeners=[Listener("http", "127.0.0.1", 0
 
 
 @pytest.mark.parametrize("iterations", range(6))
-def test_a_connection_is_closed_at_any_step_of_its_acceptance(iterations: int) -> None:
+def test_shutdown_closes_a_connection_at_any_stage_of_being_accepted(iterations: int) -> None:
     async def connect_and_end(client: socket.socket) -> None:
         async with serving(SERVICE, []) as [listener]:
             client.connect((listener.host, listener.port))
@@ -30,7 +31,7 @@ def test_a_connection_is_closed_at_any_step_of_its_acceptance(iterations: int) -
         asyncio.run(connect_and_end(client))
 
 
-def test_a_refused_connection_is_explained_in_plain_words() -> None:
+def test_a_refused_connection_has_a_readable_error_message() -> None:
     async def call() -> None:
         async with aclosing(HttpClient(ssl.create_default_context)) as peers:
             await peers.call("GET", "https://127.0.0.1:1", "/", timeout_s=60, headers={})

@@ -1,4 +1,4 @@
-"""Failed TLS handshakes are logged at a limited rate."""
+"""Tests that logging of failed TLS handshakes is rate-limited."""
 
 import ssl
 
@@ -28,7 +28,7 @@ def test_each_address_and_reason_is_logged_once_a_minute(caplog: pytest.LogCaptu
     ]
 
 
-def test_at_most_twenty_lines_are_logged_in_a_minute(caplog: pytest.LogCaptureFixture) -> None:
+def test_at_most_twenty_lines_are_logged_per_minute(caplog: pytest.LogCaptureFixture) -> None:
     log = HandshakeLog("The port")
     for now_s in range(120):
         log.report(f"10.0.0.{now_s}", failure("HTTP_REQUEST"), now_s)

@@ -1,4 +1,4 @@
-"""Every HTTP service can take its clients' addresses from a trusted proxy."""
+"""Tests that every HTTP service can take client addresses from a trusted proxy."""
 
 from base64 import b64encode
 from contextlib import closing
@@ -25,7 +25,7 @@ def log_in(url: str, password: bytes, address: str) -> int:
 
 
 @pytest.mark.parametrize(("proxies", "status"), [("127.0.0.0/8", 200), ("192.0.2.1", 429)])
-def test_only_a_trusted_proxy_limits_a_lockout_to_one_machine(
+def test_a_lockout_is_limited_to_one_client_address_only_behind_a_trusted_proxy(
     config: type[ServiceConfig], proxies: str, status: int, tmp_path: Path
 ) -> None:
     users = tmp_path / "users"

@@ -1,4 +1,4 @@
-"""What each service does for all its requests."""
+"""Tests for the request handling that all services share."""
 
 import asyncio
 import socket
@@ -28,25 +28,25 @@ def connect(url: str) -> socket.socket:
     return socket.create_connection(("127.0.0.1", urlsplit(url).port or 0), timeout=60)
 
 
-def test_parts_of_a_path_are_decoded_and_a_final_slash_is_optional(url: str) -> None:
+def test_path_segments_are_decoded_and_a_trailing_slash_is_optional(url: str) -> None:
     assert call(f"{url}/echo/a%2F%C3%B1/").body == {"word": "a/ñ"}
 
 
-def test_errors_are_json(url: str) -> None:
+def test_errors_are_returned_as_json(url: str) -> None:
     assert call(f"{url}/nothing").body == {"error_code": 404, "message": "HTTP 404 Not Found"}
     assert call(f"{url}/echo", "PUT").status == 405
 
 
 @pytest.mark.parametrize("body", [b"{", b"\xff", b"NaN", b"1e999", b'"\\ud800"', b"[" * 50_000, b"1" * 5_000])
-def test_a_body_that_is_not_json_is_a_bad_request(url: str, body: bytes) -> None:
+def test_a_non_json_body_is_a_bad_request(url: str, body: bytes) -> None:
     assert call(f"{url}/echo", "POST", body).status == 400
 
 
-def test_a_large_body_is_refused(url: str) -> None:
+def test_an_oversized_body_is_rejected(url: str) -> None:
     assert call(f"{url}/echo", "POST", "x" * 100_000).status == 413
 
 
-def test_a_client_that_waits_before_its_body_is_asked_for_it(url: str) -> None:
+def test_expect_100_continue_is_supported(url: str) -> None:
     with connect(url) as client:
         client.sendall(
             b"POST /echo HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n"
@@ -56,7 +56,7 @@ def test_a_client_that_waits_before_its_body_is_asked_for_it(url: str) -> None:
         assert client.recv(100).startswith(b"HTTP/1.1 200")
 
 
-def test_neither_a_failure_nor_a_malformed_request_shows_its_content(
+def test_failures_and_malformed_requests_do_not_leak_their_content(
     url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     answer = call(f"{url}/fail/patient")
@@ -68,12 +68,12 @@ def test_neither_a_failure_nor_a_malformed_request_shows_its_content(
     assert "patient" not in caplog.text + answer.body["message"]
 
 
-def test_a_foreign_name_for_this_machine_is_refused(url: str) -> None:
+def test_a_foreign_host_header_is_rejected(url: str) -> None:
     assert call(f"{url}/public", headers={"Host": "evil.example:80"}).status == 403
     assert call(f"{url}/public", headers={"Host": "[::1]:80"}).status == 200
 
 
-def test_only_own_and_allowed_pages_may_call(url: str) -> None:
+def test_only_same_origin_and_allowed_origin_requests_are_accepted(url: str) -> None:
     for origin, status in {
         url: 200,
         "https://portal.example": 200,
@@ -83,7 +83,7 @@ def test_only_own_and_allowed_pages_may_call(url: str) -> None:
         assert call(f"{url}/echo", "POST", 1, headers={"Origin": origin}).status == status
 
 
-def test_an_allowed_page_gets_its_preflight_but_no_other_method(url: str) -> None:
+def test_an_allowed_origin_passes_preflight_but_cannot_use_other_methods(url: str) -> None:
     origin = {"Origin": "https://portal.example"}
     assert (
         call(f"{url}/echo", "OPTIONS", headers=origin).headers["Access-Control-Allow-Origin"]
@@ -97,18 +97,18 @@ def test_all_paths_begin_with_the_base_path() -> None:
         assert [call(f"{url}{path}/public").status for path in ("/base", "", "/based")] == [200, 404, 404]
 
 
-def test_a_request_has_a_time_limit() -> None:
+def test_a_hanging_request_times_out() -> None:
     with service_at(timeout_s=0.01) as url:
         assert call(f"{url}/hang").body == {"error_code": 500, "message": "Request timed out"}
 
 
-def test_a_client_that_never_ends_its_headers_is_disconnected() -> None:
+def test_a_client_that_never_finishes_its_headers_is_disconnected() -> None:
     with service_at(idle_s=0.2) as url, connect(url) as client:
         client.sendall(b"GET /public HTTP/1.1\r\n")
         assert client.recv(1) == b""
 
 
-def test_idle_connections_make_room_for_a_request(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_idle_connections_are_evicted_to_make_room_for_a_request(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "CONNECTIONS_MAX", 3)
     with service_at() as url, ExitStack() as stack:
         idle = [stack.enter_context(connect(url)) for _ in range(3)]
@@ -126,7 +126,7 @@ def start_upload(url: str, size: int) -> socket.socket:
     return client
 
 
-def test_a_stalled_upload_is_evicted_before_an_older_one_that_continues(
+def test_a_stalled_upload_is_evicted_before_an_older_active_one(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(connections, "CONNECTIONS_MAX", 2)
@@ -138,7 +138,9 @@ def test_a_stalled_upload_is_evicted_before_an_older_one_that_continues(
         assert older.recv(100).startswith(b"HTTP/1.1 200")
 
 
-def test_a_stalled_body_makes_room_for_bodies_of_the_largest_size(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stalled_body_is_evicted_to_make_room_for_maximum_size_bodies(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(connections, "BODIES_BYTES_MAX", 10)
     with service_at() as url, start_upload(url, 2) as stalled:
         stalled.sendall(b"[")
@@ -146,7 +148,7 @@ def test_a_stalled_body_makes_room_for_bodies_of_the_largest_size(monkeypatch: p
         assert stalled.recv(1) == b""
 
 
-def test_headers_that_never_end_have_a_size_limit() -> None:
+def test_unterminated_headers_are_limited_in_size() -> None:
     with service_at(idle_s=3_600) as url, connect(url) as client, suppress(ConnectionError):
         client.sendall(b"GET /public HTTP/1.1\r\n" + b"Padding: %b\r\n" % (b"x" * 30_000) * 3)
         assert client.recv(1) == b""
@@ -181,18 +183,18 @@ def test_pipelined_requests_are_all_served_but_do_not_delay_another_client() -> 
     assert served[-1] == "greedy"
 
 
-def test_a_long_token_fits_beside_a_long_cookie(url: str) -> None:
+def test_a_long_token_is_accepted_together_with_a_long_cookie(url: str) -> None:
     assert (
         call(f"{url}/public", headers=dict.fromkeys(["Authorization", "Cookie"], "x" * 32_000)).status == 200
     )
 
 
-def test_a_service_that_others_can_reach_without_a_login_warns(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_service_exposed_without_authentication_logs_a_warning(caplog: pytest.LogCaptureFixture) -> None:
     with service_at(host="0.0.0.0"):
         assert "is open to other machines without TLS and authentication" in caplog.text
 
 
-def test_a_foreign_page_can_not_call_with_an_image_but_the_user_can_follow_a_link(url: str) -> None:
+def test_cross_site_image_requests_are_blocked_but_links_can_be_followed(url: str) -> None:
     image = {"Sec-Fetch-Site": "cross-site"}
     link, typed = image | {"Sec-Fetch-User": "?1"}, {"Sec-Fetch-Site": "none"}
     assert [call(f"{url}/public", headers=each).status for each in (image, link, typed)] == [403, 200, 200]

@@ -1,4 +1,4 @@
-"""A node that stops leaves no socket open."""
+"""Tests that a node closes all its sockets on shutdown."""
 
 import asyncio
 import gc
@@ -15,7 +15,7 @@ from tests.server.requests.node_in_process import new_node
 
 
 @pytest.mark.parametrize("listener", ["broker", "controller"])
-def test_connections_that_arrive_while_a_node_stops_are_closed(listener: str, tmp_path: Path) -> None:
+def test_connections_that_arrive_during_shutdown_are_closed(listener: str, tmp_path: Path) -> None:
     async def run() -> None:
         ports = choose_ports(0)
         node = new_node(alone_properties(str(tmp_path), ports))
@@ -32,7 +32,7 @@ def test_connections_that_arrive_while_a_node_stops_are_closed(listener: str, tm
     assert [str(each.message) for each in caught] == []
 
 
-def test_the_connections_of_a_node_to_its_own_controller_are_closed() -> None:
+def test_connections_from_a_node_to_its_own_controller_are_closed() -> None:
     def run() -> None:
         with broker() as node, Producer(bootstrap_servers=node.bootstrap) as producer:
             producer.send("vitals", b"72")

@@ -1,4 +1,5 @@
-"""Connections without a login share one limit of memory, and an attacker loses its own connections."""
+"""Tests that unauthenticated connections share one memory limit, and that an attacker's connections are the
+ones evicted."""
 
 from ottla.server.network.authentication_memory import CONNECTION_BYTES, HANDSHAKE_BYTES, AuthenticationMemory
 from ottla.server.runtime.loop.clock import Clock
@@ -29,7 +30,7 @@ def test_the_number_of_idle_connections_is_limited() -> None:
     assert len(strangers.open) == 2_048
 
 
-def test_a_slow_and_large_login_outlasts_a_flood_from_another_address() -> None:
+def test_a_large_slow_login_survives_a_flood_from_another_address() -> None:
     strangers = Strangers()
     honest = strangers.connect("honest", sent_bytes=100_000)
     for _ in range(2_000):
@@ -37,7 +38,7 @@ def test_a_slow_and_large_login_outlasts_a_flood_from_another_address() -> None:
     assert honest in strangers.open
 
 
-def test_a_slow_login_outlasts_a_flood_of_large_requests_from_its_address() -> None:
+def test_a_slow_login_survives_a_flood_of_large_requests_from_the_same_address() -> None:
     strangers = Strangers()
     honest = strangers.connect("shared", sent_bytes=1_000)
     for _ in range(2_000):
@@ -45,7 +46,7 @@ def test_a_slow_login_outlasts_a_flood_of_large_requests_from_its_address() -> N
     assert honest in strangers.open
 
 
-def test_a_login_outlasts_thousands_of_small_connections_from_its_address_in_each_round_trip() -> None:
+def test_a_login_survives_thousands_of_small_connections_from_its_address_per_round_trip() -> None:
     strangers = Strangers()
     honest = strangers.connect("shared")
     for _ in range(4):
@@ -55,7 +56,7 @@ def test_a_login_outlasts_thousands_of_small_connections_from_its_address_in_eac
     assert honest in strangers.open
 
 
-def test_connections_that_have_left_do_not_count() -> None:
+def test_closed_connections_are_not_counted() -> None:
     strangers = Strangers()
     for _ in range(1_000):
         strangers.memory.remove(strangers.connect("honest", HANDSHAKE_BYTES))

@@ -1,4 +1,4 @@
-"""Produce requests that were read completely are served, although their producer has disconnected."""
+"""Tests that fully received produce requests are served even after the producer disconnects."""
 
 import asyncio
 
@@ -42,11 +42,11 @@ def test_complete_produce_requests_start_in_order_after_the_peer_has_disconnecte
     assert _started_after_disconnect(data[:-1]) == [b"a", b"slow", b"b"]
 
 
-def test_no_request_starts_after_one_that_has_failed() -> None:
+def test_no_further_request_starts_after_a_request_fails() -> None:
     assert _started_after_disconnect(a_frame(b"bad", PRODUCE) + a_frame(b"never", PRODUCE)) == [b"bad"]
 
 
-def test_a_connection_counts_for_the_limits_until_its_produce_request_is_served() -> None:
+def test_a_connection_counts_towards_the_limits_until_its_produce_request_is_served() -> None:
     async def run() -> None:
         script = Script()
         connection, wire = a_connection(script)
@@ -67,7 +67,7 @@ def test_a_connection_does_not_outlive_its_socket_for_other_requests() -> None:
     assert script.closed == [connection]
 
 
-def test_a_throttled_connection_without_a_socket_ends_when_it_is_aborted() -> None:
+def test_a_throttled_connection_whose_socket_is_gone_closes_when_aborted() -> None:
     """Idle connections are aborted. A quota may pause them for weeks."""
     script = Script()
     connection, wire = a_connection(script)
@@ -94,7 +94,7 @@ def test_after_a_reset_only_the_produce_request_in_progress_is_served() -> None:
     asyncio.run(run())
 
 
-def test_a_connection_that_the_node_closes_does_not_wait_for_its_produce_request() -> None:
+def test_a_connection_closed_by_the_node_does_not_wait_for_its_produce_request() -> None:
     connection, _ = a_connection(Script())
     feed(connection, _LONG)
     connection.close()

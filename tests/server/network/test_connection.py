@@ -1,4 +1,4 @@
-"""A connection parses frames, starts requests in order, and sends responses in order."""
+"""Tests that a connection parses frames, starts requests in order, and sends responses in order."""
 
 import asyncio
 from functools import partial
@@ -165,7 +165,7 @@ def in_a_loop(work: Any) -> None:
 
 
 @pytest.mark.parametrize("piece", [1, 3, 7, 10_000])
-def test_frames_are_parsed_from_any_pieces_of_bytes(piece: int) -> None:
+def test_frames_are_parsed_however_the_bytes_are_split(piece: int) -> None:
     script = Script()
     connection, wire = a_connection(script)
     feed(connection, a_frame(b"one") + a_frame(b"two") + a_frame(b"x" * 5_000), piece)
@@ -179,7 +179,7 @@ def test_a_frame_can_be_larger_than_the_shared_buffer() -> None:
     assert len(wire.sent) == 600_002
 
 
-def test_responses_of_busy_connections_are_sent_together() -> None:
+def test_responses_on_busy_connections_are_sent_together() -> None:
     shared = resources_of(script := Script())
     (one, to_one), (other, to_other) = (a_connection(script, shared=shared) for _ in range(2))
 
@@ -216,7 +216,7 @@ class Gathering:
         return start, None
 
 
-def test_a_gathered_request_is_handled_even_if_the_session_of_its_client_ends_meanwhile() -> None:
+def test_a_gathered_request_is_handled_even_if_the_session_ends_in_the_meantime() -> None:
     def work() -> None:
         shared = resources_of(script := Script())
         connection, wire = a_connection(script, shared=shared)
@@ -230,7 +230,7 @@ def test_a_gathered_request_is_handled_even_if_the_session_of_its_client_ends_me
     in_a_loop(work)
 
 
-def test_responses_are_sent_in_the_order_in_which_they_are_ready() -> None:
+def test_responses_are_sent_in_the_order_they_become_ready() -> None:
     shared = resources_of(script := Script())
     (waiting, to_waiting), (asking, to_asking) = (a_connection(script, shared=shared) for _ in range(2))
     to_waiting.writes = to_asking.writes
@@ -247,7 +247,7 @@ def test_responses_are_sent_in_the_order_in_which_they_are_ready() -> None:
     assert to_asking.writes == [b"<a>", b"<late>", b"<b>"]
 
 
-def test_a_request_starts_when_all_earlier_ones_have_responses() -> None:
+def test_a_request_starts_once_all_earlier_requests_are_answered() -> None:
     script = Script()
     connection, wire = a_connection(script)
 
@@ -269,7 +269,7 @@ def test_a_ready_response_does_not_delay_the_next_request() -> None:
     assert wire.sent == b"<ready><ready><next>"
 
 
-def test_produce_requests_overlap_but_their_responses_are_in_order() -> None:
+def test_produce_requests_are_pipelined_but_answered_in_order() -> None:
     script = Script()
     connection, wire = a_connection(script)
 
@@ -291,7 +291,7 @@ def test_a_request_that_completes_the_previous_one_does_not_delay_the_next() -> 
     assert wire.sent == b"<settled><settling><next>"
 
 
-def test_while_a_response_is_pending_the_connection_reads_one_more_frame() -> None:
+def test_only_one_more_frame_is_read_while_a_response_is_pending() -> None:
     script = Script()
     connection, wire = a_connection(script)
     feed(connection, a_frame(b"later"))
@@ -318,7 +318,7 @@ def test_a_large_frame_is_read_only_when_its_request_may_start(piece: int) -> No
     asyncio.run(run())
 
 
-def test_a_closed_connection_abandons_its_responses() -> None:
+def test_a_closed_connection_discards_its_pending_responses() -> None:
     script = Script()
     connection, wire = a_connection(script)
     feed(connection, a_frame(b"later"))
@@ -355,7 +355,7 @@ def test_a_frame_with_an_invalid_size_closes_the_connection(size: int) -> None:
     assert script.refusals
 
 
-def test_no_request_starts_while_the_client_does_not_read_its_responses() -> None:
+def test_no_request_starts_while_the_client_is_not_reading_responses() -> None:
     script = Script()
     connection, wire = a_connection(script)
 
@@ -390,7 +390,7 @@ def test_an_announced_frame_uses_no_memory_before_its_bytes_arrive() -> None:
     assert len(connection.get_buffer(-1)) < 20_000
 
 
-def test_produce_requests_overlap_up_to_a_thousand() -> None:
+def test_up_to_a_thousand_produce_requests_are_pipelined() -> None:
     script = Script()
     connection, wire = a_connection(script)
     feed(connection, b"".join(a_frame(b"%d later" % number, PRODUCE) for number in range(1_100)))
@@ -398,7 +398,7 @@ def test_produce_requests_overlap_up_to_a_thousand() -> None:
     assert not wire.reading
 
 
-def test_a_paused_connection_resumes_when_no_reason_is_left() -> None:
+def test_a_connection_resumes_once_all_pause_reasons_are_cleared() -> None:
     script = Script()
     connection, wire = a_connection(script)
 
@@ -416,7 +416,7 @@ def test_a_paused_connection_resumes_when_no_reason_is_left() -> None:
     assert wire.sent == b"<one>"
 
 
-def test_requests_beyond_the_slice_of_time_wait_for_later_iterations() -> None:
+def test_requests_that_exceed_the_time_slice_wait_for_a_later_iteration() -> None:
     async def run() -> None:
         connection, wire = a_connection(Script())
         feed(connection, a_frame(b"quick") + a_frame(b"slow") * 2)

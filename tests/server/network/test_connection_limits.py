@@ -1,4 +1,4 @@
-"""How many client connections may be open, and what happens to those above the maximum."""
+"""Tests for client connection limits and how excess connections are handled."""
 
 import time
 
@@ -23,14 +23,14 @@ def are_paused(*connections: Connection) -> list[bool]:
     return [bool(connection.pause_reasons) for connection in connections]
 
 
-def test_an_address_has_a_maximum() -> None:
+def test_connections_are_limited_per_address() -> None:
     found = limits(per_address_max=1)
     assert found.add(from_address("a")) is None
     assert found.add(from_address("a")) == 1
     assert found.add(from_address("b")) is None
 
 
-def test_an_address_may_have_a_maximum_of_its_own() -> None:
+def test_the_limit_can_be_overridden_for_an_address() -> None:
     found = limits(per_address_max=1, a=2)
     assert [found.add(from_address("a")) for _ in range(3)] == [None, None, 2]
     assert [found.add(from_address("b")) for _ in range(2)] == [None, 1]
@@ -51,7 +51,7 @@ def test_rejected_connections_are_not_counted() -> None:
     assert found.add(from_address("a")) == 1
 
 
-def test_connections_above_the_maximum_of_all_are_paused_until_others_close() -> None:
+def test_connections_over_the_total_limit_are_paused_until_others_close() -> None:
     found = limits(all_max=1)
     connections = first, _, _ = from_address("a"), from_address("b"), from_address("c")
     for connection in connections:
@@ -61,7 +61,7 @@ def test_connections_above_the_maximum_of_all_are_paused_until_others_close() ->
     assert are_paused(*connections) == [False, False, True]
 
 
-def test_a_paused_connection_that_closes_makes_no_room() -> None:
+def test_closing_a_paused_connection_does_not_free_a_slot() -> None:
     found = limits(all_max=1)
     first, second, third = from_address("a"), from_address("b"), from_address("c")
     for connection in (first, second, third):
@@ -72,7 +72,7 @@ def test_a_paused_connection_that_closes_makes_no_room() -> None:
     assert are_paused(third) == [False]
 
 
-def test_a_higher_maximum_resumes_paused_connections() -> None:
+def test_raising_the_limit_resumes_paused_connections() -> None:
     found, first, second = limits(all_max=1), from_address("a"), from_address("b")
     found.add(first)
     found.add(second)
@@ -80,7 +80,7 @@ def test_a_higher_maximum_resumes_paused_connections() -> None:
     assert are_paused(second) == [False]
 
 
-def test_a_lower_maximum_pauses_no_open_connection() -> None:
+def test_lowering_the_limit_does_not_pause_open_connections() -> None:
     found, first, second = limits(all_max=2), from_address("a"), from_address("b")
     found.add(first)
     found.add(second)
@@ -88,7 +88,7 @@ def test_a_lower_maximum_pauses_no_open_connection() -> None:
     assert are_paused(first, second) == [False, False]
 
 
-def test_a_connection_that_closes_is_not_searched_among_all_paused_ones() -> None:
+def test_closing_a_connection_does_not_scan_all_paused_connections() -> None:
     found = limits(all_max=0, per_address_max=10_000)
     shared = resources_of(Script())
     connections = [a_connection(Script(), shared=shared)[0] for _ in range(10_000)]

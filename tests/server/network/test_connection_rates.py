@@ -1,4 +1,4 @@
-"""How many connections clients may open per second."""
+"""Tests for connection rate limits."""
 
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.core.state_machine.maps import PersistentMap
@@ -11,14 +11,14 @@ def new_rates(max_per_second: int = 2**31 - 1) -> ConnectionRates:
     return rates
 
 
-def test_too_many_new_connections_have_to_wait() -> None:
+def test_connections_over_the_rate_limit_are_delayed() -> None:
     rates = new_rates(max_per_second=2)
     delays = [rates.add("10.0.0.1", now_ms=0) for _ in range(21)]  # 20 are allowed in 10 s
     assert delays[19] == Delay(0, is_refused=False)
     assert delays[20] == Delay(500, is_refused=False)
 
 
-def test_an_address_that_opens_too_many_is_refused() -> None:
+def test_an_address_that_exceeds_its_connection_rate_is_rejected() -> None:
     rates = new_rates()
     quota = PersistentMap([("connection_creation_rate", 1.0)])
     rates.use_quotas(PersistentMap([((("ip", "10.0.0.1"),), quota)]))
@@ -28,7 +28,7 @@ def test_an_address_that_opens_too_many_is_refused() -> None:
     assert rates.add("10.0.0.2", now_ms=0).ms == 0
 
 
-def test_refused_connections_do_not_count() -> None:
+def test_rejected_connections_are_not_counted() -> None:
     rates = new_rates()
     quota = PersistentMap([("connection_creation_rate", 1.0)])
     rates.use_quotas(PersistentMap([((("ip", None),), quota)]))
@@ -37,7 +37,7 @@ def test_refused_connections_do_not_count() -> None:
     assert rates.add("10.0.0.1", now_ms=11_000).ms == 0
 
 
-def test_the_quota_of_an_ipv6_address_applies_however_it_is_written() -> None:
+def test_an_ipv6_quota_applies_regardless_of_address_notation() -> None:
     rates = new_rates()
     quota = PersistentMap([("connection_creation_rate", 1.0)])
     rates.use_quotas(PersistentMap([((("ip", "2001:DB8::1"),), quota)]))

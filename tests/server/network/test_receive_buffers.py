@@ -1,4 +1,4 @@
-"""Buffers for received requests."""
+"""Tests for request receive buffers."""
 
 import asyncio
 from ctypes import addressof, c_char
@@ -18,7 +18,7 @@ def test_large_buffers_start_at_a_page_boundary() -> None:
         assert addressof(c_char.from_buffer(buffer)) % PAGESIZE == 0
 
 
-def test_connections_that_send_a_few_bytes_do_not_each_get_a_large_used_buffer() -> None:
+def test_connections_that_send_a_few_bytes_do_not_each_hold_a_large_recycled_buffer() -> None:
     buffers, held = ReceiveBuffers(), []
     for _ in range(100):
         buffers.give_back(buffers.hold(memoryview(bytes(2 * _MIB)), 4 * _MIB))  # a request that is served
@@ -26,7 +26,7 @@ def test_connections_that_send_a_few_bytes_do_not_each_get_a_large_used_buffer()
     assert sum(map(len, held)) < 140 * _MIB
 
 
-def test_reads_are_small_while_the_connections_hold_much() -> None:
+def test_reads_are_small_while_buffer_usage_is_high() -> None:
     async def run() -> None:
         script = Script()
         connection, _ = a_connection(script)
@@ -40,6 +40,6 @@ def test_reads_are_small_while_the_connections_hold_much() -> None:
     asyncio.run(run())
 
 
-def test_a_buffer_that_a_complete_frame_fills_gets_room_for_the_next_read() -> None:
+def test_a_buffer_filled_by_a_complete_frame_is_enlarged_for_the_next_read() -> None:
     buffers = ReceiveBuffers()
     assert len(buffers.enlarge(buffers.hold(memoryview(b"frame"), 5), 5)) > 5

@@ -1,4 +1,5 @@
-"""Above its limit of incomplete requests, a client's connections are read one after the other."""
+"""Tests that a client's connections are read one at a time once it exceeds its limit on incomplete
+requests."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -56,7 +57,7 @@ def test_only_the_oldest_request_is_read_until_there_is_room_for_all() -> None:
     with_four_requests(story)
 
 
-def test_other_clients_do_not_wait() -> None:
+def test_other_clients_are_not_blocked() -> None:
     async def story(memory: RequestMemory, transports: list[Transport]) -> None:
         other = Transport()
         memory.hold(Session(ANONYMOUS, "10.0.0.2"), other, MIB)
@@ -65,7 +66,7 @@ def test_other_clients_do_not_wait() -> None:
     with_four_requests(story)
 
 
-def test_the_oldest_request_is_disconnected_only_when_it_stops_growing() -> None:
+def test_the_oldest_request_is_aborted_only_when_it_stalls() -> None:
     async def story(memory: RequestMemory, transports: list[Transport]) -> None:
         for more in range(1, 10):
             memory.hold(CLIENT, transports[0], 30 * MIB + more)
@@ -77,7 +78,7 @@ def test_the_oldest_request_is_disconnected_only_when_it_stops_growing() -> None
     with_four_requests(story)
 
 
-def test_no_request_is_read_or_disconnected_while_complete_ones_fill_the_memory() -> None:
+def test_no_request_is_read_or_aborted_while_complete_requests_fill_the_memory() -> None:
     async def story(memory: RequestMemory, transports: list[Transport]) -> None:
         memory.release(CLIENT, transports[0])
         memory.hold_started(CLIENT, transports[0], 30 * MIB)

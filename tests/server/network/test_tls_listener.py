@@ -1,4 +1,4 @@
-"""Clients that do not complete a TLS handshake are disconnected, and affect no others."""
+"""Tests that clients that don't complete a TLS handshake are disconnected without affecting others."""
 
 import asyncio
 import socket
@@ -126,7 +126,7 @@ def test_a_client_that_does_not_finish_its_handshake_is_disconnected() -> None:
 
 
 @pytest.mark.parametrize("data", [b"", HALF_A_HANDSHAKE])
-def test_a_client_that_disconnects_by_itself_is_no_failure(data: bytes) -> None:
+def test_a_client_hanging_up_is_not_logged_as_a_failure(data: bytes) -> None:
     async def story(port: Port) -> None:
         _, writer = await asyncio.open_connection("127.0.0.1", port)
         writer.write(data)
@@ -154,7 +154,7 @@ def test_a_client_with_an_invalid_certificate_is_disconnected(settings: TlsSetti
     assert reason in logged
 
 
-def test_unfinished_handshakes_count_as_connections_of_their_address() -> None:
+def test_unfinished_handshakes_count_towards_the_per_address_limit() -> None:
     async def story(port: Port) -> None:
         clients = [socket.create_connection(("127.0.0.1", port)) for _ in range(2)]
         await asyncio.sleep(0.05)
@@ -167,7 +167,7 @@ def test_unfinished_handshakes_count_as_connections_of_their_address() -> None:
     listening(story, per_address_max=2)
 
 
-def test_handshakes_wait_if_clients_open_too_many_connections() -> None:
+def test_handshakes_are_delayed_if_clients_open_too_many_connections() -> None:
     world, rates = SimWorld(1), ConnectionRates(Windows(11, 1_000))
     rates.max_per_second = 2
     admission = Admission(ConnectionLimits(), rates, Clock(world.loop.time, world.wall_s))

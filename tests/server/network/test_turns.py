@@ -1,4 +1,4 @@
-"""Clients share the time of a node, however many connections each of them has."""
+"""Tests that clients share a node's time fairly, however many connections each one has."""
 
 import asyncio
 
@@ -44,7 +44,7 @@ class Node:
 
 
 @pytest.mark.parametrize("requests", [1, 100])
-def test_a_small_request_does_not_wait_behind_many_connections_of_the_same_client(requests: int) -> None:
+def test_a_small_request_does_not_wait_behind_many_connections_from_the_same_client(requests: int) -> None:
     async def run() -> float:
         node = Node()
         for _ in range(_CONNECTIONS):
@@ -64,7 +64,7 @@ def test_a_small_request_does_not_wait_behind_many_clients() -> None:
     assert asyncio.run(run()) < _WAIT_MAX_S
 
 
-def test_a_large_request_does_not_wait_behind_the_smaller_ones_of_another_client() -> None:
+def test_a_large_request_does_not_wait_behind_smaller_ones_from_another_client() -> None:
     async def run() -> float:
         node = Node()
         for _ in range(_CONNECTIONS):
@@ -74,7 +74,7 @@ def test_a_large_request_does_not_wait_behind_the_smaller_ones_of_another_client
     assert asyncio.run(run()) < _WAIT_MAX_S
 
 
-def test_a_large_request_starts_before_the_smaller_ones_of_its_client_have_ended() -> None:
+def test_a_large_request_starts_before_smaller_ones_from_the_same_client_finish() -> None:
     async def run() -> float:
         node = Node()
         for _ in range(20):
@@ -110,7 +110,7 @@ def test_gathered_requests_take_turns() -> None:
     assert asyncio.run(run()) < _WAIT_MAX_S
 
 
-def test_all_requests_that_had_to_wait_get_their_responses_in_order() -> None:
+def test_all_deferred_requests_are_answered_in_order() -> None:
     texts = [b"%d costly" % number for number in range(10)]
 
     async def run() -> None:

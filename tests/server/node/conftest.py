@@ -1,4 +1,4 @@
-"""The fixture `kafka`, with Kafka's own configuration classes."""
+"""Provides the `kafka` fixture, which exposes Kafka's own configuration classes."""
 
 from tests.server.config.conftest import kafka
 

@@ -1,4 +1,4 @@
-"""`ottla start --secure` keeps its client file current, and preserves the user's edits."""
+"""Tests that `ottla start --secure` keeps its client file up to date and preserves the user's edits."""
 
 import stat
 from pathlib import Path
@@ -23,7 +23,7 @@ def file(tmp_path: Path) -> Path:
     return path
 
 
-def test_an_old_file_gets_the_new_settings_and_follows_the_ports(file: Path) -> None:
+def test_an_old_file_is_updated_with_new_settings_and_ports(file: Path) -> None:
     start(file, 9092)
     assert start(file, 9192, "https://localhost:8181") == {
         "sasl.password": "secret",
@@ -60,7 +60,7 @@ def test_a_setting_that_the_user_has_commented_out_is_not_added_again(file: Path
     assert key not in start(file, 9092, "https://localhost:8081")
 
 
-def test_a_registry_that_the_user_has_added_does_not_get_the_password(file: Path) -> None:
+def test_the_password_is_not_added_for_a_user_supplied_registry(file: Path) -> None:
     file.write_text("schema.registry.url=https://registry.example\nclient.id=a\\")
     assert start(file, 9092, "https://localhost:8081") == {
         "schema.registry.url": "https://registry.example",

@@ -1,4 +1,4 @@
-"""The parts of a node don't know the node that contains them."""
+"""Tests that a node's components don't depend on the node that contains them."""
 
 import ast
 from graphlib import TopologicalSorter
@@ -16,7 +16,7 @@ def imports(file: Path) -> set[str]:
     return modules | {f"{each.module}.{alias.name}" for each in statements for alias in each.names}
 
 
-def test_the_modules_of_a_node_form_no_cycle_even_for_types() -> None:
+def test_node_modules_have_no_import_cycles_even_for_type_checking() -> None:
     files = (SOURCES / "ottla/server/node").rglob("*.py")
     graph = {".".join(file.relative_to(SOURCES).with_suffix("").parts): imports(file) for file in files}
     order = list(TopologicalSorter(graph).static_order())  # raises CycleError

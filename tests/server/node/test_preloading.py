@@ -1,4 +1,4 @@
-"""A single node imports the modules of a cluster only when another node joins it."""
+"""Tests that a single node imports the cluster modules only when another node joins."""
 
 import os
 import subprocess

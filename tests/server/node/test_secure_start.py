@@ -1,4 +1,4 @@
-"""The configuration of `ottla start --secure`."""
+"""Tests for the configuration that `ottla start --secure` generates."""
 
 from pathlib import Path
 
@@ -13,13 +13,13 @@ ALICE = 'org.apache.kafka.common.security.plain.PlainLoginModule required userna
 
 
 @pytest.mark.parametrize("content", ["", "sasl.mechanism=PLAIN", f"sasl.jaas.config={ALICE}"])
-def test_the_password_of_the_administrator_is_never_replaced_by_another(content: str, tmp_path: Path) -> None:
+def test_the_admin_password_is_never_overwritten(content: str, tmp_path: Path) -> None:
     (tmp_path / CLIENT_FILE).write_text(content)
     with pytest.raises(ConfigException, match="must contain the username and password of admin"):
         secure_properties(str(tmp_path), PORTS, 0)
 
 
-def test_the_password_of_the_administrator_stays_the_same(tmp_path: Path) -> None:
+def test_the_admin_password_is_stable_across_restarts(tmp_path: Path) -> None:
     def users() -> str:
         return secure_properties(str(tmp_path), PORTS, 0)["plain.sasl.jaas.config"].partition("user_admin")[2]
 

@@ -1,4 +1,4 @@
-"""A node in this process with one more listener, on which the user `ana` can log in."""
+"""An in-process node with an extra listener on which the user `ana` can log in."""
 
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager

@@ -1,4 +1,4 @@
-"""The size of the audit log is bounded, and values of secret configurations are hidden."""
+"""Tests that the audit log is bounded in size and hides secret configuration values."""
 
 import json
 import stat
@@ -33,7 +33,7 @@ class Written:
             self.log.decision(Decision(False, "DefaultDeny"), session, Operation.READ, TOPIC, "Fetch")
 
 
-def test_a_client_that_is_refused_all_the_time_fills_no_disk() -> None:
+def test_a_constantly_denied_client_cannot_fill_the_disk() -> None:
     written = Written()
     written.deny("alice", times=1_000)
     written.deny("bob")
@@ -44,7 +44,7 @@ def test_a_client_that_is_refused_all_the_time_fills_no_disk() -> None:
     assert written.lines[-2]["count"] == 980
 
 
-def test_logins_are_written() -> None:
+def test_logins_are_recorded() -> None:
     written = Written()
     written.log.login(Session(ANONYMOUS, "10.0.0.1"), "SECURE", "SCRAM-SHA-256")
     written.log.failed_login("10.0.0.1", "SECURE", "SCRAM-SHA-256", "unknown user or wrong password", "eve")
@@ -60,7 +60,7 @@ def test_logins_are_written() -> None:
     ]
 
 
-def test_only_values_that_are_known_to_be_public_are_written() -> None:
+def test_only_values_known_to_be_public_are_recorded() -> None:
     values = {
         "log.cleaner.threads": "2",
         "ssl.key.password": "canary",
@@ -79,7 +79,7 @@ def test_only_values_that_are_known_to_be_public_are_written() -> None:
     assert change.after == dict.fromkeys(values, "[hidden]") | {"log.cleaner.threads": "2"}
 
 
-def test_a_client_that_is_refused_for_an_hour_writes_less_than_a_megabyte() -> None:
+def test_an_hour_of_denied_requests_logs_less_than_a_megabyte() -> None:
     written, longest = Written(), Resource(ResourceType.TOPIC, "a" * 32_767)
     session = Session(Principal("User", "eve"), "10.0.0.1")
     for second in range(0, 3_600, 10):
@@ -89,13 +89,13 @@ def test_a_client_that_is_refused_for_an_hour_writes_less_than_a_megabyte() -> N
     assert len(json.dumps(written.lines)) < 1_000_000
 
 
-def test_a_client_that_is_refused_all_the_time_still_has_its_logins_written() -> None:
+def test_logins_are_still_recorded_for_a_constantly_denied_client() -> None:
     written = Written()
     written.deny("eve", times=2_000)
     written.log.login(Session(Principal("User", "eve"), "10.0.0.1"), "SECURE", "PLAIN")
     assert written.lines[-1]["event"] == "login"
 
 
-def test_other_users_of_the_machine_cannot_read_the_file(tmp_path: Path) -> None:
+def test_other_local_users_cannot_read_the_file(tmp_path: Path) -> None:
     append_line(str(tmp_path / "audit.log"), "")
     assert not (tmp_path / "audit.log").stat().st_mode & stat.S_IRWXO

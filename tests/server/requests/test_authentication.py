@@ -1,4 +1,4 @@
-"""What a client may do before its login, and while it repeats it."""
+"""Tests for what a client may do before authentication and during reauthentication."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
@@ -52,7 +52,7 @@ def run(story: Callable[[Channel], Awaitable[None]], overrides: Mapping[str, str
     world.run(life())
 
 
-def test_a_client_may_take_minutes_for_its_login() -> None:
+def test_a_client_may_take_minutes_to_authenticate() -> None:
     """Java's consumer continues its login only while the application polls."""
 
     async def story(channel: Channel) -> None:
@@ -65,7 +65,7 @@ def test_a_client_may_take_minutes_for_its_login() -> None:
     run(story)
 
 
-def test_a_client_without_a_login_is_disconnected_after_connections_max_idle_ms() -> None:
+def test_an_unauthenticated_client_is_disconnected_after_connections_max_idle_ms() -> None:
     async def story(channel: Channel) -> None:
         await asyncio.sleep(15)
         assert not channel.closed
@@ -75,7 +75,7 @@ def test_a_client_without_a_login_is_disconnected_after_connections_max_idle_ms(
     run(story, {"connections.max.idle.ms": "20000"})
 
 
-def test_a_failed_login_costs_older_clients_as_much_time_as_others() -> None:
+def test_the_failed_login_delay_also_applies_to_older_clients() -> None:
     """They send the messages of the mechanism without a header, and get no response."""
 
     async def story(channel: Channel) -> None:
@@ -91,7 +91,7 @@ def test_a_failed_login_costs_older_clients_as_much_time_as_others() -> None:
     run(story)
 
 
-def test_no_other_request_is_handled_while_a_client_repeats_its_login() -> None:
+def test_no_other_request_is_handled_during_reauthentication() -> None:
     async def story(channel: Channel) -> None:
         await create_topic("topic", 1, {}, History())
         await channel.request(SaslHandshakeRequest(mechanism="PLAIN"))
@@ -154,7 +154,7 @@ def large_and_repeat(api: str, topic_id: bytes) -> tuple[bytes, bytes]:
 
 
 @pytest.mark.parametrize("api", ["produce", "fetch"])
-def test_a_session_ends_although_a_large_request_is_under_way(api: str) -> None:
+def test_a_session_expires_even_while_a_large_request_is_in_flight(api: str) -> None:
     async def slow_thread(work: Callable[[], Any]) -> Any:
         await asyncio.sleep(61)
         return work()
@@ -187,7 +187,7 @@ def test_a_session_ends_although_a_large_request_is_under_way(api: str) -> None:
         ("plain.connections.max.reauth.ms", "an hour", "Not a number of type LONG"),
     ],
 )
-def test_a_node_does_not_start_if_the_logins_of_a_listener_are_invalid(
+def test_a_node_does_not_start_with_invalid_listener_authentication_settings(
     name: str, value: str, reason: str
 ) -> None:
     world = SimWorld(1)

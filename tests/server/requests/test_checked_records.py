@@ -1,4 +1,4 @@
-"""A node checks every record that it stores, on every path of a produce request."""
+"""Tests that a node validates every record that it stores, on every produce path."""
 
 import asyncio
 import time
@@ -92,7 +92,7 @@ def on_every_path(batch: bytes, configs: Mapping[str, str] = {}, **node_configs:
         pytest.param(a_record(0, key=None).replace(b"\x01", b"\x03"), 1, id="a key of size -2"),
     ],
 )
-def test_malformed_records_with_the_right_checksum_are_refused(
+def test_malformed_records_with_a_valid_checksum_are_rejected(
     content: bytes, count: int, codec: Codec
 ) -> None:
     results = on_every_path(a_batch(content, count, codec))
@@ -100,13 +100,13 @@ def test_malformed_records_with_the_right_checksum_are_refused(
 
 
 @CODECS
-def test_a_timestamp_in_the_future_is_refused_although_the_header_hides_it(codec: Codec) -> None:
+def test_a_future_timestamp_is_rejected_even_if_the_batch_header_hides_it(codec: Codec) -> None:
     for result in on_every_path(a_batch(a_record(0) + a_record(1, ms=DAY_MS), 2, codec)):
         assert result.error_code == ErrorCode.INVALID_TIMESTAMP
         assert [error.batch_index for error in result.record_errors] == [1]
 
 
-def test_the_size_of_a_decompressed_record_is_limited() -> None:
+def test_decompressed_record_size_is_limited() -> None:
     large, small = a_record(0, value=bytes(1_000)), a_record(0, value=bytes(900))
     limit = {"max.decompressed.message.bytes": "1000"}
     refused = on_every_path(a_batch(large, 1, Codec.GZIP), limit)
@@ -118,7 +118,7 @@ def test_the_size_of_a_decompressed_record_is_limited() -> None:
 
 
 @CODECS
-def test_a_lookup_by_time_finds_the_records_of_a_batch_without_a_largest_timestamp(codec: Codec) -> None:
+def test_a_timestamp_lookup_finds_records_in_a_batch_without_a_max_timestamp(codec: Codec) -> None:
     async def live() -> None:
         async with a_node() as node, node.connection() as client:
             await node.create_topic("t")
@@ -130,7 +130,7 @@ def test_a_lookup_by_time_finds_the_records_of_a_batch_without_a_largest_timesta
     asyncio.run(live())
 
 
-def test_with_log_append_time_a_repeat_is_refused_for_its_own_fault() -> None:
+def test_with_log_append_time_a_repeated_request_fails_with_the_correct_error() -> None:
     async def live() -> None:
         async with a_node() as node, node.connection() as client:
             await node.create_topic("t", configs={"message.timestamp.type": "LogAppendTime"})
@@ -141,14 +141,14 @@ def test_with_log_append_time_a_repeat_is_refused_for_its_own_fault() -> None:
     asyncio.run(live())
 
 
-def test_a_response_names_at_most_ten_thousand_records() -> None:
+def test_a_response_lists_at_most_ten_thousand_record_errors() -> None:
     content = b"".join(a_record(offset, key=None) for offset in range(10_001))
     result, *_ = on_every_path(a_batch(content, 10_001, Codec.ZSTD), {"cleanup.policy": "compact"})
     assert len(result.record_errors) == 10_000
     assert "due to 10001 record errors" in result.error_message
 
 
-def test_a_request_that_names_a_partition_twice_stores_nothing() -> None:
+def test_a_request_that_lists_a_partition_twice_stores_nothing() -> None:
     data = PartitionProduceData(index=0, records=a_batch(a_record(0), 1))
     request = ProduceRequest(acks=1, topic_data=[TopicProduceData(name="t", partition_data=[data])] * 2)
 

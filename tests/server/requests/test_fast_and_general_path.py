@@ -1,4 +1,4 @@
-"""Random requests, between random changes, have the same results on the fast paths and the general path."""
+"""Tests that the fast paths and the general path agree on random requests interleaved with random changes."""
 
 import asyncio
 import time
@@ -331,7 +331,7 @@ def _content(partition: Partition) -> tuple[object, ...]:
 
 
 @pytest.mark.parametrize("seed", blocks(12, quick=1))
-def test_both_paths_give_the_same_responses_and_logs(seed: int) -> None:
+def test_both_paths_produce_the_same_responses_and_logs(seed: int) -> None:
     async def run() -> None:
         async with a_node(**SETTINGS) as node, node.connection() as admin:
             stack = AsyncExitStack()

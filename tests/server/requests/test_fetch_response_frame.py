@@ -1,4 +1,4 @@
-"""The optimized encoding of fetch responses gives the same bytes as the generated class."""
+"""Tests that the optimized fetch response encoding produces the same bytes as the generated class."""
 
 from struct import Struct
 from typing import Any, cast
@@ -79,7 +79,7 @@ def a_response(version: int, records: list[bytes]) -> FetchResponse:
     [[b"", b"", b""], [b"abc", b"", b""], [b"", b"z" * 300, b"end"], [b"", b"z" * COPIED_MAX, b"end"]],
     ids=["none", "first", "small", "large"],
 )
-def test_both_encodings_give_the_same_bytes(version: int, records: list[bytes]) -> None:
+def test_both_encodings_produce_the_same_bytes(version: int, records: list[bytes]) -> None:
     expected = bytearray(4)
     ResponseHeader(correlation_id=77).write(expected, response_header_version(1, version))
     a_response(version, records).write(expected, version)

@@ -1,4 +1,4 @@
-"""The first batch of a transactional producer in a partition is not overtaken by a later one."""
+"""Tests that a transactional producer's first batch in a partition is not overtaken by a later one."""
 
 import asyncio
 
@@ -27,17 +27,17 @@ def errors_of(*sequences: int, version: int) -> list[ErrorCode]:
     return asyncio.run(live())
 
 
-def test_a_producer_with_a_new_epoch_for_each_transaction_starts_at_sequence_0() -> None:
+def test_a_producer_that_bumps_its_epoch_per_transaction_must_start_at_sequence_0() -> None:
     assert errors_of(1, 0, 1, version=12) == [OUT_OF_ORDER, NONE, NONE]
 
 
-def test_a_batch_that_was_refused_is_not_overtaken_by_the_next_one() -> None:
+def test_a_rejected_batch_is_not_overtaken_by_the_next_one() -> None:
     assert errors_of(0, ADD, 1, 0, 1, version=9) == [ErrorCode.INVALID_TXN_STATE, OUT_OF_ORDER, NONE, NONE]
 
 
-def test_an_older_producer_that_the_log_does_not_know_continues_at_any_sequence() -> None:
+def test_an_unknown_legacy_producer_may_continue_at_any_sequence() -> None:
     assert errors_of(ADD, 7, 8, version=9) == [NONE, NONE]
 
 
-def test_a_refused_batch_without_a_sequence_blocks_no_later_one() -> None:
+def test_a_rejected_batch_without_a_sequence_does_not_block_later_batches() -> None:
     assert errors_of(-2, ADD, 0, version=9)[1:] == [NONE]

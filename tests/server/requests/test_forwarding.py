@@ -1,4 +1,4 @@
-"""If no controller responds, a broker returns the same errors as Apache Kafka."""
+"""Tests that a broker returns the same errors as Apache Kafka when no controller responds."""
 
 import asyncio
 from typing import Any, cast
@@ -92,7 +92,9 @@ def responses() -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("api", TIMED_OUT)
-def test_a_forwarded_request_times_out_with_its_own_response(api: str, responses: dict[str, Any]) -> None:
+def test_a_forwarded_request_times_out_with_an_api_specific_response(
+    api: str, responses: dict[str, Any]
+) -> None:
     expected = Reader(bytearray.fromhex(TIMED_OUT[api][1]))
     assert responses[api] == response_class(REQUESTS[api].key).read(expected, REQUESTS[api].versions[1])
 
@@ -102,7 +104,7 @@ def test_every_forwarded_api_is_tested() -> None:
     assert forwarded == {*TIMED_OUT, *OF_LOGINS}
 
 
-def test_a_client_is_disconnected_if_the_controller_does_not_know_the_version_of_its_request() -> None:
+def test_a_client_is_disconnected_if_the_controller_does_not_support_its_request_version() -> None:
     world = SimWorld(1)
     members = create_cluster(world, 1, 1, {})
     (controller,), (broker,) = members.controllers, members.brokers

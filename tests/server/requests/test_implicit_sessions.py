@@ -1,4 +1,5 @@
-"""What fetches without a session cost. `tests/sim/test_fetches_without_a_session.py` checks the responses."""
+"""Tests for the cost of sessionless fetches. `tests/sim/test_fetches_without_a_session.py` checks the
+responses."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -51,7 +52,7 @@ def with_a_topic(check: Callable[[Topic, Client], Awaitable[None]]) -> None:
     asyncio.run(run())
 
 
-def test_only_a_partition_with_records_is_read_and_no_slot_of_the_cache_is_used() -> None:
+def test_only_partitions_with_records_are_read_and_no_cache_slot_is_used() -> None:
     async def check(topic: Topic, client: Client) -> None:
         assert await topic.reads_per_fetch(client) == 0
         await client.ask("produce", 13, a_produce_request(topic.id, 3))
@@ -61,7 +62,7 @@ def test_only_a_partition_with_records_is_read_and_no_slot_of_the_cache_is_used(
     with_a_topic(check)
 
 
-def test_at_the_limit_all_partitions_are_read_until_another_connection_ends(
+def test_at_the_limit_all_partitions_are_read_until_another_connection_closes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     async def check(topic: Topic, client: Client) -> None:
@@ -75,7 +76,7 @@ def test_at_the_limit_all_partitions_are_read_until_another_connection_ends(
     with_a_topic(check)
 
 
-def test_a_waiting_consumer_gets_the_commits_of_one_iteration_in_one_response() -> None:
+def test_records_committed_in_one_iteration_reach_a_waiting_consumer_in_one_response() -> None:
     async def check(topic: Topic, producer: Client) -> None:
         async with topic.node.connection() as consumer:
             consumer.send(a_frame("fetch", 16, topic.fetch_request(max_wait_ms=60_000)))

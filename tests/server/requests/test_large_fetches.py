@@ -1,4 +1,5 @@
-"""Large fetch responses arrive whole and in order, although they bypass the buffer of their connection."""
+"""Tests that large fetch responses arrive intact and in order, even though they bypass the connection's
+buffer."""
 
 import asyncio
 import os
@@ -70,7 +71,7 @@ def test_large_and_small_responses_keep_their_order_and_are_counted(run: Run, se
 
 
 @LOOPS
-def test_a_slow_reader_holds_one_response_and_no_file_of_a_deleted_topic(run: Run) -> None:
+def test_a_slow_reader_holds_one_response_and_does_not_keep_deleted_files_open(run: Run) -> None:
     async def live() -> None:
         async with a_node() as node, node.connection() as consumer, node.connection() as other:
             assert node.node.services is not None

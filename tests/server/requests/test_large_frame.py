@@ -1,4 +1,5 @@
-"""Records go from their file to a socket as far as it takes them at once, and the rest is copied."""
+"""Tests that records are sent straight from file to socket until the socket is full, and that the rest is
+copied."""
 
 import socket
 from collections.abc import Iterator
@@ -71,9 +72,7 @@ def test_a_small_slice_is_copied(file: File, sockets: Sockets) -> None:
     [[2_000_000], [LARGE, 10, 2_000_000, 10, LARGE], [100_000] * 20 + [LARGE], [LARGE] * 20],
     ids=["in the first slice", "in a later slice", "in small slices", "in one of many"],
 )
-def test_the_copy_continues_where_the_socket_was_full(
-    file: File, sockets: Sockets, lengths: list[int]
-) -> None:
+def test_copying_resumes_where_the_socket_filled_up(file: File, sockets: Sockets, lengths: list[int]) -> None:
     node, client = sockets
     parts: list[Part] = []
     for position, length in enumerate(lengths):
@@ -85,7 +84,7 @@ def test_the_copy_continues_where_the_socket_was_full(
     assert received(client, sent) + rest == expected
 
 
-def test_everything_is_copied_for_a_full_socket(file: File, sockets: Sockets) -> None:
+def test_everything_is_copied_if_the_socket_is_full(file: File, sockets: Sockets) -> None:
     node, _ = sockets
     node.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1)
     with suppress(BlockingIOError):
@@ -95,14 +94,14 @@ def test_everything_is_copied_for_a_full_socket(file: File, sockets: Sockets) ->
     assert rest == (b"head" + CONTENT[:LARGE])[sent:]  # a late acknowledgement may have made a little room
 
 
-def test_the_error_of_a_broken_socket_is_left_to_its_transport(file: File, sockets: Sockets) -> None:
+def test_a_socket_error_is_left_to_the_transport(file: File, sockets: Sockets) -> None:
     node, _ = sockets
     node.shutdown(socket.SHUT_WR)
     sent, rest = send_or_copy([b"head", a_slice(file, 0, LARGE)], node.fileno(), FrameMemory())
     assert (sent, bytes(rest)) == (0, b"head" + CONTENT[:LARGE])
 
 
-def test_the_error_of_a_file_is_raised(file: File, sockets: Sockets) -> None:
+def test_a_file_error_is_raised(file: File, sockets: Sockets) -> None:
     file.close()
     Path(file.path).unlink()
     Path(file.path).mkdir()
@@ -111,7 +110,7 @@ def test_the_error_of_a_file_is_raised(file: File, sockets: Sockets) -> None:
 
 
 @pytest.mark.parametrize("change", ["closed", "deleted", "replaced"])
-def test_a_partly_sent_frame_does_not_need_its_file(file: File, sockets: Sockets, change: str) -> None:
+def test_a_partly_sent_frame_no_longer_needs_its_file(file: File, sockets: Sockets, change: str) -> None:
     node, client = sockets
     sent, rest = send_or_copy([b"head", a_slice(file, 0, len(CONTENT))], node.fileno(), FrameMemory())
     file.close()
@@ -122,7 +121,7 @@ def test_a_partly_sent_frame_does_not_need_its_file(file: File, sockets: Sockets
     assert received(client, sent) + rest == b"head" + CONTENT
 
 
-def test_a_truncation_changes_neither_the_size_of_a_frame_nor_the_records_that_stay(
+def test_truncation_does_not_change_the_frame_size_or_the_surviving_records(
     file: File, sockets: Sockets
 ) -> None:
     node, client = sockets
@@ -151,14 +150,12 @@ def truncated_while_sent(directory: Path, sockets: Sockets, *, is_consumer: bool
     return original, received(client, sent) + rest
 
 
-def test_a_truncation_does_not_change_records_on_their_way_to_a_consumer(
-    tmp_path: Path, sockets: Sockets
-) -> None:
+def test_truncation_does_not_alter_records_in_flight_to_a_consumer(tmp_path: Path, sockets: Sockets) -> None:
     original, arrived = truncated_while_sent(tmp_path, sockets, is_consumer=True)
     assert arrived == original
 
 
-def test_a_follower_refuses_records_that_a_truncation_has_changed(tmp_path: Path, sockets: Sockets) -> None:
+def test_a_follower_rejects_records_altered_by_a_truncation(tmp_path: Path, sockets: Sockets) -> None:
     original, arrived = truncated_while_sent(tmp_path, sockets, is_consumer=False)
     if arrived == original:
         pytest.skip("this system's sendfile copies the pages")

@@ -1,4 +1,4 @@
-"""A batch that takes long to read does not hold the event loop."""
+"""Tests that a batch that is slow to read does not block the event loop."""
 
 import asyncio
 import time
@@ -86,7 +86,7 @@ async def first_acquired_offset(client: Client, topic_id: bytes) -> int:
 
 
 @SIZES
-def test_millions_of_headers_are_checked_found_and_compacted_without_holding_the_event_loop(
+def test_millions_of_headers_are_validated_searched_and_compacted_without_blocking(
     headers: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(incoming, "RecordScan", interpreted(record_scan.__name__).RecordScan)  # the slow form
@@ -108,7 +108,7 @@ def test_millions_of_headers_are_checked_found_and_compacted_without_holding_the
     asyncio.run(live())
 
 
-def test_a_share_group_finds_its_start_by_duration_without_holding_the_event_loop() -> None:
+def test_a_share_group_finds_its_start_by_duration_without_blocking_the_event_loop() -> None:
     old_count = 300_000
     content = b"".join(map(a_record, range(old_count))) + a_record(old_count, ms=DAY_MS)
     batch = a_batch(content, old_count + 1, Codec.ZSTD, base_timestamp=NOW_MS - DAY_MS)
@@ -126,7 +126,7 @@ def test_a_share_group_finds_its_start_by_duration_without_holding_the_event_loo
     asyncio.run(live())
 
 
-def test_no_batch_overtakes_one_that_a_worker_checks() -> None:
+def test_no_batch_overtakes_one_being_validated_by_a_worker() -> None:
     async def live() -> None:
         async with a_node() as node, node.connection() as client:
             await node.create_topic("t")
@@ -137,7 +137,7 @@ def test_no_batch_overtakes_one_that_a_worker_checks() -> None:
     asyncio.run(live())
 
 
-def test_a_worker_refuses_invalid_records_too() -> None:
+def test_a_worker_also_rejects_invalid_records() -> None:
     async def live() -> None:
         async with a_node() as node, node.connection() as client:
             await node.create_topic("t")
@@ -147,7 +147,7 @@ def test_a_worker_refuses_invalid_records_too() -> None:
     asyncio.run(live())
 
 
-def test_a_long_batch_is_stored_although_its_producer_disconnects_without_a_response() -> None:
+def test_a_slow_batch_is_stored_even_if_its_producer_disconnects_before_the_response() -> None:
     async def live() -> None:
         async with a_node() as node:
             await node.create_topic("t")
@@ -159,7 +159,7 @@ def test_a_long_batch_is_stored_although_its_producer_disconnects_without_a_resp
     asyncio.run(live())
 
 
-def test_long_batches_that_wait_for_a_worker_are_stored_although_their_producers_disconnect() -> None:
+def test_batches_queued_for_a_worker_are_stored_even_if_their_producers_disconnect() -> None:
     frame = produce_frame(with_headers(50_000), acks=0)
 
     async def live() -> None:

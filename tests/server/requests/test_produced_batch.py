@@ -1,4 +1,4 @@
-"""The records that a produce request can contain for a partition."""
+"""Tests for the records that a produce request may contain for a partition."""
 
 import pytest
 
@@ -10,7 +10,7 @@ GOOD = batch("a")
 
 
 @pytest.mark.parametrize("records", [patched(GOOD, magic=-1), GOOD + bytes(20)], ids=["first", "second"])
-def test_bytes_that_are_not_a_batch_are_corrupt_at_any_position(records: bytes) -> None:
+def test_non_batch_bytes_at_any_position_are_reported_as_corrupt(records: bytes) -> None:
     with pytest.raises(BatchRefused) as refused:
         one_batch(bytearray(records), 9)
     assert refused.value.error is ErrorCode.CORRUPT_MESSAGE

@@ -1,4 +1,4 @@
-"""Repeats of a heartbeat take a fast path. Their responses are those of the general path."""
+"""Tests that repeated heartbeats take a fast path and get the same responses as on the general path."""
 
 import asyncio
 import tracemalloc
@@ -61,7 +61,7 @@ async def a_member() -> AsyncIterator[tuple[RunningNode, Client, int]]:
         yield node, client, await join(client, "first")
 
 
-def test_repeats_get_equal_responses() -> None:
+def test_repeated_heartbeats_get_identical_responses() -> None:
     async def run() -> None:
         async with a_member() as (_, client, epoch):
             first, *repeats = [await beat(client, epoch) for _ in range(4)]
@@ -71,7 +71,7 @@ def test_repeats_get_equal_responses() -> None:
     asyncio.run(run())
 
 
-def test_each_repeat_gets_its_own_correlation_id() -> None:
+def test_each_response_carries_its_own_correlation_id() -> None:
     async def run() -> None:
         async with a_member() as (_, client, epoch):
             request = ConsumerGroupHeartbeatRequest(group_id="readers", member_id="first", member_epoch=epoch)
@@ -85,7 +85,7 @@ def test_each_repeat_gets_its_own_correlation_id() -> None:
     asyncio.run(run())
 
 
-def test_a_repeat_learns_that_another_member_has_joined() -> None:
+def test_a_repeated_heartbeat_reflects_a_newly_joined_member() -> None:
     async def run() -> None:
         async with a_member() as (node, client, epoch), node.connection() as other:
             before = [await beat(client, epoch) for _ in range(3)][-1]
@@ -96,7 +96,7 @@ def test_a_repeat_learns_that_another_member_has_joined() -> None:
     asyncio.run(run())
 
 
-def test_a_repeat_of_a_removed_member_is_refused_and_counted() -> None:
+def test_a_repeated_heartbeat_from_a_removed_member_is_rejected_and_counted() -> None:
     async def run() -> None:
         async with a_member() as (node, client, epoch), node.connection() as other:
             await beat(client, epoch)
@@ -109,7 +109,7 @@ def test_a_repeat_of_a_removed_member_is_refused_and_counted() -> None:
     asyncio.run(run())
 
 
-def test_a_connection_does_not_keep_the_memory_of_a_large_heartbeat() -> None:
+def test_a_connection_does_not_retain_a_large_heartbeat_in_memory() -> None:
     async def run() -> None:
         async with a_member() as (_, client, epoch):
             owned = TopicPartitions(topic_id=ZERO, partitions=list(range(10_000)))
@@ -127,7 +127,7 @@ def test_a_connection_does_not_keep_the_memory_of_a_large_heartbeat() -> None:
 
 
 @pytest.mark.parametrize("sent_before", [1, 3])
-def test_a_repeat_is_refused_when_the_permission_is_revoked(sent_before: int) -> None:
+def test_a_repeated_heartbeat_is_rejected_once_permission_is_revoked(sent_before: int) -> None:
     async def run() -> None:
         async with a_member() as (node, client, epoch):
             authorizer = StandardAuthorizer([], allows_without_acls=True)
@@ -142,7 +142,7 @@ def test_a_repeat_is_refused_when_the_permission_is_revoked(sent_before: int) ->
     asyncio.run(run())
 
 
-def test_a_repeat_is_refused_when_the_protocol_is_disabled() -> None:
+def test_a_repeated_heartbeat_is_rejected_once_the_protocol_is_disabled() -> None:
     async def run() -> None:
         async with a_member() as (node, client, epoch), node.connection() as other:
             assert [(await beat(client, epoch)).error_code for _ in range(2)] == [ErrorCode.NONE] * 2
@@ -157,7 +157,7 @@ def test_a_repeat_is_refused_when_the_protocol_is_disabled() -> None:
     asyncio.run(run())
 
 
-def test_a_heartbeat_with_another_epoch_is_not_decoded_and_is_judged_by_that_epoch() -> None:
+def test_a_changed_epoch_is_checked_without_decoding_the_heartbeat() -> None:
     async def run() -> None:
         async with a_member() as (_, client, epoch):
             await beat(client, epoch)
@@ -169,7 +169,7 @@ def test_a_heartbeat_with_another_epoch_is_not_decoded_and_is_judged_by_that_epo
     asyncio.run(run())
 
 
-def test_a_heartbeat_with_the_epoch_of_a_new_member_is_checked_again() -> None:
+def test_a_heartbeat_with_the_join_epoch_is_validated_again() -> None:
     async def run() -> None:
         async with a_member() as (_, client, epoch):
             await beat(client, epoch)
@@ -178,7 +178,7 @@ def test_a_heartbeat_with_the_epoch_of_a_new_member_is_checked_again() -> None:
     asyncio.run(run())
 
 
-def test_a_heartbeat_of_another_member_is_no_repeat() -> None:
+def test_a_heartbeat_from_another_member_is_not_treated_as_a_repeat() -> None:
     async def run() -> None:
         async with a_member() as (_, client, epoch):
             await beat(client, epoch)

@@ -1,4 +1,5 @@
-"""Produce requests for other partitions of a topic, and the first of a transaction, take the fast path."""
+"""Tests that the fast path covers produce requests for other partitions of a topic, and a transaction's first
+request."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -51,7 +52,7 @@ async def places(
 
 
 @pytest.mark.parametrize("version", [7, 9, 13])
-def test_each_batch_goes_to_the_partition_that_its_request_names(version: int) -> None:
+def test_each_batch_goes_to_the_requested_partition(version: int) -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             topic_id = await node.create_topic("topic", partitions=3)
@@ -64,7 +65,7 @@ def test_each_batch_goes_to_the_partition_that_its_request_names(version: int) -
     asyncio.run(run())
 
 
-def test_a_partition_that_does_not_exist_gets_no_batch() -> None:
+def test_a_batch_for_an_unknown_partition_is_not_appended() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             topic_id = await node.create_topic("topic")
@@ -73,7 +74,7 @@ def test_a_partition_that_does_not_exist_gets_no_batch() -> None:
     asyncio.run(run())
 
 
-def test_a_request_for_another_topic_is_no_repeat() -> None:
+def test_a_request_for_another_topic_is_not_treated_as_a_repeat() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             first, second = [await node.create_topic(name, partitions=2) for name in ("first", "second")]
@@ -89,7 +90,7 @@ def test_a_request_for_another_topic_is_no_repeat() -> None:
 @pytest.mark.parametrize(
     ("sent", "stored"), [(Codec.GZIP, "uncompressed"), (Codec.GZIP, "lz4"), (Codec.NONE, "gzip")]
 )
-def test_batches_for_a_topic_with_another_codec_are_appended_once(
+def test_batches_for_a_topic_with_a_different_codec_are_appended_once(
     version: int, sent: Codec, stored: str
 ) -> None:
     async def run() -> None:
@@ -104,7 +105,7 @@ def test_batches_for_a_topic_with_another_codec_are_appended_once(
     asyncio.run(run())
 
 
-def test_a_batch_that_is_checked_twice_keeps_the_time_that_its_client_has_stamped() -> None:
+def test_a_batch_validated_twice_keeps_its_client_timestamp() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             topic_id = await node.create_topic("topic", 1, {"compression.type": "gzip"})
@@ -118,7 +119,7 @@ def test_a_batch_that_is_checked_twice_keeps_the_time_that_its_client_has_stampe
 
 
 @pytest.mark.parametrize("acks", [-2, 2])
-def test_invalid_acks_are_refused_in_each_request(acks: int) -> None:
+def test_invalid_acks_are_rejected_on_every_request(acks: int) -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             request = a_produce_request(await node.create_topic("topic"))
@@ -143,7 +144,7 @@ async def after_a_transaction() -> AsyncIterator[tuple[Client, int]]:
         yield client, producer_id
 
 
-def test_the_first_batch_of_the_next_transaction_is_a_repeat() -> None:
+def test_the_first_batch_of_the_next_transaction_takes_the_fast_path() -> None:
     async def run() -> None:
         async with after_a_transaction() as (client, producer_id):
             await add_partition(client, producer_id)
@@ -154,7 +155,7 @@ def test_the_first_batch_of_the_next_transaction_is_a_repeat() -> None:
     asyncio.run(run())
 
 
-def test_a_repeat_after_the_end_of_its_transaction_is_refused() -> None:
+def test_a_repeated_request_is_rejected_after_its_transaction_ends() -> None:
     async def run() -> None:
         async with after_a_transaction() as (client, producer_id):
             assert await produce(client, 9, producer_id, 1) is ErrorCode.INVALID_TXN_STATE
@@ -162,7 +163,7 @@ def test_a_repeat_after_the_end_of_its_transaction_is_refused() -> None:
     asyncio.run(run())
 
 
-def test_a_repeat_of_a_fenced_producer_is_refused() -> None:
+def test_a_repeated_request_from_a_fenced_producer_is_rejected() -> None:
     async def run() -> None:
         async with after_a_transaction() as (client, producer_id):
             successor = InitProducerIdRequest(transactional_id="x", transaction_timeout_ms=60_000)
@@ -173,7 +174,7 @@ def test_a_repeat_of_a_fenced_producer_is_refused() -> None:
     asyncio.run(run())
 
 
-def test_the_retry_of_a_committed_batch_does_not_wait_for_later_records() -> None:
+def test_retrying_a_committed_batch_does_not_wait_for_later_records() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             request = a_produce_request(await node.create_topic("topic"))

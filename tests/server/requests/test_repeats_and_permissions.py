@@ -1,4 +1,4 @@
-"""Repeats of a request need no new check of permissions, until the permissions change."""
+"""Tests that repeated requests skip authorization until permissions change."""
 
 import asyncio
 
@@ -27,7 +27,7 @@ async def _error(client: Client, api: str, topic_id: bytes) -> ErrorCode:
 
 
 @pytest.mark.parametrize("api", ["produce", "fetch"])
-def test_a_repeated_request_is_refused_when_the_permission_is_revoked(api: str) -> None:
+def test_a_repeated_request_is_rejected_once_permission_is_revoked(api: str) -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             topic_id = await node.create_topic("topic")
@@ -43,7 +43,7 @@ def test_a_repeated_request_is_refused_when_the_permission_is_revoked(api: str) 
     asyncio.run(run())
 
 
-def test_a_client_may_read_the_partitions_that_its_fetch_session_already_has() -> None:
+def test_a_client_may_read_partitions_already_in_its_fetch_session() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             topic_id = await node.create_topic("topic")

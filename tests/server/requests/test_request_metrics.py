@@ -1,4 +1,4 @@
-"""Every request is counted once, whichever path it takes."""
+"""Tests that every request is counted once, whichever path it takes."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -122,7 +122,7 @@ def test_repeated_produce_requests_are_counted_once() -> None:
     asyncio.run(run())
 
 
-def test_produce_requests_that_are_gathered_are_counted_once() -> None:
+def test_gathered_produce_requests_are_counted_once() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as one, node.connection() as other:
             request = a_frame("produce", 13, a_produce_request(await node.create_topic("topic")))

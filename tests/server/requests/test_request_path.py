@@ -1,7 +1,7 @@
-"""Between the connection and the written response, a request runs code of only a few source files.
+"""Tests that a request passes through only a few source files between being read and being answered.
 
 These are the files that you must read to understand how a request is handled, so never raise the limits.
-Generated messages are not counted, nor are modules that are invisible when they are compiled.
+Generated messages are not counted, nor are modules that become invisible when compiled.
 """
 
 import asyncio

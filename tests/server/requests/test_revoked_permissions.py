@@ -1,4 +1,4 @@
-"""A fetch that waits for records gets none after its client has lost the permission."""
+"""Tests that a waiting fetch returns no records once its client has lost permission."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -114,7 +114,7 @@ async def a_reader() -> AsyncIterator[Reader]:
 
 
 @pytest.mark.parametrize("is_repeat", [False, True])
-def test_a_waiting_fetch_gets_no_records_after_its_permission_is_revoked(is_repeat: bool) -> None:
+def test_a_waiting_fetch_returns_no_records_after_permission_is_revoked(is_repeat: bool) -> None:
     async def run() -> Any:
         async with a_reader() as reader:
             await reader.produce()
@@ -129,7 +129,7 @@ def test_a_waiting_fetch_gets_no_records_after_its_permission_is_revoked(is_repe
 
 @pytest.mark.integration
 @pytest.mark.parametrize("resource_type", [ResourceType.TOPIC, ResourceType.GROUP])
-def test_a_waiting_share_fetch_gets_no_records_after_its_permission_is_revoked(
+def test_a_waiting_share_fetch_returns_no_records_after_permission_is_revoked(
     resource_type: ResourceType,
 ) -> None:
     async def run() -> Any:

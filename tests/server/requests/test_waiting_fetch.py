@@ -1,4 +1,4 @@
-"""A partition that a consumer can't read does not end the wait for its other partitions."""
+"""Tests that a fetch keeps waiting for its other partitions when one partition is unreadable."""
 
 import asyncio
 
@@ -19,7 +19,7 @@ SESSIONS = pytest.mark.parametrize("session_epoch", [-1, 0], ids=["no session", 
 
 
 @SESSIONS
-def test_a_fetch_with_an_unknown_topic_waits_for_records_of_the_others(session_epoch: int) -> None:
+def test_a_fetch_with_an_unknown_topic_still_waits_for_the_other_topics(session_epoch: int) -> None:
     async def live() -> None:
         async with a_node() as node, node.connection() as consumer, node.connection() as producer:
             topic_id = await node.create_topic("t")
@@ -38,7 +38,7 @@ def test_a_fetch_with_an_unknown_topic_waits_for_records_of_the_others(session_e
 
 
 @SESSIONS
-def test_a_fetch_of_only_unknown_topics_does_not_wait(session_epoch: int) -> None:
+def test_a_fetch_for_only_unknown_topics_returns_immediately(session_epoch: int) -> None:
     async def live() -> None:
         async with a_node() as node, node.connection() as consumer:
             request = a_fetch_request(UNKNOWN_ID, max_wait_ms=FOREVER_MS)

@@ -1,4 +1,4 @@
-"""Requests of a producer with the transactional id `x`, which writes to the topic `t`."""
+"""Builds requests for a producer with transactional id `x` that writes to topic `t`."""
 
 import time
 

@@ -1,7 +1,8 @@
-"""Two clients of one node that send the same requests: one to the fast paths, one to the general path.
+"""Two clients that send the same requests to one node, one through the fast paths and one through the general
+path.
 
-Each has a topic and a group with its own name. The general twin changes its client id with each request, so
-none of its requests is a repeat.
+Each client has its own topic and group, named after it. The general twin changes its client id with every
+request, so none of its requests counts as a repeat.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""Share groups skip the large gaps within a batch, but never a record."""
+"""Tests that share groups skip large gaps within a batch, but never a record."""
 
 from ottla.protocol.records.batch import read_header
 from ottla.protocol.records.batch_builder import build_batch
@@ -25,9 +25,9 @@ def test_large_gaps_are_found_before_between_and_after_the_records() -> None:
     assert gaps_in(a_batch(2_000, 2_005, 9_000)) == [(1_000, 1_999), (2_006, 8_999), (9_001, 1_000_000)]
 
 
-def test_a_damaged_batch_has_no_gaps() -> None:
+def test_no_gaps_are_reported_for_a_corrupt_batch() -> None:
     assert gaps_in(a_batch(2_000).replace(b"value", b"valve")) == []
 
 
-def test_a_batch_with_many_records_is_not_read() -> None:
+def test_a_batch_with_many_records_is_not_scanned() -> None:
     assert gaps_in(a_batch(*range(1_000, 4_000))) == []

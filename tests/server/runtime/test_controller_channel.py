@@ -1,4 +1,4 @@
-"""The connection of a broker to the controller, and the registration, time out."""
+"""Tests for timeouts in a broker's controller connection and registration."""
 
 import asyncio
 import socket
@@ -30,7 +30,7 @@ def fail(error: BaseException) -> None:
     raise error
 
 
-def test_without_a_response_the_controller_is_unreachable() -> None:
+def test_a_silent_controller_is_reported_as_unreachable() -> None:
     async def story(silent: socket.socket) -> None:
         channel = ControllerChannel(
             "test", "CONTROLLER", lambda _: silent.getsockname(), DIALER, Tasks(fail), FixedJitter()
@@ -46,7 +46,7 @@ def test_without_a_response_the_controller_is_unreachable() -> None:
 
 
 @pytest.mark.integration
-def test_a_silent_connection_is_closed_also_by_a_request_that_waited_for_its_turn() -> None:
+def test_a_queued_request_that_times_out_also_closes_a_silent_connection() -> None:
     class SilentNode(SmallestNode):
         def data_received(self, data: bytes) -> None:
             if data[4:6] == ApiVersionsRequest.KEY.to_bytes(2, "big"):
@@ -72,7 +72,7 @@ def test_a_silent_connection_is_closed_also_by_a_request_that_waited_for_its_tur
     asyncio.run(story())
 
 
-def test_without_an_active_controller_it_is_unreachable() -> None:
+def test_a_request_fails_as_unreachable_without_an_active_controller() -> None:
     async def story() -> None:
         channel = ControllerChannel("test", "CONTROLLER", lambda _: None, DIALER, Tasks(fail), FixedJitter())
         with pytest.raises(ControllerUnreachable):
@@ -81,7 +81,7 @@ def test_without_an_active_controller_it_is_unreachable() -> None:
     asyncio.run(story())
 
 
-def test_a_broker_stops_if_no_controller_registers_it_in_time() -> None:
+def test_a_broker_stops_if_registration_times_out() -> None:
     async def story() -> None:
         lifecycle = BrokerLifecycle(
             broker_id=1,

@@ -1,4 +1,4 @@
-"""Deadlines on a real event loop, with a clock that the test sets."""
+"""Tests for deadlines on a real event loop, with a clock that the test controls."""
 
 import asyncio
 from functools import partial
@@ -36,7 +36,7 @@ def told(
     return asyncio.run(run())
 
 
-def test_deadlines_run_in_order_of_time() -> None:
+def test_deadlines_run_in_chronological_order() -> None:
     assert told([30, 10, 20]) == [10, 20, 30]
 
 
@@ -118,7 +118,7 @@ def test_an_action_that_raises_does_not_delay_others() -> None:
     assert told([10, 20, 30], raising=20) == [10, 30]
 
 
-def test_after_a_blocked_event_loop_received_data_is_handled_before_deadlines() -> None:
+def test_after_an_event_loop_stall_received_data_is_handled_before_deadlines() -> None:
     loop, ran = SimLoop(), list[str]()
     deadlines = Deadlines(Clock(loop.time, loop.time))
 
@@ -136,7 +136,7 @@ def test_after_a_blocked_event_loop_received_data_is_handled_before_deadlines() 
     assert ran == ["somebody speaks", "who is silent for a second has gone"]
 
 
-def test_an_overloaded_event_loop_postpones_many_deadlines_no_longer_than_few() -> None:
+def test_overload_does_not_delay_many_deadlines_longer_than_a_few() -> None:
     loop, ran = SimLoop(), list[float]()
     deadlines = Deadlines(Clock(loop.time, loop.time))
 
@@ -152,7 +152,7 @@ def test_an_overloaded_event_loop_postpones_many_deadlines_no_longer_than_few() 
     assert ran[-1] - ran[0] < 2
 
 
-def test_a_blocked_event_loop_postpones_deadlines_again_after_an_overload() -> None:
+def test_an_event_loop_stall_postpones_deadlines_again_once_an_overload_has_passed() -> None:
     loop, ran = SimLoop(), list[str]()
     deadlines = Deadlines(Clock(loop.time, loop.time))
 

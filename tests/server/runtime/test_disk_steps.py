@@ -1,4 +1,4 @@
-"""Computations that run in steps share the event loop with other work."""
+"""Tests that stepwise computations share the event loop with other work."""
 
 import asyncio
 

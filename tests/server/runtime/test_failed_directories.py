@@ -1,4 +1,4 @@
-"""A broker stops if it can't report a failed log directory to the controller in time."""
+"""Tests that a broker stops if it can't report a failed log directory to the controller in time."""
 
 import asyncio
 
@@ -46,11 +46,11 @@ def halts(told: set[Uuid]) -> list[str]:
     return halted
 
 
-def test_a_broker_stops_if_it_can_t_report_a_failed_directory_in_time() -> None:
+def test_a_broker_stops_if_it_cannot_report_a_failed_directory_in_time() -> None:
     assert halts(told=set()) == [
         "Shutting down because couldn't communicate offline log dir ZGRkZGRkZGRkZGRkZGRkZA with controllers"
     ]
 
 
-def test_a_broker_that_has_reported_the_failed_directory_continues() -> None:
+def test_a_broker_keeps_running_once_it_has_reported_the_failed_directory() -> None:
     assert halts(told={DIRECTORY}) == []

@@ -1,4 +1,4 @@
-"""Fetch sessions read only partitions that may have changed."""
+"""Tests that fetch sessions read only the partitions that may have changed."""
 
 import asyncio
 from collections.abc import Callable
@@ -120,7 +120,7 @@ def test_a_partition_is_read_again_after_an_append(follower: FetchingFollower | 
     on_a_loop(scene)
 
 
-def test_a_partition_is_read_again_for_a_follower_out_of_sync_while_it_may_join_the_isr() -> None:
+def test_a_partition_is_reread_while_an_out_of_sync_follower_may_rejoin_the_isr() -> None:
     def scene() -> None:
         reader = Reader(FetchingFollower(3, -1))
         reader.cluster.change(3, fenced=True)
@@ -133,7 +133,7 @@ def test_a_partition_is_read_again_for_a_follower_out_of_sync_while_it_may_join_
     on_a_loop(scene)
 
 
-def test_an_abandoned_session_holds_no_partition() -> None:
+def test_an_abandoned_session_stops_watching_its_partitions() -> None:
     def scene() -> None:
         reader = Reader(CONSUMER)
         reader.ask((1, 0))
@@ -144,7 +144,7 @@ def test_an_abandoned_session_holds_no_partition() -> None:
 
 
 @pytest.mark.parametrize("follower", [CONSUMER, FOLLOWER])
-def test_a_reader_that_returns_to_an_abandoned_session_misses_no_append(
+def test_a_reader_that_resumes_an_abandoned_session_does_not_miss_appends(
     follower: FetchingFollower | None,
 ) -> None:
     def scene() -> None:
@@ -160,7 +160,7 @@ def test_a_reader_that_returns_to_an_abandoned_session_misses_no_append(
     on_a_loop(scene)
 
 
-def test_a_closed_session_gets_no_notifications() -> None:
+def test_a_closed_session_is_not_notified() -> None:
     def scene() -> None:
         reader = Reader(CONSUMER)
         reader.ask((1, 0))
@@ -172,7 +172,7 @@ def test_a_closed_session_gets_no_notifications() -> None:
 
 
 @pytest.mark.parametrize(("follower", "is_in_sync"), [(2, True), (3, False)])
-def test_a_throttled_leader_delays_only_followers_out_of_sync(follower: int, is_in_sync: bool) -> None:
+def test_a_throttled_leader_delays_only_out_of_sync_followers(follower: int, is_in_sync: bool) -> None:
     def scene() -> None:
         reader = Reader(FetchingFollower(follower, -1))
         reader.throttle(bytes_per_s=1)
@@ -212,7 +212,7 @@ def _fail(file: MemoryFile, position: int, size: int) -> bytes:
 
 
 @pytest.mark.parametrize("has_session", [True, False])
-def test_a_follower_gets_the_records_that_its_own_fetch_has_caused(has_session: bool) -> None:
+def test_a_follower_receives_records_appended_as_a_result_of_its_own_fetch(has_session: bool) -> None:
     """A transaction coordinator appends to another partition as soon as its own record is committed."""
 
     async def scene() -> None:

@@ -1,4 +1,5 @@
-"""Offsets that are missing after a crash, because compaction or a power cut removed their records."""
+"""Tests for offsets that are missing after a crash because compaction or a power cut removed their
+records."""
 
 import asyncio
 from typing import cast
@@ -115,12 +116,12 @@ def test_a_leader_removes_an_empty_last_segment_that_followers_cannot_reach() ->
     assert (offsets(log), log.log_end_offset) == ([0, 1, 2], 3)
 
 
-def test_the_log_of_a_single_replica_keeps_its_end() -> None:
+def test_a_sole_replica_keeps_its_log_end_offset() -> None:
     log = led(after_a_crash(2, 1, 0), a_state((1,), replicas=(1,)))
     assert (offsets(log), log.log_end_offset) == ([0, 1, 2], 4)
 
 
-def test_a_truncation_lowers_the_checkpoints_so_that_new_records_are_recovered_and_compacted() -> None:
+def test_truncation_lowers_the_checkpoints_so_new_records_are_recovered_and_compacted() -> None:
     disk, name = MemoryDisk(), TopicPartition("orders", 0)
     directory = a_directory(disk)
     log = directory.create(name, ORDERS.id, at())

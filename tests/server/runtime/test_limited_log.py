@@ -1,4 +1,4 @@
-"""Clients can't fill the log."""
+"""Tests that clients can't flood the log."""
 
 import logging
 
@@ -8,7 +8,7 @@ from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.limited_log import LimitedLog
 
 
-def test_many_lines_in_a_second_are_only_counted(caplog: pytest.LogCaptureFixture) -> None:
+def test_lines_over_the_per_second_limit_are_counted_but_not_logged(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO")
     log = LimitedLog(logging.getLogger("ottla"), "%s more errors")
     for _ in range(1_000):
@@ -19,7 +19,7 @@ def test_many_lines_in_a_second_are_only_counted(caplog: pytest.LogCaptureFixtur
     assert caplog.messages[logged:] == [f"{1_000 - logged} more errors", "the next"]
 
 
-def test_long_lines_count_as_several(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_long_line_counts_as_several_lines(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO")
     log = LimitedLog(logging.getLogger("ottla"), "%s more errors")
     for _ in range(1_000):

@@ -1,4 +1,5 @@
-"""Only refused connections show that a broker has exited. The listeners are on the simulated network."""
+"""Tests that only a refused connection shows that a broker has exited. The listeners are on the simulated
+network."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -74,7 +75,7 @@ def run(
 
 
 @_each_protocol
-def test_an_exit_is_reported_at_once(protocol: SecurityProtocol) -> None:
+def test_an_exit_is_reported_immediately(protocol: SecurityProtocol) -> None:
     async def story(broker: Watched) -> None:
         broker.exit("proxy", "broker")
         assert await broker.is_reported_within(0.1)
@@ -84,7 +85,9 @@ def test_an_exit_is_reported_at_once(protocol: SecurityProtocol) -> None:
 
 @_each_protocol
 @pytest.mark.parametrize("host", ["proxy", "broker"])
-def test_a_broker_is_alive_while_one_listener_accepts(protocol: SecurityProtocol, host: str) -> None:
+def test_a_broker_is_alive_while_any_listener_accepts_connections(
+    protocol: SecurityProtocol, host: str
+) -> None:
     async def story(broker: Watched) -> None:
         broker.exit(host)
         assert not await broker.is_reported_within(60)
@@ -93,7 +96,7 @@ def test_a_broker_is_alive_while_one_listener_accepts(protocol: SecurityProtocol
 
 
 @_each_protocol
-def test_a_listener_that_is_back_counts_again(protocol: SecurityProtocol) -> None:
+def test_a_recovered_listener_counts_again(protocol: SecurityProtocol) -> None:
     async def story(broker: Watched) -> None:
         broker.exit("proxy")
         await asyncio.sleep(1)
@@ -104,7 +107,7 @@ def test_a_listener_that_is_back_counts_again(protocol: SecurityProtocol) -> Non
     run(story, protocol)
 
 
-def test_a_tls_listener_that_times_out_has_not_refused() -> None:
+def test_a_tls_listener_timeout_is_not_treated_as_a_refusal() -> None:
     async def story(broker: Watched) -> None:
         broker.network.power_off("broker")
         broker.exit("proxy")
@@ -113,7 +116,7 @@ def test_a_tls_listener_that_times_out_has_not_refused() -> None:
     run(story)
 
 
-def test_a_name_that_is_not_resolved_is_no_refusal() -> None:
+def test_a_dns_failure_is_not_treated_as_a_refusal() -> None:
     async def story(broker: Watched) -> None:
         broker.network.names.stopped_host_s = 0.01
         broker.exit("proxy", "broker")
@@ -122,7 +125,7 @@ def test_a_name_that_is_not_resolved_is_no_refusal() -> None:
     run(story, SecurityProtocol.PLAINTEXT)
 
 
-def test_the_watch_of_tls_listeners_needs_no_name_server_after_its_start() -> None:
+def test_watching_tls_listeners_does_not_need_dns_after_startup() -> None:
     async def story(broker: Watched) -> None:
         broker.network.names.lookup_s = 3600
         assert not await broker.is_reported_within(100)
@@ -144,7 +147,7 @@ def test_an_exit_is_still_reported_after_the_address_is_gone(protocol: SecurityP
     run(story, protocol)
 
 
-def test_a_broker_that_closes_each_connection_is_alive_and_gets_one_a_second() -> None:
+def test_a_broker_that_closes_every_connection_is_alive_and_is_probed_once_a_second() -> None:
     async def story(broker: Watched) -> None:
         broker.is_full = True
         assert not await broker.is_reported_within(60)
@@ -155,7 +158,7 @@ def test_a_broker_that_closes_each_connection_is_alive_and_gets_one_a_second() -
     run(story)
 
 
-def test_a_tls_listener_receives_no_byte_so_its_certificate_does_not_matter() -> None:
+def test_nothing_is_sent_to_a_tls_listener_so_its_certificate_does_not_matter() -> None:
     async def story(broker: Watched) -> None:
         written: list[bytes] = []
         broker.network.on_write = lambda _, data: written.append(data)

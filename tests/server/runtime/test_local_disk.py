@@ -1,4 +1,4 @@
-"""Slow operations on the real disk do not run on the event loop."""
+"""Tests that slow operations on the real disk don't run on the event loop."""
 
 import asyncio
 import errno
@@ -36,7 +36,7 @@ def _plain_fsync(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr("fcntl.F_FULLFSYNC", raising=False)
 
 
-def test_a_snapshot_that_apache_kafka_has_made_read_only_is_read(tmp_path: Path) -> None:
+def test_a_snapshot_that_kafka_made_read_only_can_be_read(tmp_path: Path) -> None:
     snapshot = tmp_path / "00000000000000000000-0000000000.checkpoint"
     snapshot.write_bytes(b"records")
     snapshot.chmod(0o444)
@@ -44,7 +44,7 @@ def test_a_snapshot_that_apache_kafka_has_made_read_only_is_read(tmp_path: Path)
         assert disk.open(str(snapshot)).read(0, 7) == b"records"
 
 
-def test_creating_and_deleting_a_partition_syncs_nothing_on_the_event_loop(
+def test_creating_and_deleting_a_partition_does_not_fsync_on_the_event_loop(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     sync, threads = os.fsync, list[threading.Thread]()
@@ -77,7 +77,7 @@ def test_creating_and_deleting_a_partition_syncs_nothing_on_the_event_loop(
 
 
 @in_own_process
-def test_syncs_that_wait_for_a_slow_disk_hold_a_bounded_number_of_descriptors(tmp_path: Path) -> None:
+def test_pending_fsyncs_on_a_slow_disk_hold_a_bounded_number_of_descriptors(tmp_path: Path) -> None:
     is_fast, synced = threading.Event(), list[int]()
 
     def slow_in_workers(descriptor: int) -> None:
@@ -103,7 +103,7 @@ def test_syncs_that_wait_for_a_slow_disk_hold_a_bounded_number_of_descriptors(tm
         asyncio.run(story())
 
 
-def test_the_kernel_syncs_an_open_file_and_a_thread_syncs_one_that_was_closed(tmp_path: Path) -> None:
+def test_open_files_are_synced_by_the_kernel_and_closed_files_by_a_thread(tmp_path: Path) -> None:
     try:
         AsyncFsync(1).close()
     except OSError:
@@ -126,7 +126,7 @@ def test_the_kernel_syncs_an_open_file_and_a_thread_syncs_one_that_was_closed(tm
 
 
 @pytest.mark.parametrize("change", ["removed", "renamed"])
-def test_the_sync_of_an_open_file_fails_if_its_directory_is_gone(tmp_path: Path, change: str) -> None:
+def test_syncing_an_open_file_fails_if_its_directory_is_gone(tmp_path: Path, change: str) -> None:
     directory = tmp_path / "vitals-0"
     directory.mkdir()
 
@@ -145,7 +145,7 @@ def test_the_sync_of_an_open_file_fails_if_its_directory_is_gone(tmp_path: Path,
     assert isinstance(asyncio.run(story()), FileNotFoundError)
 
 
-def test_a_directory_that_hangs_does_not_delay_another(tmp_path: Path) -> None:
+def test_a_hung_directory_does_not_delay_another(tmp_path: Path) -> None:
     slow, fast = str(tmp_path / "slow"), str(tmp_path / "slow-not")
     is_released = threading.Event()
 
@@ -176,7 +176,7 @@ def test_an_old_file_is_read_after_one_load_even_if_no_probe_succeeds(tmp_path: 
             assert asyncio.run(complete(when_cached(disk.cache_only, lambda: file.read(0, 7)))) == b"records"
 
 
-def test_without_probes_the_recent_end_of_a_file_counts_as_cached(tmp_path: Path) -> None:
+def test_without_probes_the_tail_of_a_file_is_assumed_to_be_cached(tmp_path: Path) -> None:
     with closing(LocalDisk(lambda path, error: pytest.fail(path))) as disk:
         file = disk.open(str(tmp_path / "log"))
         file.write(0, b"records")
@@ -184,7 +184,7 @@ def test_without_probes_the_recent_end_of_a_file_counts_as_cached(tmp_path: Path
             assert file.read(0, 7) == b"records"
 
 
-def test_a_write_may_have_more_parts_than_one_system_call_takes(tmp_path: Path) -> None:
+def test_a_write_may_have_more_buffers_than_one_system_call_accepts(tmp_path: Path) -> None:
     parts = [b"%d," % number for number in range(os.sysconf("SC_IOV_MAX") + 1)]
     with closing(LocalDisk(lambda path, error: pytest.fail(path))) as disk:
         disk.open(f"{tmp_path}/file").writev(0, parts)

@@ -1,4 +1,4 @@
-"""A log directory and its checkpoint files."""
+"""Tests for a log directory and its checkpoint files."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -66,7 +66,7 @@ def with_written_logs(disk: MemoryDisk, count: int) -> LogDirectory:
     return directory
 
 
-def test_half_a_topic_id_stops_the_start_only_if_the_log_has_records() -> None:
+def test_a_truncated_topic_id_fails_startup_only_if_the_log_has_records() -> None:
     disk = MemoryDisk()
     directory = with_written_logs(disk, 1)
     directory.create(empty := TopicPartition("orders", 1), b"t" * 16, at())
@@ -78,12 +78,12 @@ def test_half_a_topic_id_stops_the_start_only_if_the_log_has_records() -> None:
         loaded(disk)
 
 
-def test_a_stop_syncs_many_logs_at_a_time_but_not_all() -> None:
+def test_shutdown_syncs_a_bounded_number_of_logs_concurrently() -> None:
     disk = MemoryDisk()
     assert close(with_written_logs(disk, 100), disk, {}) == CLOSING_LOGS_MAX
 
 
-def test_a_clean_stop_has_synced_all_files_of_each_log() -> None:
+def test_a_clean_shutdown_syncs_all_files_of_every_log() -> None:
     disk = MemoryDisk()
     close(with_written_logs(disk, 100), disk, {})
     files = {path for path in disk.files if path.endswith((".log", "index", ".snapshot"))}
@@ -94,7 +94,7 @@ def test_a_clean_stop_has_synced_all_files_of_each_log() -> None:
     assert disk.exists(CLEAN)
 
 
-def test_a_stop_waits_for_the_sync_of_a_new_segment() -> None:
+def test_shutdown_waits_for_a_new_segment_to_be_synced() -> None:
     disk = MemoryDisk()
     directory = with_written_logs(disk, 1)
     log, _ = directory.loaded_log(NAME)
@@ -104,7 +104,7 @@ def test_a_stop_waits_for_the_sync_of_a_new_segment() -> None:
     assert {path for path in disk.files if path.endswith((".log", "index", ".snapshot"))} <= set(disk.synced)
 
 
-def test_a_stop_is_not_clean_if_a_sync_fails() -> None:
+def test_shutdown_is_unclean_if_a_sync_fails() -> None:
     disk = MemoryDisk()
     directory = with_written_logs(disk, 3)
     disk.sync_error = OSError("the disk has failed")
@@ -115,7 +115,7 @@ def test_a_stop_is_not_clean_if_a_sync_fails() -> None:
 
 @pytest.mark.parametrize("content", [bytes(64), b"\xff\xfe", b"0\n2\norders 0 1\n"])
 @pytest.mark.parametrize("kind", ["recovery-point", "log-start", "replication", "cleaner"])
-def test_a_damaged_checkpoint_is_logged_and_ignored(
+def test_a_corrupt_checkpoint_is_logged_and_ignored(
     kind: str, content: bytes, caplog: pytest.LogCaptureFixture
 ) -> None:
     disk = MemoryDisk()
@@ -128,7 +128,7 @@ def test_a_damaged_checkpoint_is_logged_and_ignored(
 
 
 @pytest.mark.parametrize("is_restarted", [False, True])
-def test_after_a_crash_a_topic_created_again_keeps_its_records(is_restarted: bool) -> None:
+def test_a_recreated_topic_keeps_its_records_after_a_crash(is_restarted: bool) -> None:
     disk = MemoryDisk()
     directory = a_directory(disk)
     deleted = directory.create(NAME, b"t" * 16, at())
@@ -161,7 +161,7 @@ class SlowDisk(MemoryDisk):
         done(error)
 
 
-def test_a_checkpoint_file_finally_has_the_last_offsets() -> None:
+def test_a_checkpoint_file_eventually_holds_the_latest_offsets() -> None:
     disk, failures = SlowDisk(), list[OSError]()
     file = OffsetFile(disk, PATH, failures.append)
     for offset in range(5):
@@ -174,14 +174,14 @@ def test_a_checkpoint_file_finally_has_the_last_offsets() -> None:
     assert disk.asked == []
 
 
-def test_a_checkpoint_that_can_t_be_written_is_reported() -> None:
+def test_a_checkpoint_write_failure_is_reported() -> None:
     disk, failures = SlowDisk(), list[OSError]()
     OffsetFile(disk, PATH, failures.append).write_later({NAME: 1})
     disk.complete(OSError(28, "No space left on device"))
     assert [failure.errno for failure in failures] == [28]
 
 
-def test_a_log_that_is_not_assigned_to_this_broker_is_renamed_and_keeps_its_records() -> None:
+def test_a_stray_log_is_renamed_and_keeps_its_records() -> None:
     disk = MemoryDisk()
     directory = a_directory(disk)
     put(directory.create(NAME, b"t" * 16, at()), a_batch(b"x"))
@@ -195,7 +195,7 @@ def test_a_log_that_is_not_assigned_to_this_broker_is_renamed_and_keeps_its_reco
     assert log.log_end_offset == 1
 
 
-def test_the_progress_of_loading_logs_is_logged(caplog: pytest.LogCaptureFixture) -> None:
+def test_log_loading_progress_is_reported(caplog: pytest.LogCaptureFixture) -> None:
     disk = MemoryDisk()
     directory = a_directory(disk)
     for partition in range(3):
@@ -222,7 +222,7 @@ async def seen_during(work: Coroutine[Any, Any, None], observe: Callable[[], int
     return seen
 
 
-def test_other_tasks_run_between_the_logs_that_are_opened_after_a_clean_stop() -> None:
+def test_other_tasks_run_while_logs_are_opened_after_a_clean_shutdown() -> None:
     disk = MemoryDisk()
     stopped, started = a_directory(disk), a_directory(disk)
     for partition in range(3):
@@ -232,7 +232,7 @@ def test_other_tasks_run_between_the_logs_that_are_opened_after_a_clean_stop() -
     assert asyncio.run(seen_during(loading, lambda: len(started))) >= {1, 2}
 
 
-def test_other_tasks_run_between_the_logs_that_are_closed() -> None:
+def test_other_tasks_run_while_logs_are_closed() -> None:
     disk = MemoryDisk()
     closing = with_written_logs(disk, 100).close(1, {})
 

@@ -1,4 +1,5 @@
-"""A runner appends decisions in batches, responds on commit, and restores the state after a failure."""
+"""Tests that a runner appends decisions in batches, responds on commit, and rolls back its state after a
+failure."""
 
 import asyncio
 from collections.abc import Sequence
@@ -141,7 +142,7 @@ async def an_iteration() -> None:
     await asyncio.sleep(0)
 
 
-def test_decisions_of_one_iteration_are_appended_together_and_complete_on_commit() -> None:
+def test_decisions_from_one_iteration_are_appended_together_and_complete_on_commit() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Add(1))
@@ -156,7 +157,7 @@ def test_decisions_of_one_iteration_are_appended_together_and_complete_on_commit
     asyncio.run(run())
 
 
-def test_deadlines_of_committed_commands_do_not_accumulate() -> None:
+def test_deadlines_for_committed_commands_do_not_accumulate() -> None:
     async def run() -> None:
         bench = Bench(commit_timeout_ms=600_000)
         for _ in range(3_000):
@@ -168,7 +169,7 @@ def test_deadlines_of_committed_commands_do_not_accumulate() -> None:
     asyncio.run(run())
 
 
-def test_a_failed_append_restores_the_state_and_refuses_its_commands() -> None:
+def test_a_failed_append_rolls_back_the_state_and_rejects_its_commands() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Add(5))
@@ -184,7 +185,7 @@ def test_a_failed_append_restores_the_state_and_refuses_its_commands() -> None:
     asyncio.run(run())
 
 
-def test_a_fault_in_the_log_restores_the_state_and_is_reported() -> None:
+def test_a_bug_in_the_log_rolls_back_the_state_and_is_reported() -> None:
     async def run() -> None:
         faults: list[object] = []
         asyncio.get_running_loop().set_exception_handler(lambda _, told: faults.append(told["exception"]))
@@ -199,7 +200,7 @@ def test_a_fault_in_the_log_restores_the_state_and_is_reported() -> None:
     asyncio.run(run())
 
 
-def test_a_waiting_command_refused_by_a_failed_append_gets_no_second_response() -> None:
+def test_a_waiting_command_rejected_by_a_failed_append_is_not_answered_twice() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Wait())
@@ -248,7 +249,7 @@ def test_a_response_without_records_waits_until_earlier_records_are_committed() 
     asyncio.run(run())
 
 
-def test_the_event_of_a_timer_is_processed_when_it_fires() -> None:
+def test_a_timer_event_is_processed_when_the_timer_fires() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Remind(0))
@@ -259,7 +260,7 @@ def test_the_event_of_a_timer_is_processed_when_it_fires() -> None:
     asyncio.run(run())
 
 
-def test_a_timer_can_wait_for_the_commit_of_earlier_appends_but_not_of_its_own() -> None:
+def test_a_timer_can_wait_for_earlier_appends_to_commit_but_not_its_own() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Add(1))
@@ -293,7 +294,7 @@ def test_an_event_is_processed_again_after_a_failed_append() -> None:
     asyncio.run(run())
 
 
-def test_a_timer_that_a_pending_decision_has_reset_does_not_fire() -> None:
+def test_a_timer_reset_by_a_pending_decision_does_not_fire() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Remind(2**40))
@@ -307,7 +308,7 @@ def test_a_timer_that_a_pending_decision_has_reset_does_not_fire() -> None:
     asyncio.run(run())
 
 
-def test_a_closed_runner_refuses_all_open_commands() -> None:
+def test_a_closed_runner_rejects_all_pending_commands() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Wait())
@@ -320,7 +321,7 @@ def test_a_closed_runner_refuses_all_open_commands() -> None:
     asyncio.run(run())
 
 
-def test_a_command_that_is_not_committed_in_time_is_refused_once() -> None:
+def test_a_command_that_is_not_committed_in_time_is_rejected_once() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Add(1))
@@ -333,7 +334,7 @@ def test_a_command_that_is_not_committed_in_time_is_refused_once() -> None:
     asyncio.run(run())
 
 
-def test_a_decision_with_too_large_a_record_refuses_its_commands_once() -> None:
+def test_a_decision_with_an_oversized_record_rejects_its_commands_once() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Wait())

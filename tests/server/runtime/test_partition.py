@@ -1,4 +1,4 @@
-"""A partition checks the conditions for every kind of append."""
+"""Tests that a partition checks the preconditions for every kind of append."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Replacing files in the background, on the real file system."""
+"""Tests for replacing files in the background on the real file system."""
 
 import asyncio
 from functools import partial
@@ -25,7 +25,7 @@ def test_a_failed_replacement_does_not_affect_the_others(tmp_path: Path) -> None
     assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == {"old": b"old", "new": b"new"}
 
 
-def test_all_replacements_complete_and_the_last_content_of_each_file_is_kept(tmp_path: Path) -> None:
+def test_all_replacements_complete_and_the_last_write_to_each_file_wins(tmp_path: Path) -> None:
     disk, told = LocalDisk(_never), list[tuple[int, OSError | None]]()
 
     def note(number: int, error: OSError | None) -> None:
@@ -45,7 +45,7 @@ def test_all_replacements_complete_and_the_last_content_of_each_file_is_kept(tmp
     }
 
 
-def test_an_immediate_replacement_waits_for_those_in_the_background(tmp_path: Path) -> None:
+def test_an_immediate_replacement_waits_for_background_replacements(tmp_path: Path) -> None:
     disk = LocalDisk(_never)
 
     async def ask() -> None:

@@ -1,4 +1,5 @@
-"""Unread responses first reduce what consumers get, and then disconnect the clients that do not read."""
+"""Tests that unread responses first shrink consumer fetches, and then get the clients that aren't reading
+disconnected."""
 
 import asyncio
 from typing import Any
@@ -25,7 +26,7 @@ def _memory(world: SimWorld) -> ResponseMemory:
     return ResponseMemory(clock, Deadlines(clock))
 
 
-def test_consumers_get_less_while_responses_are_unread_but_never_nothing() -> None:
+def test_fetches_shrink_while_responses_are_unread_but_never_to_zero() -> None:
     world, first, second = SimWorld(1), Transport(), Transport()
     memory, sizes = _memory(world), list[Any]()
     for transport in (first, second):

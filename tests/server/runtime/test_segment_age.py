@@ -1,4 +1,4 @@
-"""Records without timestamps are as old as the last write to their file."""
+"""Tests that the age of records without timestamps comes from the last write to their file."""
 
 import os
 from pathlib import Path
@@ -21,7 +21,7 @@ def fail(path: str, error: OSError) -> None:
     raise error
 
 
-def test_a_segment_without_timestamps_is_as_old_as_its_last_write(tmp_path: Path) -> None:
+def test_a_segment_without_timestamps_is_aged_from_its_last_write(tmp_path: Path) -> None:
     log = PartitionLog.create(
         LocalDisk(fail),
         f"{tmp_path}/t-0",

@@ -1,4 +1,4 @@
-"""The public keys of an identity provider."""
+"""Tests for loading an identity provider's public keys."""
 
 import asyncio
 from pathlib import Path
@@ -17,7 +17,7 @@ def fail(error: BaseException) -> None:
     raise error
 
 
-def test_a_new_key_is_found_when_a_token_needs_it(tmp_path: Path) -> None:
+def test_a_new_key_is_fetched_when_a_token_needs_it(tmp_path: Path) -> None:
     async def story() -> None:
         file, tasks = tmp_path / "keys.json", Tasks(fail)
         before, after = IdentityProvider(), IdentityProvider()
@@ -34,7 +34,7 @@ def test_a_new_key_is_found_when_a_token_needs_it(tmp_path: Path) -> None:
     asyncio.run(story())
 
 
-def test_invented_key_ids_cause_at_most_one_request_per_minute(tmp_path: Path) -> None:
+def test_bogus_key_ids_trigger_at_most_one_request_per_minute(tmp_path: Path) -> None:
     async def story() -> None:
         file, tasks = tmp_path / "keys.json", Tasks(fail)
         IdentityProvider().properties(file)
@@ -56,7 +56,7 @@ def test_invented_key_ids_cause_at_most_one_request_per_minute(tmp_path: Path) -
     asyncio.run(story())
 
 
-def test_keys_are_fetched_again_after_an_interval(tmp_path: Path) -> None:
+def test_keys_are_refreshed_periodically(tmp_path: Path) -> None:
     async def story() -> None:
         file, tasks = tmp_path / "keys.json", Tasks(fail)
         IdentityProvider().properties(file)
@@ -73,7 +73,7 @@ def test_keys_are_fetched_again_after_an_interval(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "content", ["{}", "[]", "null", '{"keys": [1]}', pytest.param("[" * 10**5, id="deep")]
 )
-def test_a_file_without_keys_is_refused(content: str, tmp_path: Path) -> None:
+def test_a_file_without_keys_is_rejected(content: str, tmp_path: Path) -> None:
     async def story() -> None:
         file = tmp_path / "keys.json"
         file.write_text(content)
@@ -83,7 +83,7 @@ def test_a_file_without_keys_is_refused(content: str, tmp_path: Path) -> None:
     asyncio.run(story())
 
 
-def test_a_key_for_encryption_signs_no_tokens(tmp_path: Path) -> None:
+def test_an_encryption_key_is_not_used_to_verify_tokens(tmp_path: Path) -> None:
     async def story() -> None:
         file, tasks = tmp_path / "keys.json", Tasks(fail)
         IdentityProvider().properties(file)
@@ -96,7 +96,7 @@ def test_a_key_for_encryption_signs_no_tokens(tmp_path: Path) -> None:
     asyncio.run(story())
 
 
-def test_a_response_that_is_not_http_counts_as_a_failed_connection() -> None:
+def test_a_non_http_response_counts_as_a_connection_failure() -> None:
     async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.readuntil(b"\r\n\r\n")
         writer.write(b"nonsense\r\n")

@@ -1,4 +1,4 @@
-"""Markers are sent to the leaders of partitions until they are written."""
+"""Tests that markers are resent to partition leaders until they are written."""
 
 import asyncio
 from collections.abc import Sequence
@@ -74,7 +74,7 @@ class Coordinator:
     "error",
     [None, ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_SERVER_ERROR],
 )
-def test_a_marker_is_sent_until_it_is_written(
+def test_a_marker_is_retried_until_it_is_written(
     error: ErrorCode | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(transaction_markers, "_RETRY_MS", 0)

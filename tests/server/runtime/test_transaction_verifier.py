@@ -1,4 +1,4 @@
-"""A partition's leader verifies transactions with their coordinator."""
+"""Tests for how a partition leader verifies transactions with their coordinator."""
 
 import asyncio
 from collections.abc import Sequence
@@ -111,13 +111,13 @@ def test_a_verification_is_retried_while_the_previous_transaction_completes() ->
     assert len(coordinator.requests) == 4
 
 
-def test_a_partition_that_is_only_verified_is_not_retried() -> None:
+def test_a_verify_only_request_is_not_retried() -> None:
     coordinator = RespondingCoordinator([ErrorCode.CONCURRENT_TRANSACTIONS])
     assert verify(coordinator, ([0], VERIFY)) == [{PARTITION: ErrorCode.CONCURRENT_TRANSACTIONS}]
     assert len(coordinator.requests) == 1
 
 
-def test_verifications_of_one_producer_are_sent_as_one_transaction() -> None:
+def test_verifications_for_one_producer_are_sent_as_one_transaction() -> None:
     coordinator = RespondingCoordinator([ErrorCode.NONE])
     assert verify(coordinator, ([0], VERIFY), ([2], VERIFY), ([0, 1], VERIFY)) == [{}, {}, {}]
     (request,) = coordinator.requests
@@ -125,7 +125,7 @@ def test_verifications_of_one_producer_are_sent_as_one_transaction() -> None:
     assert transaction.topics == [AddPartitionsToTxnTopic(name="t", partitions=[0, 1, 2])]
 
 
-def test_requests_after_a_refused_one_get_its_error() -> None:
+def test_requests_queued_behind_a_rejected_one_fail_with_the_same_error() -> None:
     """Otherwise the leader could append a producer's second batch before its first."""
     unavailable = ErrorCode.COORDINATOR_NOT_AVAILABLE
     coordinator = RespondingCoordinator([unavailable, ErrorCode.NONE])

@@ -1,1 +1,2 @@
-"""The cases of docs/operations/high-availability.md, with default timeouts. `cases.py` has the table."""
+"""The failure cases from docs/operations/high-availability.md, run with default timeouts. The table is in
+`cases.py`."""

@@ -1,4 +1,5 @@
-"""A simulated cluster with traffic, the faults that a case can inject, and what it can observe."""
+"""A simulated cluster under traffic, with the faults that a case can inject and the state that it can
+observe."""
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping

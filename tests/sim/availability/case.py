@@ -1,4 +1,4 @@
-"""Runs one case, and judges whether the rules for availability have done harm in it."""
+"""Runs one case and checks whether the availability rules did any harm."""
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping

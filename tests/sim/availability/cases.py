@@ -1,4 +1,4 @@
-"""The table of cases."""
+"""The table of availability cases."""
 
 from functools import partial
 

@@ -1,4 +1,5 @@
-"""Replicas of `triple-0` that have lost records on disk. Broker 1 is the last leader before each outage."""
+"""Cases in which replicas of `triple-0` lose records on disk. Broker 1 is the last leader before each
+outage."""
 
 import asyncio
 

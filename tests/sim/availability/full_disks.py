@@ -1,4 +1,4 @@
-"""Disks that fill."""
+"""Cases in which disks fill up."""
 
 import asyncio
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Disks that hang or are slow."""
+"""Cases in which disks hang or are slow."""
 
 import asyncio
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Nodes that are cut off, lose power, freeze or restart."""
+"""Cases in which nodes are isolated, lose power, freeze or restart."""
 
 import asyncio
 

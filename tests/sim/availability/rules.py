@@ -1,4 +1,4 @@
-"""Patches that remove the rules for availability. Without them, a case shows what Apache Kafka would do."""
+"""Patches that disable the availability rules, so that a case shows what Apache Kafka would do."""
 
 from ottla.client.connecting.failure_detector import FailureDetector
 from ottla.server.core.replication.disk_space import DiskSpace

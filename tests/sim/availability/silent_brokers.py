@@ -1,4 +1,4 @@
-"""Responses that are overdue: because their broker is dead, or for a harmless reason."""
+"""Cases in which responses are overdue, either because the broker is dead or for a harmless reason."""
 
 import asyncio
 from collections.abc import Iterator

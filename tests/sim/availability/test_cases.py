@@ -1,4 +1,5 @@
-"""Each case has its right result. Some are races, so they have more seeds."""
+"""Tests that each availability case has the expected outcome. Cases that involve races run with more
+seeds."""
 
 import pytest
 
@@ -22,5 +23,5 @@ _RACES = (1, 5)
         for seed in range(1, (8 if case.number in _RACES else 2) * EFFORT + 1)
     ],
 )
-def test_a_case_has_its_right_result(case: Case, seed: int) -> None:
+def test_each_case_has_the_expected_outcome(case: Case, seed: int) -> None:
     case.judge(seed)

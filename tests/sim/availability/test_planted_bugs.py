@@ -1,4 +1,4 @@
-"""The table of cases finds simpler forms of the rules, which do harm."""
+"""Tests that the availability cases catch oversimplified, harmful versions of the rules."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -143,7 +143,7 @@ def a_client_aborts_without_asking() -> Plant:
         ),
     ],
 )
-def test_a_case_finds_a_planted_bug(
+def test_a_case_catches_a_planted_bug(
     bug: Callable[[], Plant], story: Callable[[Any], Awaitable[None]]
 ) -> None:
     *_, case = (case for case in CASES if case.story is story)
@@ -156,7 +156,7 @@ def test_a_case_finds_a_planted_bug(
         judge_with_eight_seeds()
 
 
-def test_a_slow_report_of_a_shortened_replica_is_no_bug() -> None:
+def test_a_slow_report_of_a_shortened_replica_is_harmless() -> None:
     (case,) = (case for case in CASES if case.story is damaged_replicas.a_bit_flips_in_the_last_leader)
     with reports_are_slower_than_heartbeats():
         case.judge(seed=1)

@@ -1,4 +1,5 @@
-"""Each action of a rule has one log line and a metric. A healthy cluster stays quiet."""
+"""Tests that each action taken by a rule produces one log line and a metric, and that a healthy cluster stays
+quiet."""
 
 import asyncio
 import logging
@@ -36,7 +37,7 @@ def test_a_healthy_cluster_logs_nothing(caplog: pytest.LogCaptureFixture) -> Non
     Case(0, story).judge(seed=1)
 
 
-def test_a_hanging_disk_is_reported_until_it_works_again(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_hung_disk_is_reported_until_it_recovers(caplog: pytest.LogCaptureFixture) -> None:
     async def story(cluster: BusyCluster) -> None:
         cluster.hang(cluster.leader)
         await asyncio.sleep(20)

@@ -1,4 +1,4 @@
-"""Clients with default settings that use a cluster without a break, and record how long they wait."""
+"""Clients with default settings that use a cluster continuously and record how long they wait."""
 
 import asyncio
 from collections import defaultdict

@@ -1,1 +1,1 @@
-"""Judges the statements of `ottla status` against the true state of a simulated cluster."""
+"""Checks what `ottla status` reports against the true state of a simulated cluster."""

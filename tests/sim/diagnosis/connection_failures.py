@@ -1,4 +1,4 @@
-"""A broker that pauses briefly or takes no new connections, so that it only looks dead."""
+"""Makes a broker pause briefly or stop accepting connections, so that it only appears to be dead."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""Runs `ottla status` from all places, again and again, while a failure begins and lasts."""
+"""Runs `ottla status` repeatedly from every vantage point, from the onset of a failure and while it lasts."""
 
 import asyncio
 import math

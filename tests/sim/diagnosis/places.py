@@ -1,4 +1,4 @@
-"""The places and users from which an operator looks at a cluster."""
+"""The locations and users from which an operator inspects a cluster."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""No statement of `ottla status` is false, and its exit code is 0 only while clients can work."""
+"""Tests that `ottla status` never makes a false statement, and exits with 0 only while clients can work."""
 
 import asyncio
 from collections.abc import Callable, Iterator
@@ -65,11 +65,11 @@ def _cases() -> Iterator[tuple[str, Case]]:
         for name, case in _cases()
     ],
 )
-def test_the_diagnosis_says_only_what_is_true(case: Case, seed: int) -> None:
+def test_the_diagnosis_contains_no_false_statements(case: Case, seed: int) -> None:
     judge(case, seed)
 
 
-def test_the_diagnosis_stays_true_if_the_last_broker_dies_during_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_diagnosis_stays_accurate_if_the_last_broker_dies_midway(monkeypatch: pytest.MonkeyPatch) -> None:
     async def story(cluster: BusyCluster) -> None:
         async def kill_and_fetch(*arguments: Any) -> ReplicaFacts:
             if current_host() == "inside":

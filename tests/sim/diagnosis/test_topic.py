@@ -1,4 +1,5 @@
-"""`ottla status topic` fails while the topic takes no writes, although all its replicas are in sync."""
+"""Tests that `ottla status topic` fails while the topic can't accept writes, even though all its replicas are
+in sync."""
 
 import asyncio
 
@@ -17,7 +18,7 @@ async def _exit_code(cluster: BusyCluster, topic: str) -> int:
     return (await anext(topic_reports(cluster_of(cluster.admin), topic))).exit_code
 
 
-def test_hanging_writes_fail_only_their_own_topics() -> None:
+def test_hanging_writes_fail_only_the_affected_topics() -> None:
     async def story(cluster: BusyCluster) -> None:
         cluster.hang(*cluster.followers)
         await asyncio.sleep(2)
@@ -27,7 +28,7 @@ def test_hanging_writes_fail_only_their_own_topics() -> None:
     Case(4, story).judge(seed=1)
 
 
-def test_full_disks_fail_only_their_own_topics() -> None:
+def test_full_disks_fail_only_the_affected_topics() -> None:
     async def story(cluster: BusyCluster) -> None:
         await cluster.admin.create_topic("scans", assignment={0: (2, 3)})
         async with Producer(bootstrap_servers=cluster.bootstrap) as producer:

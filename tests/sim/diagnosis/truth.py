@@ -1,4 +1,4 @@
-"""What is true of a simulated cluster, and what a report claims, as comparable sentences."""
+"""Expresses a simulated cluster's true state and a report's claims as comparable sentences."""
 
 import re
 from collections.abc import Iterator, Mapping

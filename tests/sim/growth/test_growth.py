@@ -1,4 +1,4 @@
-"""No recurring event makes a node's memory grow without a bound."""
+"""Tests that no recurring event makes a node's memory grow without bound."""
 
 import asyncio
 from collections import Counter
@@ -116,7 +116,7 @@ def test_a_recurring_event_leaves_nothing_behind(name: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_follower_that_keeps_completed_transactions_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_follower_that_retains_completed_transactions_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(PartitionLog, "checkpoint_producers", lambda self, high_watermark: None)
 
     found = unbounded_growth(EVENTS["committed transactions"], {}, _EXPIRY_S)
@@ -125,7 +125,7 @@ def test_a_follower_that_keeps_completed_transactions_is_found(monkeypatch: pyte
 
 
 @pytest.mark.slow
-def test_a_leak_in_a_timer_of_one_controller_is_found() -> None:
+def test_a_timer_leak_on_one_controller_is_detected() -> None:
     async def leak(cluster: SmallCluster) -> Occurrences:
         entries: dict[str, list[int]] = {"nested": []}
         cluster.world.loop.call_later(3600, entries.clear, context=context_of("controller-3"))

@@ -1,1 +1,1 @@
-"""Bugs that are planted into production code, one file per area. The simulation must find each of them."""
+"""Bugs to plant in production code, one file per area. The simulation must catch every one."""

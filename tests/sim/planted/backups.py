@@ -1,4 +1,4 @@
-"""Bugs that make a restore point inconsistent."""
+"""Planted bugs that make a restore point inconsistent."""
 
 from ottla.backup.copying import series
 from ottla.backup.copying.recovery_line import Commit

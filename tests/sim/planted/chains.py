@@ -1,4 +1,4 @@
-"""Bugs that show when a member of a chain continues the work of a failed one."""
+"""Planted bugs that appear when a chain member takes over from a failed one."""
 
 import asyncio
 from collections.abc import Sequence

@@ -1,4 +1,5 @@
-"""Bugs that Ottla's client once had in ordinary use. Random programs over its API must find them."""
+"""Bugs that Ottla's client once had in ordinary use. Random programs that exercise its API must catch
+them."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable

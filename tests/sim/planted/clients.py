@@ -1,4 +1,4 @@
-"""Bugs in Ottla's own client."""
+"""Planted bugs in Ottla's own client."""
 
 from collections.abc import Iterable
 from typing import Any

@@ -1,4 +1,4 @@
-"""Bugs in `connect`: in the offsets of its tasks, and in the fencing of earlier tasks."""
+"""Planted bugs in `connect`, affecting task offsets and the fencing of earlier tasks."""
 
 import asyncio
 from collections.abc import Hashable

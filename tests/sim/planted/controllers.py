@@ -1,4 +1,4 @@
-"""Bugs in `controller` and `metadata` that need brokers to fail and return."""
+"""Planted bugs in `controller` and `metadata` that appear only when brokers fail and return."""
 
 from typing import Any
 

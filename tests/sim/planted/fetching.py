@@ -1,4 +1,4 @@
-"""Bugs in serving Fetch requests."""
+"""Planted bugs in Fetch request handling."""
 
 from typing import Any
 

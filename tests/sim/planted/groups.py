@@ -1,4 +1,4 @@
-"""Bugs in `groups` and in the runtime of its coordinators."""
+"""Planted bugs in `groups` and in the group coordinator runtime."""
 
 from collections.abc import Sequence
 from typing import Any

@@ -1,4 +1,4 @@
-"""Leaks: bugs that make a node keep memory or files."""
+"""Planted leaks that make a node hold on to memory or files."""
 
 from collections import OrderedDict
 

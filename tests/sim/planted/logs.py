@@ -1,4 +1,4 @@
-"""Bugs in `log`: appending, recovering, flushing, retention, compaction."""
+"""Planted bugs in `log`: appends, recovery, flushing, retention and compaction."""
 
 from collections.abc import Callable, Generator
 from typing import Any

@@ -1,4 +1,4 @@
-"""Bugs in storing and loading the metadata log."""
+"""Planted bugs in storing and loading the metadata log."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""Bugs of the commands that move replicas."""
+"""Planted bugs in the commands that move replicas."""
 
 from collections.abc import Sequence
 

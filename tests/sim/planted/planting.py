@@ -1,4 +1,4 @@
-"""Plants bugs by replacing an attribute of the production code temporarily."""
+"""Plants bugs by temporarily replacing an attribute in the production code."""
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext

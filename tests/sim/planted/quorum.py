@@ -1,4 +1,4 @@
-"""Bugs in `raft` that need several controllers."""
+"""Planted bugs in `raft` that appear only with several controllers."""
 
 from typing import Any
 

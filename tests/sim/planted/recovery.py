@@ -1,4 +1,4 @@
-"""One bug for each rule of disaster recovery."""
+"""One planted bug for each disaster recovery rule."""
 
 from collections.abc import Iterable
 from typing import Any

@@ -1,4 +1,4 @@
-"""Bugs in `replication` that need several brokers."""
+"""Planted bugs in `replication` that appear only with several brokers."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Bugs in advancing the high watermark and waking waiting requests."""
+"""Planted bugs in advancing the high watermark and waking up pending requests."""
 
 from ottla.protocol.ids import Offset
 from ottla.server.core.replication.leader import LeaderReplica

@@ -1,4 +1,4 @@
-"""Scenarios narrow a simulation to the faults or programs that make a planted bug likely."""
+"""Scenarios that narrow a simulation to the faults or programs likely to trigger a planted bug."""
 
 from dataclasses import dataclass
 from typing import Any

@@ -1,4 +1,4 @@
-"""Bugs in permissions, logins and quotas."""
+"""Planted bugs in authorization, authentication and quotas."""
 
 from typing import Any
 

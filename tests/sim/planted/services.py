@@ -1,4 +1,4 @@
-"""Bugs in the policy for failures. The simulated readers must find them."""
+"""Planted bugs in the failure policy, which the simulated readers must catch."""
 
 from functools import partial
 from typing import Any

@@ -1,4 +1,4 @@
-"""Bugs in `server`."""
+"""Planted bugs in `server`."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Bugs in `shares`, and in the leaders of share partitions."""
+"""Planted bugs in `shares` and in share partition leaders."""
 
 from collections.abc import Iterable
 from typing import Any

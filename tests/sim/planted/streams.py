@@ -1,4 +1,4 @@
-"""Bugs in `streams`, the applications with state."""
+"""Planted bugs in `streams`, the library for stateful applications."""
 
 import asyncio
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Bugs that only show if topics of an application are destroyed, or its state is on a full disk."""
+"""Planted bugs that appear only when an application's topics are destroyed or its state disk is full."""
 
 from collections.abc import Mapping
 from typing import Any

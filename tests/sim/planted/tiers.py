@@ -1,4 +1,4 @@
-"""Bugs of tiered storage."""
+"""Planted bugs in tiered storage."""
 
 from collections.abc import Sequence
 

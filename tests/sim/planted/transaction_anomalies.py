@@ -1,4 +1,4 @@
-"""Bugs that let a delayed or lost message damage another transaction, as Kafka's did before KIP-890."""
+"""Planted bugs that let a delayed or lost message corrupt another transaction, as in Kafka before KIP-890."""
 
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any

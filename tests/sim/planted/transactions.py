@@ -1,4 +1,4 @@
-"""Bugs in `transactions`, and in what brokers do for the coordinator."""
+"""Planted bugs in `transactions` and in the work that brokers do for the coordinator."""
 
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any

@@ -1,4 +1,4 @@
-"""A simple client of the simulated node, which reconnects after a disconnection."""
+"""A simple client for the simulated node that reconnects when it is disconnected."""
 
 import asyncio
 from collections.abc import Sequence

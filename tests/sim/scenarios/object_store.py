@@ -1,4 +1,4 @@
-"""An object store in memory."""
+"""An in-memory object store."""
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence

@@ -1,7 +1,7 @@
-"""Simulation of a single node with clients.
+"""Simulates a single node with clients.
 
-First it injects random faults. Then the faults end, all clients must finish their work, and the node's logs
-and topics are compared with what the clients have seen.
+The simulation first injects random faults. Once the faults stop, all clients must finish their work, and the
+node's logs and topics are compared with what the clients saw.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""A simulated machine with a node that is controller and broker."""
+"""A simulated machine that runs one node as both controller and broker."""
 
 from ottla.protocol.uuid import uuid_text
 from ottla.server.node.configuration.node_config import NodeConfig, node_config

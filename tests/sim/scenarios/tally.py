@@ -1,4 +1,4 @@
-"""Totals of many simulations."""
+"""Aggregates totals across many simulations."""
 
 from collections import Counter
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Topics of a single-node simulation, with random configurations that affect their logs."""
+"""Topics for the single-node simulation, with random configurations that affect their logs."""
 
 from collections.abc import Mapping, Sequence
 from random import Random

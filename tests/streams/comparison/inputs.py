@@ -1,4 +1,4 @@
-"""Generates the inputs of the topologies: out of order, late, and with null keys and values."""
+"""Generates topology inputs, including out-of-order records, late records, and null keys and values."""
 
 import random
 from collections.abc import Iterable, Iterator

@@ -1,4 +1,4 @@
-"""Runs the topologies of Topologies.java in the test driver of Kafka Streams.
+"""Runs the topologies from Topologies.java in the Kafka Streams test driver.
 
 `python -m tests.streams.comparison.kafka_streams` records its output for the quick tests.
 """

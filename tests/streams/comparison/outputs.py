@@ -1,4 +1,4 @@
-"""Steps and results of topologies as text: recorded from Kafka Streams, and those of this package."""
+"""Topology steps and results as text, both recorded from Kafka Streams and produced by this package."""
 
 import re
 from collections.abc import Iterable, Sequence

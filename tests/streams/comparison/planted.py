@@ -1,4 +1,4 @@
-"""Bugs in the steps of topologies, which the comparison with Kafka Streams must find."""
+"""Planted bugs in topology steps, which the comparison with Kafka Streams must catch."""
 
 from collections.abc import Callable, Iterator
 from itertools import islice

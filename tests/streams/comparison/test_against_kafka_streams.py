@@ -1,4 +1,4 @@
-"""Topologies have the same steps, results and changelogs as in Kafka Streams."""
+"""Tests that topologies have the same steps, results and changelogs as in Kafka Streams."""
 
 import pytest
 
@@ -11,12 +11,12 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.mark.parametrize("name", COMPARED)
-def test_a_topology_does_the_same_as_in_kafka_streams(name: str) -> None:
+def test_topology_output_matches_kafka_streams(name: str) -> None:
     assert output_of(name, RECORDED_INPUTS) == recorded_outputs()[name]
 
 
 @pytest.mark.parametrize("bug", BUGS, ids=str)
-def test_the_comparison_finds_a_planted_bug(bug: PlantedBug) -> None:
+def test_the_comparison_catches_a_planted_bug(bug: PlantedBug) -> None:
     with bug.plant():
         assert output_of(bug.topology, RECORDED_INPUTS) != recorded_outputs()[bug.topology]
 
@@ -24,7 +24,7 @@ def test_the_comparison_finds_a_planted_bug(bug: PlantedBug) -> None:
 @pytest.mark.integration
 @pytest.mark.needs("kafka", "kafka-streams-test-utils")
 @pytest.mark.slow
-def test_kafka_streams_gives_the_same_results_for_other_inputs() -> None:
+def test_results_match_kafka_streams_for_other_inputs() -> None:
     records = list(inputs(seed=26, count=500))
     outputs = by_topology(run_kafka_streams(records).splitlines())
     assert {name: output_of(name, records) for name in COMPARED} == outputs

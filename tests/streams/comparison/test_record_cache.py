@@ -1,4 +1,4 @@
-"""The final tables of a topology are the same with a record cache of any size, and with any commits."""
+"""Tests that a topology's final tables don't depend on the record cache size or on commit timing."""
 
 from collections.abc import Callable, Iterable
 from datetime import timedelta
@@ -191,13 +191,13 @@ def _differs(build: Build, seed: int) -> bool:
 @pytest.mark.integration
 @pytest.mark.parametrize("generate", [random_tables, random_windows, random_expiry])
 @pytest.mark.parametrize("seeds", [_SEEDS, pytest.param(range(60, 600 * EFFORT), marks=pytest.mark.slow)])
-def test_the_cache_changes_no_final_table_of_a_random_topology(
+def test_caching_does_not_change_the_final_tables_of_random_topologies(
     generate: Callable[[int, App], None], seeds: range
 ) -> None:
     assert [seed for seed in seeds if _differs(partial(generate, seed), seed)] == []
 
 
-def test_the_cache_changes_no_final_table_of_the_compared_topologies() -> None:
+def test_caching_does_not_change_the_final_tables_of_the_compared_topologies() -> None:
     names = [name for name in TOPOLOGIES if name not in _RECORDING_EACH_CHANGE]
     assert [name for seed, name in enumerate(names) if _differs(TOPOLOGIES[name], seed)] == []
 
@@ -215,12 +215,12 @@ def test_the_cache_changes_no_final_table_of_the_compared_topologies() -> None:
         ),
     ],
 )
-def test_the_cache_reduces_the_results_of_each_kind_of_table(name: str) -> None:
+def test_caching_reduces_the_output_of_every_kind_of_table(name: str) -> None:
     build = TOPOLOGIES[name]
     assert any(_run(build, seed, _CACHE_BYTES[-1])[1] < 0.95 * _run(build, seed, 0)[1] for seed in _SEEDS)
 
 
-def test_a_value_that_exists_only_between_two_commits_does_not_hide_a_deletion_from_its_foreign_key() -> None:
+def test_a_transient_value_between_commits_does_not_mask_a_foreign_key_join_deletion() -> None:
     app = App("app", statestore_cache_max_bytes=_CACHE_BYTES[-1])
     TOPOLOGIES["foreign_key_join"](app)
     driver = RarelyCommittingDriver(app, Random(1))
@@ -253,7 +253,7 @@ def test_a_key_that_changes_and_expires_between_two_commits_is_deleted(kind: str
 @pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 1 + 4 * EFFORT))
-def test_the_cache_changes_no_final_table_while_processes_and_brokers_fail(seed: int) -> None:
+def test_caching_does_not_change_final_tables_when_processes_and_brokers_fail(seed: int) -> None:
     cache_bytes = (10_000_000, 2_500)[seed // 2 % 2]
     app = App("app", statestore_cache_max_bytes=cache_bytes, state_store="memory" if seed % 3 else "lmdb")
     TOPOLOGIES["table_count_by_value" if seed % 2 else "windows_grouped"](app)
@@ -297,7 +297,7 @@ def _only_expired_aggregates_have_their_old_value() -> Plant:
         (_only_expired_aggregates_have_their_old_value, random_expiry),
     ],
 )
-def test_the_random_topologies_find_a_planted_bug(
+def test_random_topologies_catch_a_planted_bug(
     plant: Callable[[], Plant], generate: Callable[[int, App], None]
 ) -> None:
     with plant():

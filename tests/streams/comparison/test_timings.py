@@ -1,4 +1,4 @@
-"""The results of topologies depend neither on batches and backlogs, nor on slow or asynchronous steps."""
+"""Tests that topology results don't depend on batching, backlogs, or slow or asynchronous steps."""
 
 from collections.abc import Callable
 from functools import cache
@@ -43,14 +43,14 @@ def changing_timings(name: str) -> list[Timing]:
 
 
 @pytest.mark.parametrize("name", _NAMES)
-def test_no_timing_changes_the_results_of_a_topology(name: str) -> None:
+def test_topology_results_do_not_depend_on_timing(name: str) -> None:
     assert changing_timings(name) == []
 
 
 @pytest.mark.integration
 @pytest.mark.needs("kafka", "kafka-streams-test-utils")
 @pytest.mark.slow
-def test_all_timings_give_the_results_of_kafka_streams() -> None:
+def test_results_match_kafka_streams_under_every_timing() -> None:
     records = as_one_backlog(inputs(seed=27, count=100))
     expected = by_topology(run_kafka_streams(records).splitlines())
     assert [
@@ -114,7 +114,7 @@ def _records_do_not_wait_for_a_late_input() -> Plant:
         ("stream_table_join", _records_do_not_wait_for_a_late_input),
     ],
 )
-def test_the_timings_find_a_planted_bug(name: str, plant: Callable[[], Plant]) -> None:
+def test_varying_the_timing_catches_a_planted_bug(name: str, plant: Callable[[], Plant]) -> None:
     with plant():
         assert changing_timings(name)
 
@@ -122,7 +122,7 @@ def test_the_timings_find_a_planted_bug(name: str, plant: Callable[[], Plant]) -
 @pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.parametrize("plant", [_only_the_results_of_calls_wait, _records_do_not_wait_for_a_late_input])
-def test_the_simulator_finds_a_planted_bug(plant: Callable[[], Plant]) -> None:
+def test_the_simulator_catches_a_planted_bug(plant: Callable[[], Plant]) -> None:
     with plant():
         results = (
             results_with_and_without_faults("stream_table_join", seed, is_async=True) for seed in (1, 2, 3)

@@ -1,4 +1,4 @@
-"""Applications have the same results with and without faults of their processes and brokers."""
+"""Tests that applications produce the same results with and without process and broker faults."""
 
 from datetime import timedelta
 
@@ -46,13 +46,13 @@ def test_faults_do_not_change_the_results(name: str, seed: int) -> None:
 
 
 @pytest.mark.slow
-def test_the_comparison_finds_tasks_that_forget_their_stream_time() -> None:
+def test_the_comparison_catches_tasks_that_lose_their_stream_time() -> None:
     with instead(TaskClock, "saved_time", lambda self, name: SavedTime(-1)):
         results = (results_with_and_without_faults("suppress", seed) for seed in range(67, 80))
         assert any(with_faults != without_faults for with_faults, without_faults in results)
 
 
-def test_a_restored_table_has_all_versions_that_one_transaction_wrote() -> None:
+def test_a_restored_table_keeps_all_versions_written_in_one_transaction() -> None:
     app, beds = App("ward", state_store="memory"), Topic("beds", key=str, value=int)
     table = app.stream(beds).to_table("history", history=timedelta(days=1))
     with SimulatedTestDriver(app) as driver:

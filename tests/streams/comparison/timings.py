@@ -1,4 +1,5 @@
-"""Runs a topology with several timings, without a broker. Tasks get their records as in production."""
+"""Runs a topology with several timings and no broker. Tasks receive their records as they do in
+production."""
 
 import asyncio
 from collections import deque

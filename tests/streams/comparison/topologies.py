@@ -1,4 +1,4 @@
-"""The topologies of Topologies.java, in Python."""
+"""Python versions of the topologies in Topologies.java."""
 
 from collections.abc import Callable
 from datetime import timedelta

@@ -1,4 +1,4 @@
-"""Runs the compared topologies in the simulator, and without faults."""
+"""Runs the compared topologies both in the simulator and without faults."""
 
 from collections.abc import Sequence
 

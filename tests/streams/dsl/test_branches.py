@@ -1,4 +1,4 @@
-"""A step that changes its value does not affect the other steps that get the same record."""
+"""Tests that a step that mutates its value doesn't affect other steps that receive the same record."""
 
 from dataclasses import dataclass
 from threading import Lock
@@ -51,7 +51,7 @@ def test_an_earlier_asynchronous_branch_gets_the_unchanged_value() -> None:
     assert_only_the_ward_gets_the_name(app)
 
 
-def test_branches_share_only_the_part_of_a_value_that_cannot_be_copied() -> None:
+def test_branches_share_only_the_uncopyable_parts_of_a_value() -> None:
     app = App("ward")
     guarded: Any = app.stream(STAYS).map_values(lambda stay: SimpleNamespace(stay=stay, lock=Lock()))
     guarded.map_values(lambda value: add_name(value.stay)).to(WARD)
@@ -75,7 +75,7 @@ class ForwardTwice:
         lambda stays: stays.process(ForwardTwice),
     ],
 )
-def test_the_results_of_one_record_are_independent(repeat: Any) -> None:
+def test_results_from_the_same_record_are_independent(repeat: Any) -> None:
     app = App("ward")
     ward, research = repeat(app.stream(STAYS)).with_key().split(lambda key, stay: key == "ward")
     ward.map_values(add_name).select_key(lambda stay: "a").to(WARD)
@@ -83,7 +83,7 @@ def test_the_results_of_one_record_are_independent(repeat: Any) -> None:
     assert_only_the_ward_gets_the_name(app)
 
 
-def test_no_branch_changes_an_object_that_an_earlier_step_has_cached() -> None:
+def test_a_branch_cannot_mutate_an_object_cached_by_an_earlier_step() -> None:
     cached = Stay(1)
     app = App("ward")
     stays = app.stream(STAYS).map_values(lambda stay: cached)

@@ -1,4 +1,4 @@
-"""Mistakes in an application are refused where they are made, with what to do instead."""
+"""Tests that mistakes in an application are rejected where they are made, with a suggested fix."""
 
 import asyncio
 from collections.abc import Callable
@@ -49,7 +49,7 @@ NAME: Any = "words"
         (lambda app: TopologyTestDriver(app).read(NAME), "'words' has no types"),
     ],
 )
-def test_an_argument_of_another_type_is_refused(use: Callable[[Any], object], message: str) -> None:
+def test_an_argument_of_the_wrong_type_is_rejected(use: Callable[[Any], object], message: str) -> None:
     with pytest.raises(TypeError, match=message):
         use(App("words"))
 
@@ -64,13 +64,13 @@ def test_an_argument_of_another_type_is_refused(use: Callable[[Any], object], me
         lambda app: app.stream(WORDS).join(app.stream(WORDS), max, within=MINUTE, name="j", grace=-MINUTE),
     ],
 )
-def test_a_negative_grace_is_refused(use: Callable[[Any], object]) -> None:
+def test_a_negative_grace_period_is_rejected(use: Callable[[Any], object]) -> None:
     with pytest.raises(ValueError, match="grace is -1 day, 23:59:00, but must not be negative"):
         use(App("words"))
 
 
 @pytest.mark.parametrize(("application", "step"), [("my words", "counts"), ("words", "my counts")])
-def test_a_name_that_no_topic_can_have_is_refused(application: str, step: str) -> None:
+def test_a_name_that_is_not_a_valid_topic_name_is_rejected(application: str, step: str) -> None:
     words = App(application).stream(WORDS).group_by_key()
     with pytest.raises(TopologyError, match="Use only letters, digits"):
         words.count(step)
@@ -85,14 +85,14 @@ def test_a_name_that_no_topic_can_have_is_refused(application: str, step: str) -
         lambda app: app.stream(NUMBERS).group_by_key().count("latest"),
     ],
 )
-def test_two_tables_with_the_same_name_are_refused(use: Callable[[App], object]) -> None:
+def test_duplicate_table_names_are_rejected(use: Callable[[App], object]) -> None:
     app = App("words")
     app.table(WORDS, name="latest")
     with pytest.raises(TopologyError, match="two stores with the name latest"):
         use(app)
 
 
-def test_a_result_that_does_not_fit_its_topic_names_the_topic() -> None:
+def test_the_error_for_a_mistyped_result_names_the_topic() -> None:
     app = App("words")
     wrong: Any = NUMBERS
     app.stream(WORDS).to(wrong)
@@ -102,7 +102,7 @@ def test_a_result_that_does_not_fit_its_topic_names_the_topic() -> None:
         TopologyTestDriver(app).send(WORDS, "a", key="k")
 
 
-def test_a_table_with_windows_says_how_its_keys_are_written() -> None:
+def test_a_windowed_table_specifies_how_its_keys_are_serialized() -> None:
     app = App("words")
     counts = app.stream(WORDS).group_by_key().windowed_by(TimeWindows(MINUTE)).count("counts")
     driver = TopologyTestDriver(app)
@@ -116,7 +116,7 @@ def test_a_table_with_windows_says_how_its_keys_are_written() -> None:
         asyncio.run(app.get(counts, wrong))
 
 
-def test_a_queried_table_is_printed_with_its_entries() -> None:
+def test_printing_a_queried_table_shows_its_entries() -> None:
     app = App("words")
     latest = app.table(WORDS, name="latest")
     driver = TopologyTestDriver(app)
@@ -124,7 +124,7 @@ def test_a_queried_table_is_printed_with_its_entries() -> None:
     assert str(driver.query(latest)) == "{'k': 'a'}"
 
 
-def test_a_function_that_chooses_only_the_name_of_a_topic_is_told_to_return_a_topic() -> None:
+def test_a_topic_chooser_that_returns_a_name_instead_of_a_topic_is_rejected() -> None:
     app, pulses = App("ward"), Topic("pulses", key=str, value=int)
     app.stream(pulses).to(lambda _key, _value: "out")  # type: ignore[arg-type, return-value]
     with pytest.raises(TypeError, match="'out' has no types"):

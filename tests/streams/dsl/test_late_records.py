@@ -1,4 +1,4 @@
-"""Each step for which a record can be too late passes it to a stream, or to the dead-letter topic."""
+"""Tests that every step that can see late records routes them to a stream or to the dead-letter topic."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -70,7 +70,7 @@ def send_a_late_pulse(app: App) -> TopologyTestDriver:
 
 
 @pytest.mark.parametrize("step", STEPS)
-def test_a_late_record_goes_to_the_stream_of_late_records_unchanged(step: str) -> None:
+def test_a_late_record_is_routed_unchanged_to_the_late_stream(step: str) -> None:
     app = App("app")
     STEPS[step](app, lambda late: late.to(LATE))
     (record,) = send_a_late_pulse(app).read_records(LATE)
@@ -90,13 +90,13 @@ def test_a_late_record_becomes_a_dead_letter_that_names_the_step(step: str, late
 
 
 @pytest.mark.parametrize("step", STEPS)
-def test_a_step_that_says_drop_writes_no_dead_letter(step: str) -> None:
+def test_a_step_set_to_drop_late_records_writes_no_dead_letter(step: str) -> None:
     app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     STEPS[step](app, "drop")
     assert send_a_late_pulse(app).read_records(FAILED) == []
 
 
-def test_a_dead_letter_of_a_late_record_does_not_undo_its_other_results() -> None:
+def test_dead_lettering_a_late_record_does_not_undo_its_other_results() -> None:
     app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     total = grouped(app).sum("total")
     STEPS["tumbling"](app, "dead_letter")
@@ -108,7 +108,7 @@ async def unchanged(value: int) -> int:
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_a_late_record_that_a_step_has_split_is_one_dead_letter(*, is_async: bool) -> None:
+def test_a_late_record_split_by_a_step_produces_one_dead_letter(*, is_async: bool) -> None:
     app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     parts = app.stream(PULSES).flat_map_values(lambda pulse: [pulse] * 50, value=int)
     parts = parts.map_values_async(unchanged) if is_async else parts
@@ -128,7 +128,7 @@ def test_a_record_that_still_counts_in_one_of_its_windows_is_not_late() -> None:
     assert driver.read(LATE) == [("ana", 7999)]
 
 
-def test_a_change_of_a_window_that_idle_time_has_ended_is_late_for_suppress() -> None:
+def test_suppress_treats_an_update_to_a_window_closed_by_idle_time_as_late() -> None:
     app, late_counts = App("app"), list[int | None]()
     counts = grouped(app).windowed_by(TimeWindows(SECOND)).count("counts")
     counts.suppress("final", idle=SECOND, late=lambda late: late.foreach(lambda _, n: late_counts.append(n)))
@@ -140,12 +140,12 @@ def test_a_change_of_a_window_that_idle_time_has_ended_is_late_for_suppress() ->
     assert late_counts == [2]
 
 
-def test_dead_letters_of_late_records_need_a_topic() -> None:
+def test_dead_lettering_late_records_requires_a_topic() -> None:
     with pytest.raises(TopologyError, match="Set dead_letter_topic"):
         STEPS["tumbling"](App("app"), "dead_letter")
 
 
-def test_a_misspelt_action_is_refused() -> None:
+def test_a_misspelt_action_is_rejected() -> None:
     with pytest.raises(ValueError, match="dead_letter"):
         STEPS["tumbling"](App("app"), "deadletter")
 
@@ -159,6 +159,6 @@ def test_a_misspelt_action_is_refused() -> None:
         lambda app: app.table(PULSES).suppress("step", time_limit=SECOND, late=print),
     ],
 )
-def test_a_step_that_has_no_late_records_refuses_the_argument(add_step: Callable[[Any], object]) -> None:
+def test_a_step_that_cannot_see_late_records_rejects_the_argument(add_step: Callable[[Any], object]) -> None:
     with pytest.raises(TopologyError, match="Records are never late for this step"):
         add_step(App("app"))

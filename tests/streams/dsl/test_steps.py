@@ -1,4 +1,4 @@
-"""Steps of a topology, in the test driver."""
+"""Tests for topology steps, run in the test driver."""
 
 import asyncio
 from datetime import timedelta
@@ -36,7 +36,7 @@ def test_words_are_counted() -> None:
     assert dict(driver.query(counts)) == {"big": 1, "hello": 2, "world": 1}
 
 
-def test_types_are_found_in_the_annotations_of_functions() -> None:
+def test_types_are_inferred_from_function_annotations() -> None:
     def by_length(_: bytes | None, line: str) -> list[tuple[int, str]]:
         return [(len(word), word) for word in line.split()]
 
@@ -47,7 +47,7 @@ def test_types_are_found_in_the_annotations_of_functions() -> None:
     assert dict(driver.query(latest)) == {3: "two", 5: "three"}
 
 
-def test_an_unknown_type_is_an_error_that_names_the_step() -> None:
+def test_the_error_for_an_unknown_type_names_the_step() -> None:
     words = App("word-count").stream(LINES).flat_map_values(str.split)
     with pytest.raises(
         TopologyError, match=r"the values of KSTREAM-FLATMAPVALUES-0000000001 \(test_steps.py, line \d+\)"
@@ -55,7 +55,7 @@ def test_an_unknown_type_is_an_error_that_names_the_step() -> None:
         words.group_by(str).count("word-counts")
 
 
-def test_a_record_that_fails_changes_nothing_and_goes_to_the_dead_letters() -> None:
+def test_a_failed_record_is_dead_lettered_without_changing_state() -> None:
     """The first of its words is counted before the second one fails."""
     app = App("word-count", dead_letter_topic="failed", retry_delays_ms=[])
     seen, failed = StateStore("seen", key=str, value=int), Topic("failed", value=str)
@@ -82,7 +82,7 @@ def test_a_record_that_fails_changes_nothing_and_goes_to_the_dead_letters() -> N
     assert headers["__streams.errors.offset"] == b"0"
 
 
-def test_a_record_that_fails_is_named_by_the_error() -> None:
+def test_the_error_identifies_the_failed_record() -> None:
     app = App("numbers")
     app.stream(Topic("numbers", value=int)).map_values(lambda number: 1 // number, value=int).to(
         Topic("inverse", value=int)
@@ -92,7 +92,7 @@ def test_a_record_that_fails_is_named_by_the_error() -> None:
     assert failed.value.__notes__ == ["Task 0_0 failed at numbers-0, offset 0."]
 
 
-def test_a_null_that_a_topic_does_not_allow_is_named() -> None:
+def test_a_null_that_the_topic_does_not_allow_is_reported() -> None:
     app = App("lengths")
     app.stream(LINES).map_values(len, value=int).to(Topic("lengths", value=int))
     with pytest.raises(
@@ -101,7 +101,7 @@ def test_a_null_that_a_topic_does_not_allow_is_named() -> None:
         TopologyTestDriver(app).send(Topic("lines"), None)
 
 
-def test_a_topic_is_not_read_as_a_stream_and_as_a_table() -> None:
+def test_a_topic_cannot_be_read_as_both_a_stream_and_a_table() -> None:
     app = App("twice")
     app.stream(LINES)
     app.stream(LINES)
@@ -109,7 +109,7 @@ def test_a_topic_is_not_read_as_a_stream_and_as_a_table() -> None:
         app.table(Topic("lines", key=str, value=int))
 
 
-def test_new_keys_need_a_name_for_their_topic_before_a_join() -> None:
+def test_joining_after_a_key_change_requires_a_named_repartition_topic() -> None:
     app = App("wards")
     wards = app.table(Topic("wards", key=str, value=str))
     with pytest.raises(TopologyError, match=r"needs a topic to repartition them. .* name='by-patient'"):
@@ -121,7 +121,7 @@ def test_an_application_needs_a_topic() -> None:
         App("idle").run()
 
 
-def test_a_table_of_another_application_is_refused_by_name() -> None:
+def test_a_table_from_another_application_is_rejected_by_name() -> None:
     here, other = App("here"), App("other")
     counts = other.stream(TOTALS).group_by_key().count("word-counts")
     with pytest.raises(TopologyError, match=r"word-counts belongs to another App, 'other'.*reads totals"):
@@ -130,7 +130,7 @@ def test_a_table_of_another_application_is_refused_by_name() -> None:
         here.stream(TOTALS).join(other.global_table(TOTALS_OUT, name="known"), max, on=str)
 
 
-def test_a_timer_can_not_pass_on_a_value_without_a_key() -> None:
+def test_a_timer_cannot_forward_a_value_without_a_key() -> None:
     class Clock:
         def __init__(self, context: ValuesContext[int]) -> None:
             context.every(MINUTE, lambda: context.forward(1))
@@ -145,18 +145,18 @@ def test_a_timer_can_not_pass_on_a_value_without_a_key() -> None:
         driver.advance(MINUTE)
 
 
-def test_only_windows_have_final_results() -> None:
+def test_only_windowed_tables_can_emit_final_results() -> None:
     counts = App("counts").stream(TOTALS).group_by_key().count("counts")
     with pytest.raises(TopologyError, match="needs a time_limit"):
         counts.suppress("final")
 
 
-def test_windows_of_joins_have_no_negative_length() -> None:
+def test_join_windows_cannot_have_a_negative_length() -> None:
     with pytest.raises(ValueError, match="before and after have a negative sum"):
         JoinWindows(before=-2 * MINUTE, after=MINUTE)
 
 
-def test_asynchronous_calls_keep_the_order_of_the_records() -> None:
+def test_asynchronous_calls_preserve_record_order() -> None:
     """The first call takes longest, and the second one is for another key."""
     events: list[str] = []
 
@@ -192,7 +192,7 @@ def test_finished_calls_leave_no_timers() -> None:
     assert timer_counts[0] == timer_counts[1]
 
 
-def test_a_record_whose_asynchronous_call_fails_goes_to_the_dead_letters() -> None:
+def test_a_record_whose_asynchronous_call_fails_is_dead_lettered() -> None:
     async def invert(number: int) -> int:
         return 100 // number
 
@@ -216,7 +216,7 @@ def test_a_group_only_subtracts_values_that_it_has_counted() -> None:
     assert {ward: count for ward, count in driver.query(patients).items() if count} == {"WEST": 1}
 
 
-def test_final_results_have_no_earlier_value() -> None:
+def test_final_results_carry_no_old_value() -> None:
     """Grouping them only calls the function with values that a window had."""
     app, seen = App("silence"), list[int]()
     counts = app.stream(TOTALS).group_by_key().windowed_by(TimeWindows(MINUTE)).count("counts")
@@ -232,7 +232,7 @@ def test_final_results_have_no_earlier_value() -> None:
     assert seen == [2]
 
 
-def test_a_result_that_was_held_back_has_the_headers_of_its_record() -> None:
+def test_a_suppressed_result_keeps_its_record_headers() -> None:
     app = App("slow")
     app.table(TOTALS).suppress("latest", time_limit=MINUTE).to(TOTALS_OUT)
     driver = TopologyTestDriver(app)
@@ -242,7 +242,7 @@ def test_a_result_that_was_held_back_has_the_headers_of_its_record() -> None:
     assert (record.key, record.headers) == ("ana", (("device", b"A"),))
 
 
-def test_changes_are_passed_on_by_the_clock_when_a_stream_falls_silent() -> None:
+def test_changes_are_emitted_on_wall_clock_time_when_a_stream_goes_idle() -> None:
     app = App("silence")
     latest = app.table(TOTALS).suppress("latest", time_limit=MINUTE, idle=MINUTE / 2)
     latest.to(TOTALS_OUT)
@@ -254,7 +254,7 @@ def test_changes_are_passed_on_by_the_clock_when_a_stream_falls_silent() -> None
         assert driver.read(TOTALS_OUT) == passed_on
 
 
-def test_windows_end_by_the_clock_when_a_stream_falls_silent() -> None:
+def test_windows_close_on_wall_clock_time_when_a_stream_goes_idle() -> None:
     app = App("silence")
     minutes = app.stream(TOTALS).group_by_key().windowed_by(TimeWindows(timedelta(minutes=1)))
     counts = minutes.count("counts").suppress("final", idle=timedelta(seconds=30))
@@ -271,7 +271,7 @@ def test_windows_end_by_the_clock_when_a_stream_falls_silent() -> None:
     assert driver.read(TOTALS_OUT) == [("ana", 1)]
 
 
-def test_each_stream_of_a_cogroup_can_have_new_keys() -> None:
+def test_each_stream_in_a_cogroup_can_be_rekeyed() -> None:
     def count_word(total: int, _: str) -> int:
         return total + 1
 

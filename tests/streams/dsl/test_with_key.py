@@ -1,4 +1,4 @@
-"""After `with_key()`, each function of the next step gets the key as its first argument."""
+"""Tests that after `with_key()`, each function in the next step receives the key as its first argument."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -57,7 +57,7 @@ STREAM_STEPS: dict[str, tuple[Callable[[Stream[str, str, str]], Any], list[Any]]
 
 
 @pytest.mark.parametrize("step", STREAM_STEPS)
-def test_the_functions_of_a_stream_get_the_key(step: str) -> None:
+def test_stream_functions_receive_the_key(step: str) -> None:
     app, (add_step, expected) = App("app"), STREAM_STEPS[step]
     assert results(app, add_step(app.stream(LEFT).with_key()), "left k x", "left l y") == expected
 
@@ -71,13 +71,13 @@ TABLE_STEPS: dict[str, tuple[Callable[[Table[str, str, str]], Any], list[Any]]] 
 
 
 @pytest.mark.parametrize("step", TABLE_STEPS)
-def test_the_functions_of_a_table_get_the_key(step: str) -> None:
+def test_table_functions_receive_the_key(step: str) -> None:
     app, (add_step, expected) = App("app"), TABLE_STEPS[step]
     last = add_step(app.table(LEFT).with_key())
     assert results(app, last, "left k x", "left l y", "left k z") == expected
 
 
-def test_values_that_are_computed_for_a_join_get_the_key() -> None:
+def test_functions_that_compute_values_for_a_join_receive_the_key() -> None:
     app = App("app")
     joined = app.stream(LEFT).join(app.table(RIGHT).with_key().map_values(concatenate), concatenate)
     assert results(app, joined, "right k r", "left k x") == ["xkr"]
@@ -99,12 +99,12 @@ JOINS: dict[str, Callable[[App], Any]] = {
 
 
 @pytest.mark.parametrize("join", JOINS)
-def test_the_functions_of_a_join_get_the_key(join: str) -> None:
+def test_join_functions_receive_the_key(join: str) -> None:
     app = App("app")
     assert results(app, JOINS[join](app), "right k r", "left k x") == ["kxr"]
 
 
-def test_a_record_whose_window_ends_without_a_match_is_joined_with_its_own_key() -> None:
+def test_an_unmatched_record_is_joined_with_its_own_key_when_its_window_closes() -> None:
     app, within = App("app"), timedelta(milliseconds=10)
     joined = (
         app.stream(LEFT).with_key().outer_join(app.stream(RIGHT), concatenate, within=within, name="join")
@@ -113,7 +113,9 @@ def test_a_record_whose_window_ends_without_a_match_is_joined_with_its_own_key()
 
 
 @pytest.mark.parametrize("windows", [None, TimeWindows(SECOND), SlidingWindows(SECOND)])
-def test_an_aggregator_gets_the_key_without_its_window(windows: TimeWindows | SlidingWindows | None) -> None:
+def test_an_aggregator_receives_the_key_without_its_window(
+    windows: TimeWindows | SlidingWindows | None,
+) -> None:
     app = App("app")
     grouped = app.stream(LEFT).group_by_key()
     keyed = grouped.with_key() if windows is None else grouped.windowed_by(windows).with_key()
@@ -121,20 +123,20 @@ def test_an_aggregator_gets_the_key_without_its_window(windows: TimeWindows | Sl
     assert results(app, totals, "left k x", "left l y", "left k z")[-1] == "kxkz"
 
 
-def test_a_reducer_gets_the_key() -> None:
+def test_a_reducer_receives_the_key() -> None:
     app = App("app")
     totals = app.stream(LEFT).group_by_key().with_key().reduce("totals", concatenate)
     assert results(app, totals, "left k x", "left k y") == ["x", "kxy"]
 
 
-def test_both_functions_of_sessions_get_the_key() -> None:
+def test_both_session_functions_receive_the_key() -> None:
     app = App("app")
     sessions = app.stream(LEFT).group_by_key().windowed_by(SessionWindows(SECOND))
     totals = sessions.with_key().aggregate("totals", str, concatenate, lambda key, a, b: f"({key}{a}{b})")
     assert results(app, totals, "left k x", "left k y") == ["k-x", "k(kk-x)y"]
 
 
-def test_each_function_of_a_cogroup_gets_the_key_only_if_it_was_asked_for() -> None:
+def test_each_cogroup_function_receives_the_key_only_if_requested() -> None:
     app = App("app")
     left, right = app.stream(LEFT).group_by_key(), app.stream(RIGHT).group_by_key()
     first = left.cogroup(concatenate)
@@ -143,26 +145,26 @@ def test_each_function_of_a_cogroup_gets_the_key_only_if_it_was_asked_for() -> N
     assert results(app, totals, "left k x", "right k y", "left k z") == ["-x", "k(k-x)y", "(kk(k-x)y)z"]
 
 
-def test_both_functions_of_a_grouped_table_get_the_key_of_the_group() -> None:
+def test_the_adder_and_subtractor_receive_the_group_key() -> None:
     app = App("app")
     keyed = app.table(LEFT).group_by(lambda _: "g", key=str).with_key()
     totals = keyed.aggregate("totals", str, lambda k, t, v: f"{t}+{k}{v}", lambda k, t, v: f"{t}-{k}{v}")
     assert results(app, totals, "left k x", "left k y") == ["+gx", "+gx-gx+gy"]
 
 
-def test_only_the_next_step_gets_the_key() -> None:
+def test_only_the_next_step_receives_the_key() -> None:
     app = App("app")
     stream = app.stream(LEFT)
     longer = stream.with_key().map_values(concatenate).map_values(len)
     assert results(app, longer.merge(stream.map_values(len)), "left k x") == [2, 1]
 
 
-def test_a_function_that_wants_the_key_is_refused_with_a_hint() -> None:
+def test_a_function_that_expects_the_key_is_rejected_with_a_hint() -> None:
     with pytest.raises(TypeError, match=r"`lambda value: …`\. To get the key too, call `with_key\(\)`"):
         App("app").stream(LEFT).filter(is_k)  # type: ignore[arg-type]
 
 
-def test_a_function_that_does_not_take_the_key_is_refused_after_with_key() -> None:
+def test_a_function_that_does_not_take_the_key_is_rejected_after_with_key() -> None:
     keyed: Any = App("app").stream(LEFT).group_by_key().with_key()
     with pytest.raises(TypeError, match="`lambda key, total, value: …`"):
         keyed.reduce("totals", lambda total, value: total + value)

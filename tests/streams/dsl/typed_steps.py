@@ -1,6 +1,6 @@
-"""Type checkers know the parameters of lambdas in steps. mypy checks this file, and no test runs it.
+"""Checks that type checkers infer lambda parameter types in steps. mypy checks this file; no test runs it.
 
-`assert_type` fails for `Any`, and strict mode reports each `ignore` of a mistake that is not found.
+`assert_type` fails for `Any`, and strict mode reports any `ignore` whose expected error isn't detected.
 """
 
 from datetime import timedelta

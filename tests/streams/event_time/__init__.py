@@ -1,1 +1,1 @@
-"""Windows, joins and timers after a repartition."""
+"""Tests for windows, joins and timers after a repartition."""

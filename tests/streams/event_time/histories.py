@@ -1,6 +1,6 @@
 """Runs an application with a random backlog and random faults, and compares it with the test driver.
 
-The driver gets all records in the order of their timestamps.
+The driver receives all records in timestamp order.
 """
 
 import asyncio

@@ -1,4 +1,5 @@
-"""What a task does after a repartition if records are late, wait, or come from another version."""
+"""Tests for how a task after a repartition handles records that are late, blocked, or written by another
+version."""
 
 import asyncio
 import logging
@@ -75,7 +76,7 @@ def test_a_record_that_is_written_after_its_window_has_closed_is_late(late: Any,
 
 
 @pytest.mark.integration
-def test_a_timestamp_in_the_future_holds_its_lane_until_the_others_are_at_their_end() -> None:
+def test_a_future_timestamp_blocks_its_lane_until_the_other_lanes_are_drained() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, partitions=2)
         await write(node, (0, 999), (0, 1), (1, 2), (1, 3))
@@ -92,7 +93,7 @@ def refuse_minute_2(minute: int) -> int:
 
 
 @pytest.mark.integration
-def test_a_held_task_is_waiting_and_names_the_record_that_only_its_writer_lists() -> None:
+def test_a_blocked_task_names_the_waiting_record_but_only_its_writer_lists_it() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, partitions=2)
         app = counting(refuse_minute_2, stall_timeout_ms=5_000)
@@ -111,7 +112,7 @@ def test_a_held_task_is_waiting_and_names_the_record_that_only_its_writer_lists(
 
 @pytest.mark.integration
 @pytest.mark.parametrize("idle", [None, MINUTE / 60])
-def test_a_task_that_is_held_for_long_polls_as_rarely_as_an_idle_one(idle: timedelta | None) -> None:
+def test_a_long_blocked_task_polls_as_rarely_as_an_idle_one(idle: timedelta | None) -> None:
     app = App("ward", bootstrap_servers=SERVERS, state_store="memory")
     doses = app.stream(DOSES).map_values(refuse_minute_2).group_by(ward_of)
     doses.windowed_by(TimeWindows(MINUTE), emit="close", idle=idle).count("counts")
@@ -131,7 +132,9 @@ def test_a_task_that_is_held_for_long_polls_as_rarely_as_an_idle_one(idle: timed
 
 
 @pytest.mark.integration
-def test_without_idling_no_task_waits_and_the_start_warns(caplog: pytest.LogCaptureFixture) -> None:
+def test_with_idling_disabled_no_task_waits_and_startup_logs_a_warning(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, partitions=2)
         await write(node, (0, 2), (1, 3))
@@ -164,7 +167,7 @@ async def start_with_a_quiet_task(node: SimulatedNode, app: App) -> SimProcess:
 
 
 @pytest.mark.integration
-def test_only_the_steps_behind_a_held_back_result_wait_and_they_name_its_task() -> None:
+def test_only_steps_downstream_of_a_held_back_result_wait_and_they_name_its_task() -> None:
     async def check(node: SimulatedNode) -> None:
         process = await start_with_a_quiet_task(node, totalling(idle=MINUTE))
         assert (await seen(node), await counted(node)) == ([1, 2, 3], 0)
@@ -174,7 +177,7 @@ def test_only_the_steps_behind_a_held_back_result_wait_and_they_name_its_task() 
 
 
 @pytest.mark.integration
-def test_a_quiet_task_becomes_idle_although_the_task_that_waits_for_it_may_write_its_input() -> None:
+def test_a_quiet_task_goes_idle_even_if_the_task_waiting_for_it_may_write_its_input() -> None:
     async def check(node: SimulatedNode) -> None:
         await start_with_a_quiet_task(
             node, totalling(idle=MINUTE / 30, output=lambda _window, _total: COUNTS)
@@ -186,7 +189,7 @@ def test_a_quiet_task_becomes_idle_although_the_task_that_waits_for_it_may_write
 
 
 @pytest.mark.integration
-def test_no_task_waits_for_a_result_after_a_new_version_has_removed_its_idle() -> None:
+def test_no_task_waits_for_a_result_once_a_new_version_removes_the_idle_setting() -> None:
     async def check(node: SimulatedNode) -> None:
         await (await start_with_a_quiet_task(node, totalling(idle=MINUTE))).stop()
         await node.start(totalling(idle=None))
@@ -197,7 +200,7 @@ def test_no_task_waits_for_a_result_after_a_new_version_has_removed_its_idle() -
 
 @pytest.mark.integration
 @pytest.mark.parametrize("suppresses", [False, True])
-def test_idle_closes_no_window_for_which_an_earlier_step_holds_back_a_result(suppresses: bool) -> None:
+def test_idle_does_not_close_a_window_while_an_earlier_step_holds_back_its_result(suppresses: bool) -> None:
     app = App("ward", bootstrap_servers=SERVERS, state_store="memory")
     windows, idle = TimeWindows(MINUTE / 3), MINUTE / 30
     counts = app.stream(DOSES).group_by_key().windowed_by(windows, emit="close", idle=idle).count("own")
@@ -218,7 +221,7 @@ def test_idle_closes_no_window_for_which_an_earlier_step_holds_back_a_result(sup
     with_a_node(check, KEPT)
 
 
-def test_in_the_test_driver_idle_waits_for_a_held_back_result_too() -> None:
+def test_idle_also_waits_for_a_held_back_result_in_the_test_driver() -> None:
     app = App("ward")
     halves = app.stream(DOSES).group_by_key().windowed_by(TimeWindows(MINUTE / 2), emit="close", idle=MINUTE)
     everywhere = halves.count("halves").to_stream().group_by(lambda _: "all", key=str)
@@ -231,7 +234,7 @@ def test_in_the_test_driver_idle_waits_for_a_held_back_result_too() -> None:
     assert [total for _, total in driver.read(COUNTS)] == [2]
 
 
-def test_a_positive_idle_time_is_refused() -> None:
+def test_a_positive_idle_time_is_rejected() -> None:
     with pytest.raises(ValueError, match="must be 0 or -1"):
         App("ward", max_task_idle_ms=100)
 
@@ -257,7 +260,7 @@ async def commit(node: SimulatedNode, offset: int, lanes: list[int]) -> None:
 
 
 @pytest.mark.integration
-def test_records_without_a_writer_go_first_in_the_order_of_their_offsets() -> None:
+def test_records_without_a_writer_are_processed_first_in_offset_order() -> None:
     async def check(node: SimulatedNode) -> None:
         await prepare_repartition(node, (None, 9), (None, 8), (0, 7), (1, 6))
         await node.start(counting())
@@ -268,7 +271,7 @@ def test_records_without_a_writer_go_first_in_the_order_of_their_offsets() -> No
 
 @pytest.mark.integration
 @pytest.mark.parametrize("settings", [{}, {"max_task_idle_ms": -1}], ids=["fewer writers", "not ordered"])
-def test_a_new_version_does_not_process_again_what_a_lane_was_ahead(settings: Any) -> None:
+def test_a_new_version_does_not_reprocess_records_from_a_lane_that_was_ahead(settings: Any) -> None:
     async def check(node: SimulatedNode) -> None:
         await prepare_repartition(node, (2, 3), (0, 1), (2, 4), (0, 2), (0, 5), partitions=1)
         await commit(node, 0, [5, 4, 5, 0])
@@ -281,7 +284,7 @@ def test_a_new_version_does_not_process_again_what_a_lane_was_ahead(settings: An
 
 
 @pytest.mark.integration
-def test_the_lanes_do_not_apply_after_a_tool_has_moved_the_offset() -> None:
+def test_lanes_are_ignored_after_a_tool_resets_the_offset() -> None:
     async def check(node: SimulatedNode) -> None:
         await prepare_repartition(node, (0, 1), (1, 2), (0, 3))
         await commit(node, 0, [3, 3, 1])
@@ -291,14 +294,14 @@ def test_the_lanes_do_not_apply_after_a_tool_has_moved_the_offset() -> None:
     with_a_node(check, KEPT)
 
 
-def test_the_lanes_of_the_most_writers_fit_into_the_metadata_of_a_commit() -> None:
+def test_lanes_for_the_maximum_number_of_writers_fit_in_the_commit_metadata() -> None:
     offsets = [10**12 + 7**number % 10**9 for number in range(1 + WRITERS_MAX)]
     text, is_complete = OffsetMetadata({"counts": "x" * 100}, lanes={"a" * 249: offsets}).encode()
     assert (len(text) <= 4096, is_complete) == (True, True)
 
 
 @pytest.mark.integration
-def test_too_many_writers_are_refused_at_the_start(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_too_many_writers_are_rejected_at_startup(monkeypatch: pytest.MonkeyPatch) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, partitions=3)
         with pytest.raises(TopologyError, match=r"written by 3 tasks.* at most 2"):
@@ -309,7 +312,7 @@ def test_too_many_writers_are_refused_at_the_start(monkeypatch: pytest.MonkeyPat
 
 
 @pytest.mark.integration
-def test_a_dead_letter_that_is_replayed_after_its_window_has_closed_is_a_late_record() -> None:
+def test_a_dead_letter_replayed_after_its_window_closes_is_treated_as_late() -> None:
     errors = [LookupError()]
 
     def fail_once(minute: int) -> int:
@@ -346,13 +349,13 @@ def _join_with_its_own_repartition(app: App) -> None:
 
 
 @pytest.mark.parametrize("add_steps", [_plain_count, _foreign_key_join, _join_with_its_own_repartition])
-def test_loops_and_aggregations_without_windows_are_not_ordered(add_steps: Callable[[App], None]) -> None:
+def test_loops_and_unwindowed_aggregations_are_not_ordered(add_steps: Callable[[App], None]) -> None:
     app = App("ward")
     add_steps(app)
     assert (bool(app.topology.repartition_topics), ordered_topics(app.topology)) == (True, {})
 
 
-def test_the_test_driver_shows_no_header() -> None:
+def test_the_test_driver_does_not_expose_internal_headers() -> None:
     driver = TopologyTestDriver(counting())
     driver.send(DOSES, 1, key="ana")
     assert [record.headers for topic in (REPARTITION, SEEN) for record in driver.read_records(topic)] == [
@@ -362,7 +365,7 @@ def test_the_test_driver_shows_no_header() -> None:
 
 
 @pytest.mark.integration
-def test_each_record_of_a_backlog_is_counted(bootstrap: str) -> None:
+def test_every_record_in_a_backlog_is_counted(bootstrap: str) -> None:
     name = f"ward-{uuid4().hex}"
     doses = Topic(name, key=str, value=int)
     app = App(name, bootstrap_servers=bootstrap)

@@ -1,4 +1,5 @@
-"""With default settings, the pulses of healthy monitors are counted once and soon, whatever else happens."""
+"""Tests that with default settings, pulses from healthy monitors are counted once and promptly, whatever else
+happens."""
 
 import asyncio
 from collections import Counter
@@ -141,5 +142,5 @@ class Episodes:
 
 
 @pytest.mark.parametrize("seed", blocks(12, quick=4))
-def test_healthy_keys_are_counted_once_and_soon(seed: int) -> None:
+def test_healthy_keys_are_counted_once_and_promptly(seed: int) -> None:
     with_a_node(lambda node: Episodes(seed, node).run(), SHORT_EXPIRY, seed)

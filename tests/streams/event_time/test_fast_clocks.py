@@ -1,4 +1,5 @@
-"""A clock that is fast makes other records late. The application says so, and both remedies work."""
+"""Tests that an application reports a fast clock that makes other records late, and that both remedies
+work."""
 
 from datetime import timedelta
 from typing import Any
@@ -24,7 +25,7 @@ def counting(timestamp: Any = None, **settings: Any) -> App:
     return app
 
 
-def test_the_dead_letter_names_the_record_from_the_future_and_the_remedy() -> None:
+def test_the_dead_letter_names_the_future_dated_record_and_the_remedy() -> None:
     driver = TopologyTestDriver(counting(dead_letter_topic="failed", retry_delays_ms=[]))
     for timestamp_ms in (0, FAST_MS, 0):
         driver.send(PULSES, timestamp_ms, key="ana", timestamp_ms=timestamp_ms)

@@ -1,4 +1,4 @@
-"""Backlogs, outages and restarts do not change the results after a repartition."""
+"""Tests that backlogs, outages and restarts don't change the results after a repartition."""
 
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -23,17 +23,19 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.mark.parametrize("seed", blocks(5 * len(TOPOLOGIES), quick=len(TOPOLOGIES) // 2))
-def test_the_results_are_those_of_the_records_in_the_order_of_their_timestamps(seed: int) -> None:
+def test_results_match_processing_in_timestamp_order(seed: int) -> None:
     run(History(seed))
 
 
 @pytest.mark.parametrize("seed", blocks(5 * len(IDLE_TOPOLOGIES), quick=len(IDLE_TOPOLOGIES)))
-def test_a_result_that_waits_for_idle_is_not_late_for_the_next_window(seed: int) -> None:
+def test_a_result_held_until_idle_is_not_late_for_the_next_window(seed: int) -> None:
     run(History(seed, IDLE_TOPOLOGIES))
 
 
 @pytest.mark.slow
-def test_the_histories_notice_if_idle_time_passes_a_held_back_result(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_random_histories_catch_idle_time_overtaking_a_held_back_result(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(idle_checks, "CaughtUp", lambda wall_ms, _: CaughtUp(wall_ms, TIME_MAX))
     with pytest.raises(Violation, match=SAME_RESULTS):
         run(History(2, IDLE_TOPOLOGIES))
@@ -98,7 +100,7 @@ _FIRST_SEEDS: dict[Callable[[pytest.MonkeyPatch], None], int] = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("plant", _FIRST_SEEDS)
-def test_the_histories_find_a_planted_bug(
+def test_random_histories_catch_a_planted_bug(
     plant: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def run_seeds() -> None:

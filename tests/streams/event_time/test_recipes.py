@@ -1,4 +1,4 @@
-"""Each limit that docs/streams/event-time.md names exists, and its recipes work."""
+"""Tests that each limitation described in docs/streams/event-time.md exists, and that its recipes work."""
 
 import asyncio
 from datetime import timedelta
@@ -20,7 +20,7 @@ async def service(pulse: int) -> int:
 
 
 @pytest.mark.parametrize(("recipe", "counted"), [(None, 11), ("stop", 20), ("step", 20)])
-def test_the_backlog_of_an_earlier_service_is_counted_only_with_a_recipe(
+def test_an_upstream_service_backlog_is_counted_only_if_a_recipe_is_applied(
     recipe: str | None, counted: int
 ) -> None:
     async def catch_up(node: SimulatedNode, topic: Topic[str, int]) -> None:
@@ -56,7 +56,7 @@ def test_the_backlog_of_an_earlier_service_is_counted_only_with_a_recipe(
         ({"history": timedelta(days=1)}, []),
     ],
 )
-def test_with_a_recipe_a_record_that_is_older_than_its_row_has_the_same_result_in_a_backlog(
+def test_with_a_recipe_a_record_older_than_its_row_joins_the_same_live_and_in_a_backlog(
     recipe: dict[str, Any], joined: list[str]
 ) -> None:
     async def admit(node: SimulatedNode, key: str) -> None:
@@ -76,7 +76,7 @@ def test_with_a_recipe_a_record_that_is_older_than_its_row_has_the_same_result_i
 
 
 @pytest.mark.parametrize("has_repartition", [False, True])
-def test_a_repartition_frees_a_branch_from_a_join_that_waits(*, has_repartition: bool) -> None:
+def test_a_repartition_decouples_a_branch_from_a_blocked_join(*, has_repartition: bool) -> None:
     def look_up(_: int) -> str:
         raise ConnectionRefusedError
 
@@ -95,7 +95,7 @@ def test_a_repartition_frees_a_branch_from_a_join_that_waits(*, has_repartition:
     with_a_node(check)
 
 
-def test_without_further_records_an_alarm_appears_within_two_idle_times_after_the_grace() -> None:
+def test_an_alarm_fires_within_two_idle_periods_after_the_grace_if_no_records_arrive() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         app = App("ward", bootstrap_servers=SERVERS)

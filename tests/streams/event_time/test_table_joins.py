@@ -1,4 +1,4 @@
-"""A join with a table loses no record silently."""
+"""Tests that a table join never loses a record silently."""
 
 import asyncio
 
@@ -13,13 +13,13 @@ from tests.streams.simulated_ward import RESULTS, SimulatedWard, simulate
 ORDERS, BEDS, WARDS = (Topic(name, key=str, value=int) for name in ("orders", "beds", "wards"))
 
 
-def test_in_a_chain_of_joins_each_table_wins_the_tie_with_its_stream() -> None:
+def test_each_table_wins_a_timestamp_tie_with_its_stream_in_chained_joins() -> None:
     app = App("ward")
     app.stream(ORDERS).join(app.stream(BEDS).join(app.table(WARDS), max, value=int).to_table("places"), max)
     assert tables_first(app.topology, ["orders", "beds", "wards"]) == ["wards", "beds", "orders"]
 
 
-def test_inputs_that_are_each_others_table_keep_their_order() -> None:
+def test_inputs_that_serve_as_tables_for_each_other_keep_their_order() -> None:
     app = App("ward")
     app.stream(ORDERS).join(app.stream(BEDS).to_table("last-beds"), max)
     app.stream(BEDS).join(app.stream(ORDERS).to_table("last-orders"), max)
@@ -28,7 +28,7 @@ def test_inputs_that_are_each_others_table_keep_their_order() -> None:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_global", [False, True])
-def test_a_record_whose_row_is_deleted_at_its_time_is_dropped_with_a_warning_but_no_alert(
+def test_a_record_whose_row_is_deleted_at_the_same_timestamp_warns_but_does_not_alert(
     caplog: pytest.LogCaptureFixture, *, is_global: bool
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -50,7 +50,7 @@ def test_a_record_whose_row_is_deleted_at_its_time_is_dropped_with_a_warning_but
 
 
 @pytest.mark.integration
-def test_a_record_waits_for_an_earlier_row_whose_fetch_is_slower() -> None:
+def test_a_record_waits_for_an_earlier_row_that_is_fetched_more_slowly() -> None:
     async def check(ward: SimulatedWard) -> None:
         await ward.create(ORDERS, BEDS, partitions=6)
         app = ward.app()
@@ -111,7 +111,7 @@ def test_a_record_waits_up_to_a_second_for_the_commit_marker_of_a_row(open_s: fl
 
 
 @pytest.mark.integration
-def test_a_backlog_does_not_wait_for_a_lookup_at_each_poll() -> None:
+def test_a_backlog_does_not_wait_for_a_lookup_on_every_poll() -> None:
     async def check(ward: SimulatedWard) -> None:
         await ward.create(ORDERS, BEDS)
         await ward.send([(BEDS, "ana", 7, 0)])

@@ -1,4 +1,4 @@
-"""A clone of a running machine has the same id as the original. Both count each record once."""
+"""Tests that a cloned machine with the same id as the original doesn't cause records to be counted twice."""
 
 import asyncio
 
@@ -12,7 +12,7 @@ _RECORDS = 60
 
 
 @pytest.mark.integration
-def test_counts_are_exact_and_one_process_takes_another_id(caplog: pytest.LogCaptureFixture) -> None:
+def test_counts_stay_exact_and_one_process_switches_to_a_new_id(caplog: pytest.LogCaptureFixture) -> None:
     async def check(node: SimulatedNode) -> None:
         node.world.network.mean_latency_s = 0.005  # a commit of one can then overtake the start of the other
         app = App("ward", bootstrap_servers=SERVERS)

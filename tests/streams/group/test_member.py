@@ -1,4 +1,4 @@
-"""A member of an application's group follows the coordinator."""
+"""Tests for how a member of an application's group follows the coordinator."""
 
 import pytest
 
@@ -36,7 +36,7 @@ def respond(member: StreamsMember, *tasks: TaskId, epoch: int = 1) -> None:
     assert member.handle_response(member.owned, response)
 
 
-def test_only_the_first_heartbeat_has_the_topology() -> None:
+def test_only_the_first_heartbeat_includes_the_topology() -> None:
     member = StreamsMember(
         MemberDescription("words", "me", "here", Topology(), TopologyDescription(), 60_000)
     )
@@ -53,7 +53,7 @@ def test_a_member_confirms_when_it_has_stopped_a_task() -> None:
     assert member.heartbeat().active_tasks == write_tasks([FIRST])
 
 
-def test_a_fenced_member_stops_all_tasks_and_joins_again() -> None:
+def test_a_fenced_member_stops_all_tasks_and_rejoins() -> None:
     member = joined(FIRST)
     fenced = StreamsGroupHeartbeatResponse(error_code=ErrorCode.FENCED_MEMBER_EPOCH)
     assert member.handle_response(member.owned, fenced)
@@ -84,7 +84,7 @@ def test_heartbeats_stay_frequent_while_a_member_has_a_standby_task() -> None:
     assert member.interval_ms == 250
 
 
-def test_a_refused_topology_is_an_error_with_the_text_of_the_coordinator() -> None:
+def test_a_rejected_topology_raises_an_error_with_the_coordinator_message() -> None:
     member = joined()
     refused = StreamsGroupHeartbeatResponse(
         error_code=ErrorCode.STREAMS_INVALID_TOPOLOGY, error_message="There are loops."

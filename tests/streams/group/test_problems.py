@@ -1,10 +1,10 @@
-"""Problems that the coordinator finds are printed with what to do."""
+"""Tests that problems found by the coordinator are printed with advice on how to fix them."""
 
 from ottla.streams.group.problems import Problem, ProblemCode
 from ottla.streams.topology.reset_advice import RESET_WARNING
 
 
-def test_advice_is_a_sentence_of_its_own() -> None:
+def test_advice_is_appended_as_a_separate_sentence() -> None:
     missing = Problem(ProblemCode.MISSING_SOURCE_TOPICS, "Source topics lines are missing.")
     assert missing.text("ottla topics") == (
         "Source topics lines are missing. Create them first, for example with ottla topics --create."

@@ -1,4 +1,5 @@
-"""An orchestrator stops an old process only when a new one is ready. So a new one must not wait unready."""
+"""Tests for rolling upgrades. An orchestrator stops an old process only once a new one is ready, so a new
+process must not stay unready while it waits."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -72,7 +73,7 @@ UNFIT_STEPS: dict[str, Callable[[App], object]] = {
 
 
 @pytest.mark.parametrize("reason", UNFIT_STEPS)
-def test_a_version_that_does_not_fit_its_topics_exits_before_it_is_ready(reason: str) -> None:
+def test_a_version_incompatible_with_its_topics_exits_before_it_is_ready(reason: str) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name, partitions=2)
         await node.create(BEDS.name, "ward-col_liding-changelog")
@@ -111,7 +112,7 @@ async def allow_only(operation: Operation, topic: str, principal: str = "User:AN
 
 
 @pytest.mark.parametrize(("operation", "topic"), [("READ", BEDS.name), ("WRITE", OUT.name)])
-def test_a_new_version_without_a_permission_exits_before_it_is_ready(operation: str, topic: str) -> None:
+def test_a_new_version_missing_a_permission_exits_before_it_is_ready(operation: str, topic: str) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name, BEDS.name, OUT.name)
         await node.start(counting("counts"))
@@ -126,7 +127,7 @@ def test_a_new_version_without_a_permission_exits_before_it_is_ready(operation: 
 
 
 @pytest.mark.parametrize("topic", [BEDS.name, "failed"])
-def test_a_version_that_can_join_the_old_one_checks_its_outputs_and_dead_letters(topic: str) -> None:
+def test_a_compatible_version_still_checks_its_output_and_dead_letter_topics(topic: str) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name, topic)
         await allow_only(Operation.READ, topic)
@@ -140,7 +141,7 @@ def test_a_version_that_can_join_the_old_one_checks_its_outputs_and_dead_letters
 
 
 @pytest.mark.parametrize("topic", ["hidden", "invalid name"])
-def test_a_new_version_is_not_ready_with_an_output_that_brokers_would_refuse_to_create(topic: str) -> None:
+def test_a_new_version_is_not_ready_if_brokers_would_refuse_to_create_its_output(topic: str) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await allow_only(Operation.WRITE, "hidden", "User:another")
@@ -153,7 +154,7 @@ def test_a_new_version_is_not_ready_with_an_output_that_brokers_would_refuse_to_
 
 
 @pytest.mark.parametrize("new_stores", [["counts"], ["counts", "more"]])
-def test_a_version_whose_table_has_grown_exits_before_it_is_ready(new_stores: list[str]) -> None:
+def test_a_version_whose_table_gained_partitions_exits_before_it_is_ready(new_stores: list[str]) -> None:
     def with_table(app: App) -> App:
         app.stream(PULSES).merge(app.table(BEDS, name="beds").to_stream())
         return app

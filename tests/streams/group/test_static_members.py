@@ -1,4 +1,5 @@
-"""A process with a `group_instance_id` gets its tasks back after a restart, without a rebalance (KIP-345)."""
+"""Tests that a process with a `group_instance_id` regains its tasks after a restart without a rebalance
+(KIP-345)."""
 
 import asyncio
 import signal
@@ -83,7 +84,7 @@ def test_a_restarted_static_member_continues_without_a_rebalance(
     run(work)
 
 
-def test_a_second_process_with_the_same_name_waits_for_the_first(
+def test_a_second_process_with_the_same_instance_id_waits_for_the_first(
     bootstrap: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def work() -> None:

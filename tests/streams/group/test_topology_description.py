@@ -1,4 +1,4 @@
-"""`kafka-streams-groups.sh --describe --topology` shows the steps of an application (KIP-1331)."""
+"""Tests that `kafka-streams-groups.sh --describe --topology` shows an application's steps (KIP-1331)."""
 
 import asyncio
 import re
@@ -39,7 +39,7 @@ def test_the_tool_shows_each_step_with_its_topics_and_stores(name: str) -> None:
     assert names(shown(app)) == names(app.topology.describe())
 
 
-def test_an_application_sends_its_steps_when_it_starts(bootstrap: str) -> None:
+def test_an_application_sends_its_topology_description_at_startup(bootstrap: str) -> None:
     async def work() -> None:
         id_ = f"copy-{uuid4().hex}"
         lines, copies = Topic(f"{id_}-lines", value=str), Topic(f"{id_}-copies", value=str)

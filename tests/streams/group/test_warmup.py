@@ -1,4 +1,4 @@
-"""A process that joins restores state before it gets the tasks."""
+"""Tests that a joining process restores state before it is assigned the tasks."""
 
 from uuid import uuid4
 
@@ -19,7 +19,7 @@ _TASK = TaskId(0, 0)
 
 
 @pytest.mark.parametrize("source", ["changelog", "input"])
-def test_a_task_moves_with_its_state_restored(
+def test_a_task_moves_only_after_its_state_is_restored(
     ottla_servers: str, caplog: pytest.LogCaptureFixture, source: str
 ) -> None:
     caplog.set_level("INFO", "ottla.streams")

@@ -1,4 +1,4 @@
-"""A processor knows where its record is, sets headers, cancels timers and reads tables."""
+"""Tests that a processor can access record metadata, set headers, cancel timers and read tables."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -50,7 +50,7 @@ class Locate:
             self.timer.cancel()
 
 
-def test_a_record_has_a_topic_and_an_offset_and_a_timer_has_none() -> None:
+def test_the_context_has_a_topic_and_offset_for_records_but_not_for_timers() -> None:
     app = App("app")
     app.stream(PULSES, BEDS).process(Locate).to(RESULTS)
     driver = TopologyTestDriver(app)
@@ -61,7 +61,7 @@ def test_a_record_has_a_topic_and_an_offset_and_a_timer_has_none() -> None:
     assert places == ["pulses 0 0", "beds 0 0", "pulses 0 1", "None 0 None"]
 
 
-def test_a_mock_context_has_the_place_that_the_test_sets() -> None:
+def test_a_mock_context_reports_the_record_metadata_set_by_the_test() -> None:
     context = MockContext[str, str]()
     context.set_record(topic="pulses", partition=3, offset=7)
     Locate(context).process("ana", 1)
@@ -79,7 +79,7 @@ def test_a_cancelled_timer_is_not_called_again() -> None:
     assert [key for key, _ in driver.read(RESULTS)] == ["timer", "ana"]
 
 
-def test_a_timer_can_cancel_itself_and_others_continue() -> None:
+def test_a_timer_can_cancel_itself_without_affecting_other_timers() -> None:
     context, calls = MockContext[str, str](), list[str]()
 
     def call_once() -> None:
@@ -109,7 +109,7 @@ class Remind:
 
 
 @pytest.mark.parametrize("restarts", [False, True])
-def test_a_timer_that_a_record_creates_does_not_depend_on_earlier_restarts(restarts: bool) -> None:
+def test_a_timer_created_by_a_record_does_not_depend_on_earlier_restarts(restarts: bool) -> None:
     app = App("ward", bootstrap_servers=SERVERS)
     app.stream(PULSES).process(Remind).to(RESULTS)
 
@@ -128,7 +128,7 @@ def test_a_timer_that_a_record_creates_does_not_depend_on_earlier_restarts(resta
     with_a_node(check)
 
 
-def test_a_timer_that_a_timer_creates_waits_for_the_next_interval() -> None:
+def test_a_timer_created_by_another_timer_waits_for_the_next_interval() -> None:
     def repeat(context: Context[str, str], times: int) -> None:
         def call() -> None:
             timer.cancel()
@@ -147,7 +147,7 @@ def test_a_timer_that_a_timer_creates_waits_for_the_next_interval() -> None:
     assert driver.read(RESULTS) == [("ana", "5000"), ("ana", "6000")]
 
 
-def test_cancelled_timers_do_not_pile_up() -> None:
+def test_cancelled_timers_do_not_accumulate() -> None:
     timers = Timers()
     timers.add(1, 1, print)
     for _ in range(100):
@@ -165,7 +165,7 @@ async def unchanged(value: str) -> str:
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_headers_that_a_processor_sets_belong_to_one_result(is_async: bool) -> None:
+def test_headers_set_by_a_processor_apply_to_only_one_result(is_async: bool) -> None:
     app = App("app")
     results = app.stream(PULSES).process(processor(forward_twice), key=str, value=str)
     (results.map_values_async(unchanged) if is_async else results).to(RESULTS)
@@ -174,14 +174,14 @@ def test_headers_that_a_processor_sets_belong_to_one_result(is_async: bool) -> N
     assert [list(record.headers) for record in driver.read_records(RESULTS)] == [[UNIT, WARD], [UNIT]]
 
 
-def test_mock_contexts_collect_the_headers_of_results() -> None:
+def test_mock_contexts_collect_forwarded_headers() -> None:
     context, values = MockContext[str, str](headers=[UNIT]), MockValuesContext[str](headers=[UNIT])
     forward_twice(context, "ana")
     values.forward("first", headers=[])
     assert (context.forwarded_headers, values.forwarded_headers) == ([[UNIT, WARD], [UNIT]], [[]])
 
 
-def test_a_header_that_can_not_be_written_fails_its_record_without_being_quoted() -> None:
+def test_an_unwritable_header_fails_its_record_without_leaking_into_the_error() -> None:
     headers: Any = [("name", "secret")]
     with pytest.raises(TypeError, match="pairs of a str and bytes") as raised:
         MockContext[str, str]().forward("ana", "first", headers=headers)
@@ -209,7 +209,7 @@ def test_a_processor_reads_the_current_values_of_a_table(read: Callable[[App], A
     assert driver.read(RESULTS) == [("ana", "None"), ("ana", "7")]
 
 
-def test_a_table_and_the_stream_of_its_reader_must_have_the_same_partitions() -> None:
+def test_a_table_must_be_copartitioned_with_the_stream_that_reads_it() -> None:
     app = App("app")
     pulses, beds = app.stream(PULSES), app.table(BEDS)
     pulses.process(Locate, beds)
@@ -218,7 +218,7 @@ def test_a_table_and_the_stream_of_its_reader_must_have_the_same_partitions() ->
         pulses.select_key(str).process(Locate, beds)
 
 
-def test_a_table_that_was_not_passed_to_the_step_is_refused() -> None:
+def test_a_table_that_was_not_passed_to_the_step_is_rejected() -> None:
     app = App("app")
     beds = app.table(BEDS)
     app.stream(PULSES).process(processor(lambda context, _: context.table(beds)))
@@ -226,7 +226,7 @@ def test_a_table_that_was_not_passed_to_the_step_is_refused() -> None:
         TopologyTestDriver(app).send(PULSES, 1, key="ana")
 
 
-def test_a_mock_context_has_the_tables_of_the_test() -> None:
+def test_a_mock_context_exposes_the_tables_supplied_by_the_test() -> None:
     beds = App("app").table(BEDS)
     reader = MockContext[str, str](tables={beds: {"ana": 7}}).table(beds)
     assert (reader.get("ana"), reader.get("bob")) == (7, None)

@@ -1,4 +1,4 @@
-"""Processors can store windows and sessions, and can be tested without an application."""
+"""Tests that processors can store windows and sessions, and can be tested without an application."""
 
 from datetime import timedelta
 
@@ -48,7 +48,7 @@ def test_windows_and_sessions_survive_restarts_until_their_retention_ends() -> N
         assert [count for _, count in driver.read(counts)] == [1, 1, 2, 2, 3, 3, 3, 3, 3, 3]
 
 
-def test_windows_are_fetched_by_their_start_and_sessions_by_any_of_their_times() -> None:
+def test_windows_are_fetched_by_start_time_and_sessions_by_overlap() -> None:
     context, window = MockContext[str, int](WINDOWS, SESSIONS), Windowed("a", 0, 1000)
     windows, sessions = context.store(WINDOWS), context.store(SESSIONS)
     windows[window] = sessions[window] = 7
@@ -58,7 +58,7 @@ def test_windows_are_fetched_by_their_start_and_sessions_by_any_of_their_times()
     assert dict(windows) == dict(sessions) == {}
 
 
-def test_a_window_that_does_not_fit_its_store_is_refused() -> None:
+def test_a_window_that_does_not_fit_its_store_is_rejected() -> None:
     context = MockContext[str, int](WINDOWS, SESSIONS)
     with pytest.raises(ValueError, match="does not match this store's window size"):
         context.store(WINDOWS)[Windowed("a", 0, 5)] = 1
@@ -66,7 +66,7 @@ def test_a_window_that_does_not_fit_its_store_is_refused() -> None:
         context.store(SESSIONS)[Windowed("a", 5, 0)] = 1
 
 
-def test_duplicates_stay_in_the_order_in_which_they_were_added() -> None:
+def test_duplicates_keep_their_insertion_order() -> None:
     store = DuplicateWindowStateStore("all", key=str, value=int, size=SECOND, retention=SECOND)
     duplicates, window = MockContext[str, int](store).store(store), Windowed("a", 0, 1000)
     for value in (7, 3, 7):
@@ -74,7 +74,7 @@ def test_duplicates_stay_in_the_order_in_which_they_were_added() -> None:
     assert duplicates.fetch("a", 0, 0) == duplicates.items() == [(window, 7), (window, 3), (window, 7)]
 
 
-def test_a_versioned_store_is_a_dictionary_of_its_latest_values() -> None:
+def test_a_versioned_store_acts_as_a_dictionary_of_its_latest_values() -> None:
     store = VersionedStateStore("beds", key=str, value=int, history=SECOND)
     context = MockContext[str, int](store)
     beds = context.store(store)
@@ -96,7 +96,7 @@ def test_a_mock_context_expires_keys_and_calls_timers() -> None:
     assert context.forwarded == [("keys", 1, 1000), ("keys", 0, 2000)]
 
 
-def test_a_mock_context_for_values_has_the_key_and_headers_of_the_test() -> None:
+def test_a_mock_value_context_uses_the_key_and_headers_set_by_the_test() -> None:
     context = MockValuesContext[int](headers=[("ward", b"3")])
     context.key = "a"
     context.forward(len(context.headers))

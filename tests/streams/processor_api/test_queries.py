@@ -1,4 +1,4 @@
-"""The test drivers read the stores of processors."""
+"""Tests for querying processor stores through the test drivers."""
 
 from datetime import timedelta
 from functools import partial
@@ -60,7 +60,7 @@ def after_two_pulses(store: Any, key: object) -> TopologyTestDriver:
         (SessionStateStore("sessions", key=str, value=int, retention=SECOND), WINDOW),
     ],
 )
-def test_a_query_has_the_latest_values(store: Any, key: object) -> None:
+def test_a_query_returns_the_latest_values(store: Any, key: object) -> None:
     assert dict(after_two_pulses(store, key).query(store)) == {key: 80}
 
 
@@ -68,20 +68,20 @@ def test_a_query_reads_earlier_versions() -> None:
     assert assert_type(after_two_pulses(VERSIONS, "ana").query(VERSIONS, as_of_ms=1)["ana"], int) == 70
 
 
-def test_duplicates_are_read_as_a_list_only() -> None:
+def test_duplicates_can_be_read_only_as_a_list() -> None:
     view = after_two_pulses(DUPLICATES, WINDOW).query(DUPLICATES)
     assert view.windows("ana") == [(WINDOW, 70), (WINDOW, 80)]
     with pytest.raises(ValueError, match="Use `windows`"):
         dict(view)
 
 
-def test_a_store_that_no_step_has_is_refused() -> None:
+def test_querying_a_store_that_no_step_uses_is_rejected() -> None:
     with pytest.raises(ValueError, match="has no store 'versions'"):
         after_two_pulses(LATEST, "ana").query(VERSIONS)
 
 
 @pytest.mark.slow
-def test_the_simulated_driver_reads_a_store_too() -> None:
+def test_the_simulated_driver_can_also_query_a_store() -> None:
     with SimulatedTestDriver(remembering(LATEST, "ana")) as driver:
         driver.send(PULSES, 70, key="ana")
         assert dict(driver.query(LATEST)) == {"ana": 70}

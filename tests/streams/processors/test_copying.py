@@ -1,4 +1,4 @@
-"""A copy of a value is equal, and shares nothing that can change."""
+"""Tests that a copied value equals the original and shares no mutable state with it."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -21,14 +21,14 @@ class Slotted:
 @pytest.mark.parametrize(
     "wrap", [Frozen, Slotted, lambda part: {"ana": [part]}, lambda part: (Frozen(part),)]
 )
-def test_a_copy_does_not_see_a_change_of_the_original(wrap: Any) -> None:
+def test_mutating_the_original_does_not_affect_the_copy(wrap: Any) -> None:
     pulses = [72]
     copied = copy_of(wrap(pulses))
     pulses.append(80)
     assert copied == wrap([72])
 
 
-def test_a_value_that_contains_itself_is_copied() -> None:
+def test_a_self_referential_value_can_be_copied() -> None:
     cycle: list[Any] = []
     cycle.append(cycle)
     copied = copy_of(cycle)

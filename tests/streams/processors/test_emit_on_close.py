@@ -1,4 +1,4 @@
-"""With `emit="close"`, an aggregation passes on one result for each window."""
+"""Tests that with `emit="close"`, an aggregation emits one result per window."""
 
 from datetime import timedelta
 from typing import Any
@@ -49,7 +49,7 @@ def wait(driver: TopologyTestDriver, seconds: int) -> None:
         driver.advance(SECOND)
 
 
-def test_a_window_has_one_result_when_its_grace_period_is_over() -> None:
+def test_a_window_emits_one_result_when_its_grace_period_ends() -> None:
     driver, _ = counting(TimeWindows(MINUTE, grace=SECOND))
     send(driver, 0, 60_999, 1)
     assert driver.read(COUNTS) == []
@@ -64,13 +64,13 @@ def test_a_query_sees_a_window_before_it_closes() -> None:
 
 
 @pytest.mark.parametrize("windows", [TimeWindows(SECOND), SlidingWindows(SECOND), SessionWindows(SECOND)])
-def test_a_record_that_is_much_later_closes_a_window_before_it_expires(windows: Any) -> None:
+def test_a_much_later_record_closes_a_window_before_it_expires(windows: Any) -> None:
     driver, _ = counting(windows)
     send(driver, 0, 86_400_000)
     assert driver.read(COUNTS) == [("ana@0", 1)]
 
 
-def test_a_window_closes_by_the_clock_when_its_stream_is_idle() -> None:
+def test_a_window_closes_on_wall_clock_time_when_its_stream_is_idle() -> None:
     driver, _ = counting(TimeWindows(MINUTE, grace=MINUTE), idle=SECOND)
     send(driver, 0)
     wait(driver, 120)
@@ -89,7 +89,7 @@ def test_late_records_do_not_keep_an_idle_window_open(windows: Any) -> None:
     assert [count for _, count in driver.read(COUNTS)] == [1]
 
 
-def test_a_window_that_was_closed_by_the_clock_accepts_no_record() -> None:
+def test_a_window_closed_by_the_clock_accepts_no_more_records() -> None:
     driver, _ = counting(TimeWindows(MINUTE), idle=SECOND)
     send(driver, 0)
     wait(driver, 61)
@@ -97,7 +97,7 @@ def test_a_window_that_was_closed_by_the_clock_accepts_no_record() -> None:
     assert driver.read(COUNTS) == [("ana@0", 1)]
 
 
-def test_a_session_that_was_closed_by_the_clock_is_not_part_of_a_later_one() -> None:
+def test_a_session_closed_by_the_clock_is_not_merged_into_a_later_one() -> None:
     driver, _ = counting(SessionWindows(10 * SECOND), idle=SECOND)
     send(driver, 0)
     wait(driver, 12)
@@ -155,7 +155,7 @@ def test_joined_tables_end_with_both_final_values_if_one_input_is_days_behind(
 
 
 @pytest.mark.parametrize("windows", [TimeWindows(10 * SECOND), SessionWindows(SECOND)])
-def test_a_window_leaves_the_changelog_when_all_joined_tables_have_passed_it(windows: Any) -> None:
+def test_a_window_is_removed_from_the_changelog_once_all_joined_tables_have_passed_it(windows: Any) -> None:
     driver = TopologyTestDriver(joining("emit", windows))
     for day in range(20):
         for topic in (PULSES, BREATHS):
@@ -165,7 +165,7 @@ def test_a_window_leaves_the_changelog_when_all_joined_tables_have_passed_it(win
         assert 2 <= sum(value is not None for value in latest.values()) <= 4
 
 
-def test_a_joined_table_is_queried_at_once_although_its_windows_are_ages_apart() -> None:
+def test_querying_a_joined_table_is_fast_even_if_its_windows_are_far_apart() -> None:
     app = App("ward")
     counts = app.stream(PULSES).group_by_key().windowed_by(TimeWindows(SECOND)).count("counts")
     counts.join(app.stream(BREATHS).group_by_key().windowed_by(TimeWindows(SECOND)).count("other"), max)
@@ -174,7 +174,7 @@ def test_a_joined_table_is_queried_at_once_although_its_windows_are_ages_apart()
     assert len(driver.query(counts)) == 2
 
 
-def test_a_restored_table_has_the_windows_that_a_joined_table_has_not_reached() -> None:
+def test_a_restored_table_keeps_windows_that_a_joined_table_has_not_reached() -> None:
     app = joining("emit", TimeWindows(10 * SECOND), bootstrap_servers=SERVERS, state_store="memory")
 
     async def check(node: SimulatedNode) -> None:
@@ -189,7 +189,7 @@ def test_a_restored_table_has_the_windows_that_a_joined_table_has_not_reached() 
     with_a_node(check)
 
 
-def test_a_standby_replica_keeps_no_expired_windows_in_its_index() -> None:
+def test_a_standby_replica_drops_expired_windows_from_its_index() -> None:
     store = ClosingWindowStore[str, int](PULSES.key, PULSES.value, MemoryStorage(), log_nothing, 10, 10)
     for start_ms in range(0, 1000, 10):
         store.put("ana", 1, start_ms, start_ms)
@@ -204,7 +204,7 @@ def test_a_standby_replica_keeps_no_expired_windows_in_its_index() -> None:
         ({"emit": "close", "idle": timedelta(0)}, "at least a millisecond"),
     ],
 )
-def test_wrong_arguments_are_refused(options: dict[str, Any], message: str) -> None:
+def test_invalid_arguments_are_rejected(options: dict[str, Any], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         App("ward").stream(PULSES).group_by_key().windowed_by(TimeWindows(MINUTE), **options)
 
@@ -212,7 +212,7 @@ def test_wrong_arguments_are_refused(options: dict[str, Any], message: str) -> N
 @pytest.mark.integration
 @pytest.mark.parametrize(("name", "seed"), [("hopping_on_close", 1), ("session_on_close", 2)])
 @pytest.mark.slow
-def test_faults_neither_repeat_nor_lose_a_final_result(name: str, seed: int) -> None:
+def test_faults_neither_duplicate_nor_lose_a_final_result(name: str, seed: int) -> None:
     with_faults, without_faults = results_with_and_without_faults(name, seed)
     assert with_faults == without_faults
 
@@ -248,7 +248,7 @@ class Monitor:
 
 
 @pytest.mark.integration
-def test_a_window_that_the_clock_has_closed_stays_closed_after_a_restart(
+def test_a_window_closed_by_the_clock_stays_closed_after_a_restart(
     ottla_servers: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def work() -> None:
@@ -264,7 +264,7 @@ def test_a_window_that_the_clock_has_closed_stays_closed_after_a_restart(
     assert "Records that task 0_0 has dropped: 1." in caplog.text
 
 
-def test_the_clock_closes_windows_although_all_records_of_a_partition_have_expired(
+def test_the_clock_closes_windows_even_if_all_records_in_a_partition_have_expired(
     ottla_servers: str,
 ) -> None:
     async def work() -> None:
@@ -287,7 +287,7 @@ def test_the_clock_closes_windows_although_all_records_of_a_partition_have_expir
     run(work)
 
 
-def test_the_grace_period_cannot_become_shorter(ottla_servers: str) -> None:
+def test_the_grace_period_cannot_be_shortened(ottla_servers: str) -> None:
     async def work() -> None:
         monitor = Monitor(ottla_servers)
         await monitor.send("ana", 0)

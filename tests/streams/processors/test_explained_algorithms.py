@@ -1,4 +1,4 @@
-"""The examples in the docstrings of `processors/sliding.py` and `state/versions.py` are true."""
+"""Tests that the docstring examples in `processors/sliding.py` and `state/versions.py` are correct."""
 
 from datetime import timedelta
 
@@ -7,7 +7,7 @@ from ottla.streams import App, MockContext, SlidingWindows, Topic, TopologyTestD
 MILLISECOND = timedelta(milliseconds=1)
 
 
-def test_four_records_have_seven_sliding_windows() -> None:
+def test_four_records_produce_seven_sliding_windows() -> None:
     app, letters = App("app"), Topic("letters", key=str, value=str)
     windows = (
         app.stream(letters).group_by_key().windowed_by(SlidingWindows(10 * MILLISECOND, 99 * MILLISECOND))
@@ -20,7 +20,7 @@ def test_four_records_have_seven_sliding_windows() -> None:
     assert by_start == {90: "a", 93: "ad", 94: "abd", 101: "bd", 102: "bcd", 104: "bc", 105: "c"}
 
 
-def test_a_record_that_is_out_of_order_splits_a_version() -> None:
+def test_an_out_of_order_record_splits_a_version() -> None:
     store = VersionedStateStore("letters", key=str, value=str, history=99 * MILLISECOND)
     letters = MockContext[str, str](store).store(store)
     for letter, timestamp_ms in (("a", 10), ("b", 30), ("c", 20), (None, 40)):

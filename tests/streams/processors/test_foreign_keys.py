@@ -1,4 +1,5 @@
-"""A join by foreign key has its results, also if equal values of the left table have different bytes."""
+"""Tests that foreign-key joins produce their results, even if equal left-table values serialize to different
+bytes."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -49,7 +50,7 @@ def _with_map(number: int) -> Struct:
         (NewBytesEachTime(), int),
     ],
 )
-def test_each_change_of_both_tables_has_a_result(type_: Any, create: Callable[[int], Any]) -> None:
+def test_every_change_to_either_table_produces_a_result(type_: Any, create: Callable[[int], Any]) -> None:
     app = App("ward")
     orders = app.stream(ORDERS).map_values(create, value=type_).to_table("doses")
     orders.join(app.table(DRUGS), lambda _, drug: drug, on=lambda _: "1", name="j", value=str).to(RESULTS)
@@ -79,7 +80,7 @@ def test_a_response_for_an_earlier_foreign_key_is_ignored(join: str, last: int) 
     assert results == (["second"] if last else [])
 
 
-def test_results_have_only_the_headers_of_their_records() -> None:
+def test_results_carry_only_the_headers_of_their_source_records() -> None:
     app, found = App("ward"), list[Any]()
 
     class Reader:
@@ -98,9 +99,7 @@ def test_results_have_only_the_headers_of_their_records() -> None:
 @pytest.mark.integration
 @pytest.mark.parametrize("join", ["join", "left_join"])
 @pytest.mark.parametrize("type_", [int, float])
-def test_the_final_result_is_that_of_the_last_value_although_responses_are_behind(
-    join: str, type_: Any
-) -> None:
+def test_the_final_result_reflects_the_last_value_even_if_responses_lag(join: str, type_: Any) -> None:
     """The tens of a value are its foreign key. 0 means none, and only the key 1 has a drug."""
 
     def drug_of(order: float) -> str | None:
@@ -122,7 +121,7 @@ def test_the_final_result_is_that_of_the_last_value_although_responses_are_behin
         assert driver.query(joined).get("ana") == (f"{last} {drug}" if has_result else None), backlog
 
 
-def test_a_value_that_never_had_a_match_has_no_deletion() -> None:
+def test_no_tombstone_is_emitted_for_a_value_that_never_matched() -> None:
     app = App("ward")
     app.table(ORDERS).join(app.table(DRUGS), lambda _, drug: drug, on=str, name="j", value=str).to(RESULTS)
     driver = TopologyTestDriver(app)

@@ -1,4 +1,4 @@
-"""Groups have ready aggregations: sum, mean, minimum, maximum, and all of them at once."""
+"""Tests for the built-in group aggregations: sum, mean, minimum, maximum, and all of them at once."""
 
 import math
 from dataclasses import dataclass
@@ -45,7 +45,7 @@ WINDOWS = {
 
 @pytest.mark.parametrize("windows", WINDOWS)
 @pytest.mark.parametrize("kind", RESULTS)
-def test_each_kind_of_group_has_each_aggregation(kind: str, windows: Any) -> None:
+def test_every_kind_of_group_supports_every_aggregation(kind: str, windows: Any) -> None:
     app = App("app")
     grouped = app.stream(PULSES).group_by_key()
     table = getattr(grouped if windows is None else grouped.windowed_by(windows), kind)("results")
@@ -56,7 +56,7 @@ def test_each_kind_of_group_has_each_aggregation(kind: str, windows: Any) -> Non
 
 
 @pytest.mark.parametrize("kind", RESULTS)
-def test_a_function_selects_the_number_and_can_get_the_key(kind: str) -> None:
+def test_a_selector_function_picks_the_number_and_can_receive_the_key(kind: str) -> None:
     app = App("app")
     grouped = app.stream(VITALS).group_by_key()
     plain = getattr(grouped, kind)("plain", lambda vital: vital.pulse + 3)
@@ -78,7 +78,7 @@ def test_several_numbers_are_summarized_in_one_store() -> None:
     assert driver.query(table)["ana"] == {"pulse": pulse, "oxygen": oxygen}
 
 
-def test_later_steps_get_a_mean_as_a_plain_float() -> None:
+def test_later_steps_receive_the_mean_as_a_plain_float() -> None:
     app, means = App("app"), Topic("means", key=str, value=list[float])
     table = app.stream(PULSES).group_by_key().mean("means")
     table.to_stream().map_values(lambda mean: [mean]).to(means)
@@ -90,7 +90,7 @@ def test_later_steps_get_a_mean_as_a_plain_float() -> None:
     assert driver.read(means) == [("ana", [60.0]), ("ana", [60.5]), ("ana", [60.5])]
 
 
-def test_sums_and_extremes_keep_the_type_of_their_values() -> None:
+def test_sum_min_and_max_preserve_the_value_type() -> None:
     app, prices = App("app"), Topic("prices", key=str, value=Decimal)
     grouped = app.stream(prices).group_by_key()
     total, last = grouped.sum("total"), grouped.max("last", str)
@@ -100,7 +100,7 @@ def test_sums_and_extremes_keep_the_type_of_their_values() -> None:
     assert (driver.query(total)["ana"], driver.query(last)["ana"]) == (Decimal("0.3"), "0.2")
 
 
-def test_null_values_do_not_count() -> None:
+def test_null_values_are_ignored() -> None:
     app, pulses = App("app"), Topic("pulses", key=str, value=nullable(int))
     means = app.stream(pulses).group_by_key().windowed_by(TimeWindows(SECOND)).mean("means")
     driver = TopologyTestDriver(app)
@@ -109,7 +109,7 @@ def test_null_values_do_not_count() -> None:
     assert dict(driver.query(means)) == {Windowed("ana", 0, 1000): 60}
 
 
-def test_a_grouped_table_subtracts_the_values_that_change() -> None:
+def test_a_grouped_table_subtracts_replaced_values() -> None:
     app = App("app")
     by_ward = app.table(VITALS).group_by(lambda vital: vital.ward, key=str)
     sums, means = by_ward.sum("sums", lambda v: v.pulse), by_ward.mean("means", lambda v: v.pulse)
@@ -122,7 +122,7 @@ def test_a_grouped_table_subtracts_the_values_that_change() -> None:
     assert dict(driver.query(means)) == {"b": 85}
 
 
-def test_a_query_in_json_returns_a_mean_as_a_number() -> None:
+def test_a_json_query_returns_the_mean_as_a_number() -> None:
     app = App("app")
     means = app.stream(PULSES).group_by_key().mean("means")
     driver = TopologyTestDriver(app)
@@ -132,7 +132,7 @@ def test_a_query_in_json_returns_a_mean_as_a_number() -> None:
 
 
 @pytest.mark.parametrize("is_table", [False, True])
-def test_decimals_have_an_exact_sum_and_a_mean(is_table: bool) -> None:
+def test_decimals_support_an_exact_sum_and_a_mean(is_table: bool) -> None:
     app, prices = App("app"), Topic("prices", key=str, value=str)
     totals = Topic("totals", key=str, value=Decimal)
     source: Any = app.table(prices) if is_table else app.stream(prices)
@@ -150,7 +150,7 @@ def test_decimals_have_an_exact_sum_and_a_mean(is_table: bool) -> None:
     ("step", "of", "advice"),
     [("sum", str, "a float or a Decimal, but got `str`"), ("summarize", Decimal, "of decimals, use `sum`")],
 )
-def test_the_error_for_another_type_says_what_to_use(step: str, of: Any, advice: str) -> None:
+def test_the_error_for_an_unsupported_type_suggests_an_alternative(step: str, of: Any, advice: str) -> None:
     app, prices = App("app"), Topic("prices", key=str, value=str)
     getattr(app.stream(prices).group_by_key(), step)("result", of)
     with pytest.raises(TypeError, match=advice):
@@ -159,7 +159,7 @@ def test_the_error_for_another_type_says_what_to_use(step: str, of: Any, advice:
 
 @pytest.mark.parametrize("of", [None, float])
 @pytest.mark.parametrize("step", RESULTS)
-def test_nan_fails_its_record_whenever_it_arrives(step: str, of: Any) -> None:
+def test_a_nan_value_always_fails_its_record(step: str, of: Any) -> None:
     app, readings = App("ward"), Topic("readings", key=str, value=Double())
     getattr(app.stream(readings).group_by_key(), step)("results", *filter(None, [of]))
     driver = TopologyTestDriver(app)
@@ -169,7 +169,7 @@ def test_nan_fails_its_record_whenever_it_arrives(step: str, of: Any) -> None:
         driver.send(readings, 1.5, key="ana")
 
 
-def test_the_error_for_an_infinite_mean_names_infinity() -> None:
+def test_the_error_for_an_infinite_mean_mentions_infinity() -> None:
     app, readings = App("ward"), Topic("readings", key=str, value=Double())
     app.stream(readings).group_by_key().mean("means")
     with pytest.raises(ValueError, match="infinity"):

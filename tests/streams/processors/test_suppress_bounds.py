@@ -1,4 +1,4 @@
-"""`suppress` holds back at most `max_records` keys and `max_bytes` bytes."""
+"""Tests that `suppress` buffers at most `max_records` keys and `max_bytes` bytes."""
 
 from datetime import timedelta
 from typing import Any
@@ -17,7 +17,7 @@ def test_a_full_buffer_emits_the_same_results_after_restarts() -> None:
     assert with_faults == without_faults
 
 
-def test_a_full_buffer_ends_the_application_and_skipped_records_do_not_fill_it() -> None:
+def test_a_full_buffer_stops_the_application_and_skipped_records_do_not_fill_it() -> None:
     app = App("app", error_handler=log_and_continue, retry_delays_ms=[])
     table = app.stream(NUMBERS).to_table("latest")
     table.suppress("slow", time_limit=HOUR, max_records=2)
@@ -29,7 +29,7 @@ def test_a_full_buffer_ends_the_application_and_skipped_records_do_not_fill_it()
         driver.send(NUMBERS, 1, key="c")
 
 
-def test_a_buffer_emits_its_oldest_changes_until_the_others_fit_into_max_bytes() -> None:
+def test_a_buffer_emits_its_oldest_changes_until_the_rest_fit_in_max_bytes() -> None:
     app, texts, results = App("app"), Topic("texts", key=str, value=str), Topic("results", key=str, value=str)
     table = app.stream(texts).to_table("latest")
     table.suppress("slow", time_limit=HOUR, max_bytes=1_000, when_full="emit").to(results)
@@ -50,7 +50,7 @@ def test_a_buffer_emits_its_oldest_changes_until_the_others_fit_into_max_bytes()
         ({"max_records": 1, "when_full": "emit"}, "needs a time_limit"),
     ],
 )
-def test_a_wrong_bound_is_refused(options: dict[str, Any], message: str) -> None:
+def test_an_invalid_bound_is_rejected(options: dict[str, Any], message: str) -> None:
     counts = App("app").stream(NUMBERS).group_by_key().windowed_by(TimeWindows(HOUR)).count("counts")
     with pytest.raises(ValueError, match=message):
         counts.suppress("final", **options)

@@ -1,4 +1,5 @@
-"""`retention` keeps closed windows for queries, and doesn't change what an aggregation emits."""
+"""Tests that `retention` keeps closed windows available to queries without changing what an aggregation
+emits."""
 
 from datetime import timedelta
 from random import Random
@@ -45,7 +46,9 @@ def sums(app: App, windows: Any, kind: str, retention: timedelta | None) -> Any:
 
 
 @pytest.mark.parametrize(("retention", "count"), [(None, 1), (5 * MINUTE, 1), (HOUR, 12)])
-def test_a_query_returns_the_means_within_the_retention(retention: timedelta | None, count: int) -> None:
+def test_a_query_returns_the_means_within_the_retention_period(
+    retention: timedelta | None, count: int
+) -> None:
     app = App("ward")
     groups = app.stream(PULSES).group_by_key()
     means = groups.windowed_by(TimeWindows(5 * MINUTE), retention=retention).mean("means")
@@ -60,7 +63,7 @@ def test_a_query_returns_the_means_within_the_retention(retention: timedelta | N
 
 @pytest.mark.parametrize("kind", ["update", "close", "cogroup"])
 @pytest.mark.parametrize("windows", EACH_KIND)
-def test_the_store_and_its_changelog_keep_each_kind_of_window(windows: Any, kind: str) -> None:
+def test_the_store_and_its_changelog_retain_every_kind_of_window(windows: Any, kind: str) -> None:
     app = App("ward")
     table = sums(app, windows, kind, HOUR)
 
@@ -87,7 +90,7 @@ def test_a_retention_below_the_default_is_rejected(windows: Any, minutes: int, k
         sums(App("ward"), windows, kind, minutes * MINUTE - MILLISECOND)
 
 
-def test_a_number_is_not_a_retention() -> None:
+def test_a_plain_number_is_rejected_as_a_retention_period() -> None:
     retention: Any = 3600
     with pytest.raises(TypeError, match="Pass a timedelta"):
         sums(App("ward"), TimeWindows(MINUTE), "update", retention)
@@ -128,7 +131,7 @@ def test_retention_does_not_change_the_emitted_results(windows: Any, kind: str, 
         assert emitted(windows, kind, HOUR, seed) == emitted(windows, kind, None, seed), seed
 
 
-def test_a_lagging_stream_of_a_cogroup_does_not_overwrite_a_retained_window() -> None:
+def test_a_lagging_cogroup_stream_does_not_overwrite_a_retained_window() -> None:
     app = App("ward")
     table = sums(app, TimeWindows(MINUTE), "cogroup", HOUR)
 

@@ -1,4 +1,4 @@
-"""The command line of an application."""
+"""Tests for an application's command-line interface."""
 
 import asyncio
 import re
@@ -49,7 +49,7 @@ def test_describe_prints_the_topology() -> None:
     assert flowchart.count("subgraph") == flowchart.count("  end\n") == 2
 
 
-def test_a_wrong_application_ends_with_a_message_without_traceback(bootstrap: str) -> None:
+def test_an_invalid_application_exits_with_a_message_and_no_traceback(bootstrap: str) -> None:
     done = Program(bootstrap).run("run")
     assert done.returncode == 1
     assert "are missing. Create them first, for example with " in done.stderr
@@ -71,7 +71,7 @@ def first_number(line: str) -> int:
         (b"\xff", "Its key or value does not match the Topic's type"),
     ],
 )
-def test_a_record_that_fails_ends_the_application_with_what_the_user_can_change(
+def test_a_failed_record_stops_the_application_with_an_actionable_message(
     ottla_servers: str, line: bytes, message: str
 ) -> None:
     lines = Topic(f"lines-{uuid4().hex}", value=str)
@@ -90,7 +90,7 @@ def test_a_record_that_fails_ends_the_application_with_what_the_user_can_change(
     assert "asyncio" not in str(ended.value)
 
 
-def test_a_missing_package_is_named_with_the_command_that_installs_it(
+def test_a_missing_package_is_reported_with_its_install_command(
     ottla_servers: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, "rocksdict", None)
@@ -106,14 +106,14 @@ def test_an_application_needs_at_least_one_process() -> None:
     assert "'0' is not a positive integer" in Program("localhost:1").run("run", "--processes", "0").stderr
 
 
-def test_a_query_of_an_unknown_table_names_the_tables() -> None:
+def test_querying_an_unknown_table_lists_the_available_tables() -> None:
     assert (
         "Unknown table other. Available tables: word-counts"
         in Program("localhost:1").run("query", "other", "a").stderr
     )
 
 
-def test_a_query_of_an_application_that_does_not_run_fails_immediately(ottla_servers: str) -> None:
+def test_querying_an_application_that_is_not_running_fails_immediately(ottla_servers: str) -> None:
     program = Program(ottla_servers)
     assert "is not running" in program.run("query", "word-counts", "hello").stderr
 
@@ -121,7 +121,7 @@ def test_a_query_of_an_application_that_does_not_run_fails_immediately(ottla_ser
 @pytest.mark.parametrize(
     ("command", "code"), [(("query", "word-counts", "hello"), 130), (("reset",), 130), (("run",), 0)]
 )
-def test_ctrl_c_ends_a_command_that_waits_for_a_node(command: tuple[str, ...], code: int) -> None:
+def test_ctrl_c_interrupts_a_command_that_is_waiting_for_a_node(command: tuple[str, ...], code: int) -> None:
     with socket.create_server(("localhost", 0)) as silent:
         process = Program(f"localhost:{silent.getsockname()[1]}").start(*command)
         connection, _ = silent.accept()
@@ -131,7 +131,7 @@ def test_ctrl_c_ends_a_command_that_waits_for_a_node(command: tuple[str, ...], c
     assert (process.returncode, errors) == (code, "")
 
 
-def test_ctrl_c_twice_ends_an_application_that_waits_for_a_missing_topic() -> None:
+def test_a_second_ctrl_c_stops_an_application_waiting_for_a_missing_topic() -> None:
     with broker(auto_create_topics_enable="false") as node:
         program = Program(node.bootstrap)
 
@@ -153,7 +153,7 @@ def test_ctrl_c_twice_ends_an_application_that_waits_for_a_missing_topic() -> No
     assert process.returncode in (130, -signal.SIGINT)  # a third signal can arrive while Python exits
 
 
-def test_a_pool_counts_each_word_once_although_its_processes_are_killed(bootstrap: str) -> None:
+def test_a_pool_counts_each_word_once_even_if_its_processes_are_killed(bootstrap: str) -> None:
     async def work() -> None:
         program = Program(bootstrap)
         async with Admin(bootstrap_servers=bootstrap) as admin:
@@ -194,7 +194,7 @@ def kill_a_child(parent: int) -> None:
         subprocess.run(["kill", "-9", children.split()[0]], check=True)
 
 
-def test_a_running_application_answers_queries_and_is_reset_when_it_has_ended(bootstrap: str) -> None:
+def test_an_application_answers_queries_while_running_and_can_be_reset_once_stopped(bootstrap: str) -> None:
     program = Program(bootstrap, free_ports(1)[0])
 
     async def send() -> None:

@@ -1,4 +1,4 @@
-"""After `reset`, no version of an application finds old state."""
+"""Tests that after `reset`, no version of an application finds old state."""
 
 from ottla.client import Admin
 from ottla.streams import App, Topic
@@ -8,7 +8,7 @@ from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 PULSES, BEDS = Topic("pulses", key=str, value=int), Topic("beds", key=str, value=int)
 
 
-def test_reset_deletes_the_topics_of_removed_steps_but_not_those_of_other_applications() -> None:
+def test_reset_deletes_topics_of_removed_steps_but_spares_other_applications() -> None:
     old, new = (App("ward", bootstrap_servers=SERVERS, state_store="memory") for _ in range(2))
     pulses = old.table(PULSES)
     pulses.group_by(str, key=str).count("counts")

@@ -1,4 +1,4 @@
-"""Each process serves interactive queries for all keys."""
+"""Tests that every process serves interactive queries for all keys."""
 
 import asyncio
 import re
@@ -60,7 +60,7 @@ def get(port: int, path: str) -> str:
         raise
 
 
-def test_prometheus_gets_the_metrics_of_a_process_at_its_application_server(bootstrap: str) -> None:
+def test_the_application_server_exposes_prometheus_metrics(bootstrap: str) -> None:
     async def work() -> None:
         monitor, (port,) = Monitor(bootstrap), free_ports(1)
         await monitor.send()
@@ -75,7 +75,7 @@ def test_prometheus_gets_the_metrics_of_a_process_at_its_application_server(boot
     run(work)
 
 
-def test_a_key_is_found_from_every_process_and_over_http(bootstrap: str) -> None:
+def test_a_key_can_be_queried_from_any_process_and_over_http(bootstrap: str) -> None:
     async def work() -> None:
         monitor, ports = Monitor(bootstrap), free_ports(2)
         await monitor.send()
@@ -100,7 +100,7 @@ def test_a_key_is_found_from_every_process_and_over_http(bootstrap: str) -> None
     run(work)
 
 
-def test_a_query_waits_for_the_given_record_here_and_over_http(ottla_servers: str) -> None:
+def test_a_query_waits_for_the_given_record_both_locally_and_over_http(ottla_servers: str) -> None:
     async def work() -> None:
         monitor, (port,) = Monitor(ottla_servers), free_ports(1)
         await monitor.send()
@@ -146,7 +146,7 @@ def test_a_view_follows_the_current_stores_and_never_reads_closed_ones(ottla_ser
     run(work)
 
 
-def test_a_view_and_its_iterators_refuse_other_threads(ottla_servers: str) -> None:
+def test_a_view_and_its_iterators_reject_access_from_other_threads(ottla_servers: str) -> None:
     async def work() -> None:
         monitor = Monitor(ottla_servers)
         await monitor.send()

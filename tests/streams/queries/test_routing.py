@@ -1,4 +1,4 @@
-"""Queries find keys in any partition, and in standby replicas."""
+"""Tests that queries find keys in any partition and in standby replicas."""
 
 import asyncio
 import os
@@ -77,7 +77,7 @@ class Ward:
             await process.wait()
 
 
-def test_a_key_is_found_if_its_partition_is_not_that_of_its_hash(ottla_servers: str) -> None:
+def test_a_key_is_found_even_if_it_is_not_in_its_hash_partition(ottla_servers: str) -> None:
     async def work() -> None:
         ward, ports = Ward(ottla_servers), free_ports(2)
         await ward.create()
@@ -151,7 +151,7 @@ def test_standbys_answer_stale_queries_while_an_owner_is_down(bootstrap: str, fa
     run(work)
 
 
-def test_a_copy_answers_no_queries_until_it_has_read_the_old_records_of_its_changelog() -> None:
+def test_a_state_copy_answers_no_queries_until_it_has_read_its_changelog_backlog() -> None:
     topology = Ward("localhost:1").app()[0].topology
     copy = StateCopy(topology, topology.subtopologies()[1], TaskId(1, 0), MemoryState())
     (changelog,) = copy.stores

@@ -1,4 +1,4 @@
-"""Queries are protected like the topics of their tables."""
+"""Tests that queries are protected in the same way as their tables' topics."""
 
 import asyncio
 from collections.abc import Iterator
@@ -48,7 +48,7 @@ async def wait_for_counts(app: App, totals: Table[str, int]) -> None:
             await asyncio.sleep(0.05)
 
 
-def test_a_user_needs_a_kafka_password_and_the_permission_to_read_the_changelog(cluster: WithLogins) -> None:
+def test_querying_requires_a_kafka_password_and_read_permission_on_the_changelog(cluster: WithLogins) -> None:
     id_, ports = uuid4().hex, free_ports(2)
     cluster.allow("ana", Operation.READ, f"{id_}-totals-changelog")
     cluster.allow("ben", Operation.DESCRIBE, f"{id_}-totals-changelog")
@@ -66,7 +66,7 @@ def test_a_user_needs_a_kafka_password_and_the_permission_to_read_the_changelog(
     run(work)
 
 
-def test_beyond_localhost_passwords_need_tls(cluster: WithLogins) -> None:
+def test_passwords_require_tls_except_on_localhost(cluster: WithLogins) -> None:
     id_, server = uuid4().hex, f"0.0.0.0:{free_ports(1)[0]}"
     settings = cluster.settings() | {"ssl_endpoint_identification_algorithm": ""}
     with pytest.raises(UnusableSetting, match="Set application_server_keystore_location"):
@@ -80,7 +80,7 @@ def test_beyond_localhost_passwords_need_tls(cluster: WithLogins) -> None:
     run(work)
 
 
-def test_a_certificate_of_the_cluster_does_not_suffice_to_query(cluster: WithLogins) -> None:
+def test_a_cluster_certificate_alone_does_not_grant_query_access(cluster: WithLogins) -> None:
     id_, files = uuid4().hex, cluster.certificates
     settings = {
         "bootstrap_servers": cluster.tls,

@@ -1,4 +1,4 @@
-"""Views of tables return ranges of keys and of windows."""
+"""Tests for key range and window range queries on table views."""
 
 from datetime import timedelta
 from typing import Any
@@ -20,7 +20,7 @@ def driven(app: App) -> TopologyTestDriver:
 
 
 @pytest.mark.parametrize("kind", [{}, {"ttl": HOUR}, {"history": HOUR}])
-def test_a_range_includes_both_of_its_limits(kind: dict[str, Any]) -> None:
+def test_a_range_includes_both_bounds(kind: dict[str, Any]) -> None:
     app = App("ranges")
     table = app.table(PULSES, name="latest", **kind)
     view = driven(app).query(table)
@@ -32,7 +32,7 @@ def test_a_range_includes_both_of_its_limits(kind: dict[str, Any]) -> None:
         view.range("b", "a")
 
 
-def test_a_range_can_have_earlier_values() -> None:
+def test_a_range_query_can_return_earlier_values() -> None:
     app = App("ranges")
     table = app.table(PULSES, name="latest", history=HOUR)
     view = driven(app).query(table, as_of_ms=10)
@@ -50,7 +50,7 @@ def test_versions_are_found_if_they_are_valid_at_any_time_in_the_period() -> Non
     assert view.versions("b", to_ms=4) == []
 
 
-def test_the_position_of_a_view_has_the_last_record_of_its_own_topic() -> None:
+def test_a_view_position_tracks_the_last_record_from_its_own_topic() -> None:
     app, others = App("ranges"), Topic("others", key=str, value=int)
     pulses = app.stream(PULSES)
     table = pulses.to_table("latest")
@@ -79,7 +79,7 @@ def test_sessions_are_found_if_they_overlap_the_period() -> None:
 
 
 @pytest.mark.parametrize("argument", ["as_of_ms", "from_ms", "to_ms"])
-def test_a_time_with_a_fraction_is_refused(argument: str) -> None:
+def test_a_fractional_timestamp_is_rejected(argument: str) -> None:
     app, times = App("app"), dict[str, Any]({argument: 1.5})
     table = app.table(Topic("beds", key=str, value=int), name="beds", history=timedelta(days=1))
     as_of_ms = times.pop("as_of_ms", None)

@@ -1,4 +1,5 @@
-"""An application that is behind makes steady progress, and has the results of one that is not behind."""
+"""Tests that a lagging application makes steady progress and produces the same results as one that is caught
+up."""
 
 import asyncio
 from datetime import timedelta
@@ -27,7 +28,7 @@ async def look_up(number: int) -> int:
 
 
 @pytest.mark.parametrize("beds", ["table", "stream"])
-def test_after_an_asynchronous_step_each_order_is_joined_with_the_bed_of_its_time(beds: str) -> None:
+def test_after_an_async_step_each_order_joins_the_bed_valid_at_its_timestamp(beds: str) -> None:
     async def test(ward: SimulatedWard) -> None:
         await ward.create(ORDERS, BEDS)
         await ward.send(INTERLEAVED)
@@ -69,7 +70,7 @@ def test_a_slow_step_with_a_backlog_commits_results_steadily(slow: str) -> None:
     simulate(test)
 
 
-def test_a_partition_with_slow_records_does_not_stop_the_others() -> None:
+def test_a_partition_with_slow_records_does_not_block_the_others() -> None:
     async def test(ward: SimulatedWard) -> None:
         await ward.create(ORDERS, partitions=2)
         for partition, key in enumerate(("ana", "ben")):
@@ -82,7 +83,7 @@ def test_a_partition_with_slow_records_does_not_stop_the_others() -> None:
     simulate(test)
 
 
-def test_a_record_that_takes_longer_than_a_transaction_may_be_open_is_committed() -> None:
+def test_a_record_that_takes_longer_than_the_transaction_timeout_is_still_committed() -> None:
     async def wait(seconds: int) -> int:
         return await asyncio.sleep(seconds, seconds)
 
@@ -97,7 +98,7 @@ def test_a_record_that_takes_longer_than_a_transaction_may_be_open_is_committed(
     simulate(test)
 
 
-def test_records_that_arrive_while_a_step_blocks_are_joined_in_the_order_of_their_time() -> None:
+def test_records_that_arrive_while_a_step_blocks_are_joined_in_timestamp_order() -> None:
     async def test(ward: SimulatedWard) -> None:
         for topic, leader in zip((ORDERS, BEDS), ward.members.brokers, strict=False):
             await cluster_of(ward.producer).call(
@@ -127,7 +128,7 @@ def count_windows(orders: Stream[str, int], held_back_by: str = "emit") -> None:
     counts.to_stream().map(lambda window, count: (window.key, count)).to(RESULTS)
 
 
-def test_a_window_stays_open_while_its_records_are_not_fetched() -> None:
+def test_a_window_stays_open_until_its_records_are_fetched() -> None:
     async def test(ward: SimulatedWard) -> None:
         await ward.create(ORDERS, BEDS)
         await ward.send([(ORDERS, "ana", 0, 0)])
@@ -148,7 +149,7 @@ def test_a_window_stays_open_while_its_records_are_not_fetched() -> None:
     ("fault", "lasts_s", "held_back_by"),
     [(ProcessFault.KILL, 60, "emit"), (ProcessFault.BLOCK, 4, "suppress")],
 )
-def test_a_window_stays_open_while_an_earlier_task_is_dead_or_behind(
+def test_a_window_stays_open_while_an_upstream_task_is_dead_or_lagging(
     fault: ProcessFault, lasts_s: int, held_back_by: str
 ) -> None:
     async def test(ward: SimulatedWard) -> None:
@@ -168,7 +169,7 @@ def test_a_window_stays_open_while_an_earlier_task_is_dead_or_behind(
     simulate(test)
 
 
-def test_a_window_stays_open_while_a_transaction_of_its_input_is_open() -> None:
+def test_a_window_stays_open_while_its_input_has_an_open_transaction() -> None:
     async def test(ward: SimulatedWard) -> None:
         await ward.create(ORDERS)
         await ward.send([(ORDERS, "ana", 0, 0)])

@@ -1,4 +1,4 @@
-"""A step may block the event loop, for example with a request to a slow service."""
+"""Tests for steps that block the event loop, for example with a request to a slow service."""
 
 import asyncio
 import time

@@ -1,4 +1,5 @@
-"""A running application can pause, stop with or without leaving its group, grow and shrink."""
+"""Tests that a running application can pause, stop with or without leaving its group, and scale up and
+down."""
 
 import asyncio
 import signal
@@ -109,7 +110,7 @@ def test_a_pool_waits_longer_before_each_restart_of_a_crashing_process() -> None
     assert pool.returncode == 0
 
 
-def test_the_delay_of_restarts_has_a_limit_and_is_reset_when_a_process_has_run_for_a_minute() -> None:
+def test_the_restart_delay_is_capped_and_resets_after_a_minute_of_uptime() -> None:
     start = ProcessStart(at_s=0, failures=9)
     assert start.restart(59, FixedJitter()) == ProcessStart(at_s=59 + 30, failures=10)
     assert start.restart(60, FixedJitter()) == ProcessStart(at_s=60.1, failures=1)

@@ -1,4 +1,5 @@
-"""State on disk that is damaged is restored again. A disk that fails ends the application with a message."""
+"""Tests that corrupt on-disk state is restored, and that a failing disk stops the application with a
+message."""
 
 import os
 import resource
@@ -80,7 +81,7 @@ def test_state_is_complete_or_empty_whichever_file_is_truncated(
 
 
 @each_database
-def test_state_that_is_found_damaged_in_use_is_empty_at_the_next_start(
+def test_state_found_corrupt_at_runtime_is_empty_on_the_next_start(
     database: Database, tmp_path: Path
 ) -> None:
     overwrite_middle(filled(database, tmp_path / "0_0"))
@@ -92,14 +93,14 @@ def test_state_that_is_found_damaged_in_use_is_empty_at_the_next_start(
 
 @pytest.mark.needs("rocksdict")
 @pytest.mark.parametrize("scan", ["range", "reverse_range"])
-def test_a_scan_of_rocksdb_does_not_end_silently_at_a_damaged_block(scan: str, tmp_path: Path) -> None:
+def test_a_rocksdb_scan_does_not_end_silently_at_a_corrupt_block(scan: str, tmp_path: Path) -> None:
     overwrite_middle(filled(RocksState, tmp_path / "0_0"))
     with closing(RocksState(tmp_path / "0_0", _STORES)) as state, pytest.raises(StateFailed):
         list(getattr(state.storage("counts"), scan)(b"", None))
 
 
 @pytest.mark.parametrize(("crashes", "offsets"), [(2, _OFFSETS), (3, {})])
-def test_lmdb_is_emptied_after_three_crashes_without_progress(
+def test_lmdb_is_wiped_after_three_crashes_without_progress(
     crashes: int, offsets: object, tmp_path: Path
 ) -> None:
     """LMDB aborts the process at some damaged pages."""
@@ -125,7 +126,7 @@ def test_a_copied_directory_is_not_trusted(database: Database, tmp_path: Path) -
 @each_database
 @pytest.mark.parametrize("file_bytes_max", [0, 100_000])
 @in_own_process
-def test_a_full_disk_is_an_error_that_names_the_directory(
+def test_the_error_for_a_full_disk_names_the_directory(
     database: Database, file_bytes_max: int, tmp_path: Path
 ) -> None:
     with (
@@ -139,7 +140,7 @@ def test_a_full_disk_is_an_error_that_names_the_directory(
     assert not (tmp_path / "0_0.1").exists()
 
 
-def test_a_record_is_not_skipped_because_the_state_is_damaged(tmp_path: Path) -> None:
+def test_corrupt_state_does_not_cause_a_record_to_be_skipped(tmp_path: Path) -> None:
     app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     app.stream(Topic("beats", key=bytes, value=bytes)).group_by_key().count("counts")
     topology, (part,) = app.topology, app.topology.subtopologies()
@@ -182,7 +183,7 @@ def test_an_application_restores_a_truncated_file_from_its_changelog(
 
 @each_database
 @in_own_process
-def test_state_leaves_files_for_connections(database: Database, tmp_path: Path) -> None:
+def test_state_stores_leave_file_descriptors_free_for_connections(database: Database, tmp_path: Path) -> None:
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (len(list(Path("/dev/fd").iterdir())) + 50, hard))
     with ExitStack() as stack:

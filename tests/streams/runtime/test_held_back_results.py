@@ -1,4 +1,4 @@
-"""Held-back results and timers follow the policy for failures, like input records."""
+"""Tests that held-back results and timers follow the same failure policy as input records."""
 
 import asyncio
 from collections import Counter
@@ -120,7 +120,7 @@ async def results(node: SimulatedNode) -> list[int]:
         (partial(timed, clock="stream"), {}),
     ],
 )
-def test_results_that_are_released_together_pass_a_rate_limit(
+def test_results_released_together_get_through_a_rate_limit(
     build: Build, settings: Any, is_async: bool
 ) -> None:
     service = RateLimit()
@@ -138,7 +138,7 @@ def test_results_that_are_released_together_pass_a_rate_limit(
     with_a_node(check)
 
 
-def test_the_calls_for_the_parts_of_one_record_pass_a_rate_limit() -> None:
+def test_calls_for_a_split_record_get_through_a_rate_limit() -> None:
     service = RateLimit()
     app = new_app()
     calling(app, service.call, True, app.stream(PULSES).flat_map_values(lambda _: [1, 2] * 20)).to(OUT)
@@ -153,7 +153,7 @@ def test_the_calls_for_the_parts_of_one_record_pass_a_rate_limit() -> None:
     with_a_node(check)
 
 
-def test_a_failed_call_is_retried_in_place_without_the_steps_before_it() -> None:
+def test_a_failed_call_is_retried_in_place_without_rerunning_earlier_steps() -> None:
     service = RateLimit()
     splits = Counter[int]()
 
@@ -177,7 +177,7 @@ def test_a_failed_call_is_retried_in_place_without_the_steps_before_it() -> None
     with_a_node(check)
 
 
-def test_a_task_that_moves_while_its_call_waits_leaves_no_trace_of_that_record() -> None:
+def test_a_task_that_moves_during_a_pending_call_leaves_no_trace_of_the_record() -> None:
     outage = [ConnectionRefusedError]
 
     def service(count: int) -> int:
@@ -202,7 +202,7 @@ def test_a_task_that_moves_while_its_call_waits_leaves_no_trace_of_that_record()
 
 
 @with_each_kind_of_step
-def test_invalid_results_do_not_use_up_a_rate_limit_again_and_again(is_async: bool) -> None:
+def test_invalid_results_do_not_repeatedly_exhaust_a_rate_limit(is_async: bool) -> None:
     service = RateLimit(range(20).index)
     app = new_app(permanent_errors=[ValueError], **DEAD_LETTERS)
     calling(app, service.call, is_async, closed(app)).to(OUT)
@@ -218,7 +218,7 @@ def test_invalid_results_do_not_use_up_a_rate_limit_again_and_again(is_async: bo
 
 
 @with_each_kind_of_step
-def test_each_held_back_result_has_its_own_attempts(is_async: bool) -> None:
+def test_attempts_are_counted_separately_for_each_held_back_result(is_async: bool) -> None:
     calls = Counter[int]()
 
     def service(pulse: int) -> int:
@@ -240,7 +240,7 @@ def test_each_held_back_result_has_its_own_attempts(is_async: bool) -> None:
     with_a_node(check)
 
 
-def test_a_retry_repeats_the_call_whose_response_a_later_step_has_refused() -> None:
+def test_a_retry_repeats_a_call_whose_response_was_rejected_by_a_later_step() -> None:
     responses = [3, 0, 0]
     app = new_app(retry_delays_ms=[100, 100])
     calling(app, lambda _: responses.pop(), True, closed(app)).map_values(lambda number: 6 // number).to(OUT)
@@ -253,7 +253,7 @@ def test_a_retry_repeats_the_call_whose_response_a_later_step_has_refused() -> N
     with_a_node(check)
 
 
-def test_calls_whose_arguments_differ_in_each_attempt_do_not_shorten_the_back_off() -> None:
+def test_arguments_that_change_between_attempts_do_not_shorten_the_backoff() -> None:
     numbers = count()
 
     class Number:
@@ -276,7 +276,7 @@ def test_calls_whose_arguments_differ_in_each_attempt_do_not_shorten_the_back_of
     with_a_node(check)
 
 
-def test_a_result_is_computed_again_if_a_joined_table_has_changed_since_its_attempt() -> None:
+def test_a_result_is_recomputed_if_a_joined_table_changed_since_the_last_attempt() -> None:
     beds = Topic("beds", key=str, value=int)
     refused = {25}
 
@@ -332,7 +332,7 @@ def test_an_operator_can_skip_one_held_back_result(cause: str) -> None:
 
 
 @pytest.mark.parametrize("cause", ["502 in a plain step", "502", "hanging call"])
-def test_one_skip_gives_up_only_one_of_the_results_that_are_released_together(cause: str) -> None:
+def test_a_skip_discards_only_one_of_several_results_released_together(cause: str) -> None:
     app = new_app(**DEAD_LETTERS)
     if cause == "hanging call":
         closed(app).map_values_async(hang_for_negative).to(OUT)
@@ -358,7 +358,7 @@ def test_one_skip_gives_up_only_one_of_the_results_that_are_released_together(ca
 
 @with_each_kind_of_step
 @pytest.mark.parametrize(("build", "step"), [(closed, "sums"), (timed, "held")])
-def test_a_result_that_meets_an_outage_stalls_its_task_until_the_outage_ends(
+def test_a_result_that_hits_an_outage_stalls_its_task_until_the_outage_ends(
     build: Build, step: str, is_async: bool
 ) -> None:
     outage = [ConnectionRefusedError]

@@ -1,4 +1,5 @@
-"""An application ends or recovers if a call hangs, a broker is away, or its caller makes a mistake."""
+"""Tests that an application exits or recovers if a call hangs, a broker is unavailable, or its caller makes a
+mistake."""
 
 import asyncio
 from typing import Any, NoReturn
@@ -18,7 +19,7 @@ from tests.support.waiting import wait_until_async
 PULSES, OUT = Topic("pulses", key=str, value=int), Topic("out", key=str, value=int)
 
 
-def test_a_call_that_never_returns_is_cancelled_and_repeated() -> None:
+def test_a_call_that_never_returns_is_cancelled_and_retried() -> None:
     calls = []
 
     async def hang_once(pulse: int) -> int:
@@ -39,7 +40,7 @@ def test_a_call_that_never_returns_is_cancelled_and_repeated() -> None:
     with_a_node(check)
 
 
-def test_a_step_that_raises_cancelled_error_ends_the_application_with_an_error() -> None:
+def test_a_step_that_raises_cancelled_error_fails_the_application() -> None:
     def read_cancelled_future(_pulse: int) -> NoReturn:
         raise asyncio.CancelledError
 
@@ -57,7 +58,7 @@ def test_a_step_that_raises_cancelled_error_ends_the_application_with_an_error()
 
 @pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
 @pytest.mark.parametrize("results_before", [0, 1])
-def test_an_application_outlasts_a_long_outage(guarantee: Any, results_before: int) -> None:
+def test_an_application_survives_a_long_outage(guarantee: Any, results_before: int) -> None:
     async def check(node: SimulatedNode) -> None:
         def cut_once(_key: str, pulse: int) -> None:
             if pulse == results_before and not cuts:
@@ -81,7 +82,7 @@ def test_an_application_outlasts_a_long_outage(guarantee: Any, results_before: i
     with_a_node(check)
 
 
-def test_a_cancelled_application_ends_although_its_last_results_expire() -> None:
+def test_a_cancelled_application_stops_even_if_its_last_results_expire() -> None:
     async def check(node: SimulatedNode) -> None:
         timeouts: Any = {"request_timeout_ms": 2_000, "delivery_timeout_ms": 8_000}
         app = App("ward", bootstrap_servers=SERVERS, processing_guarantee="at_least_once", **timeouts)
@@ -102,7 +103,7 @@ def test_a_cancelled_application_ends_although_its_last_results_expire() -> None
 
 
 @pytest.mark.integration
-def test_a_cancelled_block_does_not_wait_long_for_a_call(ottla_servers: str) -> None:
+def test_cancelling_an_async_with_block_does_not_wait_long_for_a_hung_call(ottla_servers: str) -> None:
     async def work() -> None:
         words, is_calling = WordCount(ottla_servers), asyncio.Event()
 
@@ -127,7 +128,7 @@ def test_a_cancelled_block_does_not_wait_long_for_a_call(ottla_servers: str) -> 
     run(work)
 
 
-def test_a_running_application_can_neither_start_again_nor_change(ottla_servers: str) -> None:
+def test_a_running_application_cannot_be_started_again_or_modified(ottla_servers: str) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
         await words.create_input(partitions=1)
@@ -142,7 +143,7 @@ def test_a_running_application_can_neither_start_again_nor_change(ottla_servers:
     run(work)
 
 
-def test_run_in_an_event_loop_names_the_alternative() -> None:
+def test_calling_run_inside_an_event_loop_suggests_the_alternative() -> None:
     async def work() -> None:
         with pytest.raises(RuntimeError, match="async with app"):
             App("ward").run()
@@ -151,7 +152,7 @@ def test_run_in_an_event_loop_names_the_alternative() -> None:
 
 
 @pytest.mark.integration
-def test_a_query_waits_for_the_first_start_of_its_application(ottla_servers: str) -> None:
+def test_a_query_waits_for_the_application_to_finish_its_first_startup(ottla_servers: str) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
         app = App(words.id, bootstrap_servers=ottla_servers, default_api_timeout_ms=1_000)
@@ -161,7 +162,7 @@ def test_a_query_waits_for_the_first_start_of_its_application(ottla_servers: str
     run(work)
 
 
-def test_the_log_says_why_a_topology_is_refused() -> None:
+def test_the_log_explains_why_a_topology_was_rejected() -> None:
     assert "Give it another name" in loggable_traceback(TopologyError("Give it another name."))
 
 
@@ -189,7 +190,9 @@ def test_a_driver_runs_all_calls_in_one_event_loop(*, is_async_test: bool) -> No
 
 
 @pytest.mark.integration
-def test_a_topic_that_the_cluster_does_not_create_is_no_outage(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_topic_that_is_not_auto_created_is_not_treated_as_an_outage(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def work() -> None:
         words = WordCount(kafka.bootstrap)
         await words.create_input(partitions=1)

@@ -1,4 +1,4 @@
-"""An application counts each record exactly once, although its processes or brokers are killed."""
+"""Tests that an application counts each record exactly once, even if its processes or brokers are killed."""
 
 import asyncio
 import shutil
@@ -90,7 +90,7 @@ def cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OurClust
 
 
 @pytest.mark.slow
-def test_counts_are_exact_although_processes_their_state_and_brokers_are_lost(
+def test_counts_stay_exact_when_processes_state_and_brokers_are_lost(
     cluster: OurCluster, tmp_path: Path
 ) -> None:
     """Each broker is killed once, so that all leaders and coordinators change.

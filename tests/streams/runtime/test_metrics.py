@@ -1,4 +1,4 @@
-"""An application counts its work, with the names of Kafka Streams."""
+"""Tests for application metrics, which use the same names as in Kafka Streams."""
 
 from datetime import timedelta
 from math import isnan
@@ -45,7 +45,7 @@ def test_records_are_counted_by_thread_task_node_topic_and_store(ottla_servers: 
     run(work)
 
 
-def test_records_are_dropped_if_they_are_late_lack_a_key_or_fail_and_all_have_an_age(
+def test_late_keyless_and_failed_records_count_as_dropped_and_all_report_their_age(
     ottla_servers: str,
 ) -> None:
     async def work() -> None:
@@ -100,7 +100,7 @@ class Ticking:
         """Ignore the record."""
 
 
-def test_calls_of_timers_are_measured(ottla_servers: str) -> None:
+def test_timer_call_latency_is_measured(ottla_servers: str) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
         await words.create_input(partitions=1)

@@ -1,4 +1,4 @@
-"""An operator skips the record that a task waits at, and sends records again. The time is simulated."""
+"""Tests for an operator skipping the record that blocks a task and replaying records, in simulated time."""
 
 import asyncio
 
@@ -25,7 +25,7 @@ READER = "streams:ward"
 
 
 @with_each_guarantee
-def test_a_record_that_is_sent_again_can_wait_and_be_skipped_like_any_other(guarantee: str) -> None:
+def test_a_replayed_record_can_block_and_be_skipped_like_any_other(guarantee: str) -> None:
     app = new_app(processing_guarantee=guarantee, **DEAD_LETTERS)
     calling(app, refuse_negative, is_async=False).to(OUT)
 

@@ -1,4 +1,5 @@
-"""Steps follow the failure policy of the consumers: wait during outages, retry, then write a dead letter."""
+"""Tests that steps follow the consumer failure policy: wait during outages, retry, then write a dead
+letter."""
 
 import asyncio
 from typing import Any
@@ -63,7 +64,7 @@ def test_an_application_waits_for_its_database(error: type[Exception], settings:
     with_a_node(check)
 
 
-def test_each_failing_record_gets_its_retries_and_then_one_dead_letter() -> None:
+def test_each_failing_record_is_retried_and_then_dead_lettered_once() -> None:
     calls = []
 
     def check_pulse(pulse: int) -> int:
@@ -110,7 +111,7 @@ def test_an_application_without_brokers_is_not_ready() -> None:
     with_a_node(check)
 
 
-def test_a_process_with_a_standby_replica_outlasts_an_outage_of_the_brokers() -> None:
+def test_a_process_with_a_standby_replica_survives_a_broker_outage() -> None:
     app = App("ward", bootstrap_servers=SERVERS, request_timeout_ms=1_000, default_api_timeout_ms=2_000)
     app.stream(PULSES).group_by_key().count("counts").to(OUT)
 
@@ -166,7 +167,7 @@ def test_a_join_waits_while_its_global_table_waits_for_the_schema_registry() -> 
     with_a_node(check)
 
 
-def test_a_table_that_is_restored_from_its_topic_waits_for_the_schema_registry() -> None:
+def test_a_table_restored_from_its_topic_waits_for_the_schema_registry() -> None:
     serde = RegisteredText()
     beds = Topic("beds", key=str, value=serde)
     app = App("ward", bootstrap_servers=SERVERS, topology_optimization="all", **DEAD_LETTERS)
@@ -210,7 +211,7 @@ class UnregisteredText(RegisteredText):
         return 0
 
 
-def test_an_application_waits_for_the_schema_registry_at_its_start() -> None:
+def test_an_application_waits_for_the_schema_registry_at_startup() -> None:
     serde = UnregisteredText()
     texts = Topic(OUT.name, key=str, value=serde)
     app = App("ward", bootstrap_servers=SERVERS)
@@ -228,7 +229,7 @@ def test_an_application_waits_for_the_schema_registry_at_its_start() -> None:
     with_a_node(check)
 
 
-def test_an_application_whose_schema_is_refused_fails_at_its_start() -> None:
+def test_an_application_fails_at_startup_if_its_schema_is_rejected() -> None:
     serde = UnregisteredText()
     serde.is_refused = True
     app = App("ward", bootstrap_servers=SERVERS)

@@ -1,4 +1,5 @@
-"""A service that fails in part holds up only the tasks that need it, and a task that waits says where."""
+"""Tests that a partially failing service blocks only the tasks that need it, and that a blocked task reports
+its position."""
 
 import asyncio
 from collections import Counter
@@ -87,7 +88,7 @@ async def hang_for_negative(pulse: int) -> int:
 @with_each_guarantee
 @with_each_kind_of_step
 @pytest.mark.parametrize("partitions", [1, 4])
-def test_a_service_that_limits_its_rate_gives_all_results(
+def test_all_results_are_produced_despite_a_rate_limited_service(
     guarantee: str, is_async: bool, partitions: int
 ) -> None:
     by_second, accepted = Counter[int](), Counter[int]()
@@ -115,7 +116,7 @@ def test_a_service_that_limits_its_rate_gives_all_results(
 
 
 @pytest.mark.parametrize("status", [503, 500])
-def test_a_retry_gets_the_value_without_the_changes_of_the_failed_call(status: int) -> None:
+def test_a_retry_does_not_see_mutations_made_by_the_failed_call(status: int) -> None:
     errors = [HttpError(status), HttpError(status)]
 
     async def in_milligrams(dose: dict[str, int]) -> int:
@@ -157,7 +158,7 @@ def test_transactions_grow_again_after_a_failure() -> None:
 
 @with_each_guarantee
 @with_each_kind_of_step
-def test_a_record_that_always_gets_502_holds_only_its_task(guarantee: str, is_async: bool) -> None:
+def test_a_record_that_always_gets_502_blocks_only_its_own_task(guarantee: str, is_async: bool) -> None:
     calls = Counter[int]()
 
     def service(pulse: int) -> int:
@@ -182,7 +183,7 @@ def test_a_record_that_always_gets_502_holds_only_its_task(guarantee: str, is_as
     with_a_node(check)
 
 
-def test_the_state_has_no_effect_of_the_records_that_a_failure_has_discarded() -> None:
+def test_records_discarded_by_a_failure_do_not_affect_the_state() -> None:
     calls = Counter[int]()
 
     def service(pulse: int) -> int:
@@ -205,7 +206,7 @@ def test_the_state_has_no_effect_of_the_records_that_a_failure_has_discarded() -
 
 
 @with_each_kind_of_step
-def test_in_an_outage_the_tasks_share_one_back_off(is_async: bool) -> None:
+def test_tasks_share_one_backoff_during_an_outage(is_async: bool) -> None:
     calls, outage = [], [ConnectionRefusedError]
 
     def service(pulse: int) -> int:
@@ -232,7 +233,7 @@ def test_in_an_outage_the_tasks_share_one_back_off(is_async: bool) -> None:
     with_a_node(check)
 
 
-def test_no_later_call_of_a_key_starts_while_a_record_waits() -> None:
+def test_no_later_call_for_a_key_starts_while_its_record_is_blocked() -> None:
     calls = []
 
     def service(pulse: int) -> int:
@@ -254,7 +255,7 @@ def test_no_later_call_of_a_key_starts_while_a_record_waits() -> None:
 
 @with_each_guarantee
 @pytest.mark.parametrize("timeout", ["handler_timeout_ms", "max_poll_interval_ms"])
-def test_an_overdue_call_is_a_failed_attempt(guarantee: str, timeout: str) -> None:
+def test_an_overdue_call_counts_as_a_failed_attempt(guarantee: str, timeout: str) -> None:
     calls = Counter[int]()
 
     async def service(pulse: int) -> int:
@@ -286,7 +287,7 @@ def test_an_overdue_call_is_a_failed_attempt(guarantee: str, timeout: str) -> No
 
 
 @pytest.mark.parametrize("settings", [{}, {"error_handler": lambda _: "fail"}])
-def test_an_overdue_call_that_is_not_skipped_ends_the_application(settings: Any) -> None:
+def test_an_overdue_call_that_is_not_skipped_stops_the_application(settings: Any) -> None:
     app = new_app(handler_timeout_ms=1_000, retry_delays_ms=[], **settings)
     app.stream(PULSES).map_values_async(hang_for_negative).to(OUT)
 
@@ -300,7 +301,7 @@ def test_an_overdue_call_that_is_not_skipped_ends_the_application(settings: Any)
 
 @with_each_guarantee
 @pytest.mark.parametrize(("call_s", "results"), [(15, [1]), (200, [])])
-def test_a_stop_waits_20_seconds_for_a_call_and_leaves_a_longer_one_to_the_next_start(
+def test_shutdown_waits_20_seconds_for_a_call_and_leaves_longer_ones_for_the_next_start(
     guarantee: str, call_s: int, results: list[int]
 ) -> None:
     durations_s = [call_s]
@@ -324,7 +325,7 @@ def test_a_stop_waits_20_seconds_for_a_call_and_leaves_a_longer_one_to_the_next_
     with_a_node(check)
 
 
-def test_a_call_that_ignores_its_cancellation_holds_its_task_and_the_application_is_not_alive() -> None:
+def test_a_call_that_ignores_cancellation_blocks_its_task_and_fails_liveness() -> None:
     async def check(node: SimulatedNode) -> None:
         response = asyncio.Event()
 
@@ -347,7 +348,7 @@ def test_a_call_that_ignores_its_cancellation_holds_its_task_and_the_application
     with_a_node(check)
 
 
-def test_a_plain_step_that_blocks_is_stalled_and_then_not_alive() -> None:
+def test_a_blocking_synchronous_step_is_reported_as_stalled_and_then_hung() -> None:
     async def check(node: SimulatedNode) -> None:
         seen: list[object] = []
 
@@ -366,7 +367,7 @@ def test_a_plain_step_that_blocks_is_stalled_and_then_not_alive() -> None:
     with_a_node(check)
 
 
-def test_a_call_is_not_overdue_because_its_process_was_suspended() -> None:
+def test_suspending_the_process_does_not_make_a_call_overdue() -> None:
     async def service(pulse: int) -> int:
         for _ in range(8):
             await asyncio.sleep(0.5)
@@ -386,7 +387,7 @@ def test_a_call_is_not_overdue_because_its_process_was_suspended() -> None:
 
 @with_each_kind_of_step
 @pytest.mark.parametrize("error", [KeyError, ConnectionResetError])
-def test_a_permanent_error_gets_no_retry(error: type[Exception], is_async: bool) -> None:
+def test_a_permanent_error_is_not_retried(error: type[Exception], is_async: bool) -> None:
     def service(_pulse: int) -> int:
         raise error
 
@@ -402,7 +403,7 @@ def test_a_permanent_error_gets_no_retry(error: type[Exception], is_async: bool)
 
 
 @pytest.mark.parametrize("fault", [ProcessFault.RESTART, ProcessFault.KILL])
-def test_a_restart_uses_up_no_attempt(fault: ProcessFault) -> None:
+def test_a_restart_does_not_count_as_an_attempt(fault: ProcessFault) -> None:
     def service(_pulse: int) -> int:
         raise KeyError
 
@@ -421,7 +422,7 @@ def test_a_restart_uses_up_no_attempt(fault: ProcessFault) -> None:
 
 
 @pytest.mark.parametrize("cause", ["502", "hanging call", "call that can't be cancelled"])
-def test_a_skipped_record_becomes_a_dead_letter_and_its_task_goes_on(cause: str) -> None:
+def test_a_skipped_record_is_dead_lettered_and_its_task_continues(cause: str) -> None:
     async def check(node: SimulatedNode) -> None:
         has_ended = asyncio.Event()
 
@@ -460,7 +461,7 @@ class RefusedSchema:
 
 
 @pytest.mark.parametrize("is_merged", [False, True])
-def test_a_record_whose_schema_is_refused_waits_until_it_is_skipped(is_merged: bool) -> None:
+def test_a_record_whose_schema_is_rejected_blocks_until_it_is_skipped(is_merged: bool) -> None:
     app = new_app(**DEAD_LETTERS)
     topics = [Topic(name, key=str, value=RefusedSchema()) for name in (PULSES.name, "others")]
     app.stream(*topics[: 1 + is_merged], timestamp=lambda record: record.value).to(OUT)
@@ -478,7 +479,7 @@ def test_a_record_whose_schema_is_refused_waits_until_it_is_skipped(is_merged: b
     with_a_node(check)
 
 
-def test_a_record_whose_transaction_is_not_committed_is_stalled() -> None:
+def test_a_record_is_reported_as_stalled_while_its_transaction_is_uncommitted() -> None:
     app = new_app(request_timeout_ms=1_000, delivery_timeout_ms=2_000)
     app.stream(PULSES).to(OUT)
 
@@ -501,7 +502,7 @@ def test_a_record_whose_transaction_is_not_committed_is_stalled() -> None:
     with_a_node(check)
 
 
-def test_a_record_that_chooses_a_topic_that_does_not_exist_becomes_a_dead_letter() -> None:
+def test_a_record_routed_to_a_missing_topic_is_dead_lettered() -> None:
     app = new_app(max_block_ms=2_000, **DEAD_LETTERS)
     app.stream(PULSES).to(lambda _, pulse: OUT if pulse > 0 else Topic("missing", key=str, value=int))
 
@@ -515,7 +516,7 @@ def test_a_record_that_chooses_a_topic_that_does_not_exist_becomes_a_dead_letter
 
 
 @pytest.mark.parametrize("name", ["ward 7/a", "", "__consumer_offsets"])
-def test_a_record_that_chooses_an_invalid_topic_name_becomes_a_dead_letter(name: str) -> None:
+def test_a_record_routed_to_an_invalid_topic_name_is_dead_lettered(name: str) -> None:
     app = new_app(**DEAD_LETTERS)
     app.stream(PULSES).to(lambda _, pulse: OUT if pulse > 0 else Topic(name, key=str, value=int))
 
@@ -530,7 +531,7 @@ def test_a_record_that_chooses_an_invalid_topic_name_becomes_a_dead_letter(name:
 
 @with_each_guarantee
 @pytest.mark.parametrize("is_chosen", [False, True])
-def test_a_record_for_a_read_only_topic_is_skipped_only_if_it_has_chosen_the_topic(
+def test_a_record_for_a_read_only_topic_is_skipped_only_if_routed_there_dynamically(
     guarantee: str, is_chosen: bool
 ) -> None:
     archive = Topic("archive", key=str, value=int)
@@ -569,7 +570,7 @@ def test_a_record_for_a_read_only_topic_is_skipped_only_if_it_has_chosen_the_top
     )
 
 
-def test_a_call_that_panics_ends_the_application_with_an_error_that_names_the_panic() -> None:
+def test_a_call_that_panics_stops_the_application_and_reports_the_panic() -> None:
     async def service(_pulse: int) -> int:
         raise PanicException
 
@@ -607,7 +608,7 @@ def test_a_record_whose_step_is_cancelled_or_panics_becomes_a_dead_letter(
 
 
 @with_each_kind_of_step
-def test_after_its_retries_a_record_goes_to_a_new_topic_that_keeps_30_days(is_async: bool) -> None:
+def test_an_exhausted_record_goes_to_a_new_topic_with_30_day_retention(is_async: bool) -> None:
     calls: list[int] = []
 
     def service(pulse: int) -> int:

@@ -1,4 +1,4 @@
-"""The log of an application never has the text of an error that the application's code has raised."""
+"""Tests that an application never logs the message of an error raised by its own code."""
 
 from typing import Any, NoReturn
 
@@ -24,7 +24,9 @@ class Refusing:
 
 
 @pytest.mark.parametrize("place", ["deserializer", "timestamp extractor", "timestamp", "step", "serializer"])
-def test_the_log_of_a_skipped_record_does_not_quote_it(place: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_skipped_record_is_logged_without_its_contents(
+    place: str, caplog: pytest.LogCaptureFixture
+) -> None:
     def topic(name: str, *, refuses: bool = False) -> Topic[str, Any]:
         return Topic[str, Any](name, key=str, value=Refusing() if refuses else str)
 

@@ -1,4 +1,4 @@
-"""Applications delete the records of repartition topics that they have processed."""
+"""Tests that applications purge processed records from repartition topics."""
 
 import asyncio
 
@@ -13,7 +13,7 @@ from tests.streams.runtime.test_running import WordCount
 pytestmark = pytest.mark.integration
 
 
-def test_processed_records_of_repartition_topics_are_deleted(bootstrap: str) -> None:
+def test_processed_records_are_purged_from_repartition_topics(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=1)

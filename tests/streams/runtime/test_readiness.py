@@ -1,4 +1,5 @@
-"""An application is ready only when it has all that it needs, and otherwise says what is missing."""
+"""Tests that an application is ready only when it has everything it needs, and otherwise reports what is
+missing."""
 
 import pytest
 
@@ -27,7 +28,7 @@ def test_an_application_waits_for_a_missing_output_topic() -> None:
     with_a_node(check, {"auto.create.topics.enable": "false"})
 
 
-def test_an_output_topic_that_the_brokers_will_create_is_no_obstacle() -> None:
+def test_an_output_topic_that_will_be_auto_created_does_not_block_readiness() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create("pulses")
         assert (await node.start(copying())).runner.health
@@ -35,7 +36,7 @@ def test_an_output_topic_that_the_brokers_will_create_is_no_obstacle() -> None:
     with_a_node(check, {"auto.create.topics.enable": "true"})
 
 
-def test_a_process_says_that_its_group_delays_the_first_assignment() -> None:
+def test_a_process_reports_that_its_group_is_delaying_the_initial_assignment() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create("pulses", "alerts")
         health = (await node.start(copying())).runner.health

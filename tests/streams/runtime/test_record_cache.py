@@ -1,4 +1,5 @@
-"""With `statestore_cache_max_bytes`, a table forwards the last change of each key in a commit (KIP-63)."""
+"""Tests that with `statestore_cache_max_bytes`, a table forwards only the last change per key in each commit
+(KIP-63)."""
 
 import operator
 import tracemalloc
@@ -51,7 +52,7 @@ def sums(app: App) -> Any:
 
 
 @pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
-def test_a_commit_has_one_result_and_one_changelog_record_for_each_key(guarantee: str) -> None:
+def test_a_commit_writes_one_result_and_one_changelog_record_per_key(guarantee: str) -> None:
     app = cached_app(processing_guarantee=guarantee)
     sums(app).to(OUT)
     results, changes = results_of(app, OUT, Topic("ward-sums-changelog", key=str, value=int))
@@ -72,7 +73,7 @@ def test_a_session_that_is_merged_before_the_commit_is_never_forwarded() -> None
     assert [(window.key, count) for window, count in results_of(app, out)[0]] == [("ben", 1), ("ana", 3)]
 
 
-def test_a_record_with_the_timestamp_of_its_session_replaces_the_session_in_its_group() -> None:
+def test_a_record_with_the_same_timestamp_as_its_session_replaces_it_in_the_group() -> None:
     app = App("ward")
     sessions = (
         app.stream(PULSES).group_by_key().windowed_by(SessionWindows(timedelta(minutes=1))).count("all")
@@ -84,7 +85,7 @@ def test_a_record_with_the_timestamp_of_its_session_replaces_the_session_in_its_
     assert driver.query(groups)["sessions"] == 1
 
 
-def test_merged_sessions_leave_their_groups_although_the_reducer_changes_its_argument() -> None:
+def test_merged_sessions_leave_their_groups_even_if_the_reducer_mutates_its_argument() -> None:
     app = App("ward")
     lists = Topic("lists", key=str, value=list[int])
     gap = timedelta(milliseconds=10)
@@ -116,7 +117,7 @@ def test_a_failing_step_after_the_cache_retries_and_skips_its_input_record(is_as
     assert calls.count(6) == 4  # once from the cache, then three attempts
 
 
-def test_a_failing_step_after_the_cache_stops_an_application_that_can_not_skip() -> None:
+def test_a_failing_step_after_the_cache_stops_an_application_that_cannot_skip() -> None:
     app = cached_app(retry_delays_ms=[])
     sums(app).to_stream().map_values(lambda total: 1 // (total - 6)).to(OUT)
     with pytest.raises(ZeroDivisionError) as raised:
@@ -124,7 +125,7 @@ def test_a_failing_step_after_the_cache_stops_an_application_that_can_not_skip()
     assert raised.value.__notes__ == ["Task 0_0 failed at pulses-0, offset 3."]
 
 
-def test_the_change_of_a_skipped_record_leaves_the_cache() -> None:
+def test_changes_from_a_skipped_record_are_removed_from_the_cache() -> None:
     app = cached_app(dead_letter_topic=FAILED.name, retry_delays_ms=[])
     pulses = app.stream(PULSES)
     pulses.to_table("latest").to(OUT)
@@ -146,7 +147,7 @@ def test_the_test_driver_commits_after_each_record() -> None:
     ]
 
 
-def test_the_cache_needs_no_more_memory_than_its_setting() -> None:
+def test_the_cache_stays_within_its_memory_limit() -> None:
     current = TaskActivity(0, CacheFlush(0))
     cache = RecordCache(current)
     cache.bytes_max = 500_000

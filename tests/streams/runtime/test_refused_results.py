@@ -1,4 +1,4 @@
-"""A record whose result a broker refuses can be skipped like any other record that fails."""
+"""Tests that a record whose result is rejected by a broker can be skipped like any other failed record."""
 
 import asyncio
 from typing import Any
@@ -53,7 +53,7 @@ async def read_until(bootstrap: str, topic: str, last: bytes) -> list[Any]:
 
 @pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
 @pytest.mark.parametrize("line", REFUSED)
-def test_only_the_record_with_the_refused_result_is_skipped(
+def test_only_the_record_with_the_rejected_result_is_skipped(
     bootstrap: str, line: bytes, guarantee: str
 ) -> None:
     async def work() -> None:
@@ -68,7 +68,7 @@ def test_only_the_record_with_the_refused_result_is_skipped(
     run(work)
 
 
-def test_results_are_written_again_after_the_limit_of_their_topic_was_raised(ottla_servers: str) -> None:
+def test_results_are_written_again_once_the_topic_size_limit_is_raised(ottla_servers: str) -> None:
     async def work() -> None:
         failed = f"failed-{uuid4().hex}"
         settings = {"dead_letter_topic": failed, "metadata_max_age_ms": 50}
@@ -89,7 +89,7 @@ def test_results_are_written_again_after_the_limit_of_their_topic_was_raised(ott
     run(work)
 
 
-def test_without_transactions_the_state_has_no_effect_of_a_refused_result(ottla_servers: str) -> None:
+def test_without_transactions_a_rejected_result_does_not_affect_the_state(ottla_servers: str) -> None:
     async def work() -> None:
         name = f"app-{uuid4().hex}"
         async with Admin(bootstrap_servers=ottla_servers) as admin:
@@ -126,7 +126,7 @@ def test_a_dead_letter_gets_a_key_if_its_topic_needs_one(ottla_servers: str) -> 
     run(work)
 
 
-def test_without_a_handler_a_refused_result_ends_the_application(ottla_servers: str) -> None:
+def test_a_rejected_result_stops_the_application_if_there_is_no_handler(ottla_servers: str) -> None:
     async def work() -> None:
         async with await prepared_app(ottla_servers, b"large") as app:
             await wait_until_async(

@@ -1,4 +1,4 @@
-"""A running application takes the replays of its dead letters."""
+"""Tests that a running application processes replayed dead letters."""
 
 import asyncio
 from typing import Any
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
-def test_a_replay_is_processed_once_and_moves_no_offset(bootstrap: str, guarantee: Any) -> None:
+def test_a_replay_is_processed_once_without_moving_offsets(bootstrap: str, guarantee: Any) -> None:
     name = f"app-{uuid4().hex}"
     errors = [LookupError(), LookupError()]
 
@@ -58,7 +58,7 @@ def test_a_replay_is_processed_once_and_moves_no_offset(bootstrap: str, guarante
     run(work)
 
 
-def test_a_replay_for_a_task_that_retries_a_call_holds_no_other_task(bootstrap: str) -> None:
+def test_a_replay_for_a_retrying_task_does_not_block_other_tasks(bootstrap: str) -> None:
     name = f"app-{uuid4().hex}"
     errors = [LookupError()]
     calls = asyncio.Queue[asyncio.Future[bytes]]()

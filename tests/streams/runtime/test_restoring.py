@@ -1,4 +1,4 @@
-"""State is restored completely before its task starts."""
+"""Tests that state is fully restored before its task starts."""
 
 import asyncio
 from uuid import uuid4
@@ -16,7 +16,7 @@ from tests.client.running import run
 _RECORDS = 100
 
 
-def test_a_task_does_not_start_between_the_fetch_of_records_and_their_use(bootstrap: str) -> None:
+def test_a_task_does_not_start_until_fetched_changelog_records_are_applied(bootstrap: str) -> None:
     async def work() -> None:
         id_ = f"restored-{uuid4().hex}"
         app = App(id_, bootstrap_servers=bootstrap)

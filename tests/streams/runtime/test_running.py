@@ -1,4 +1,4 @@
-"""Applications run with a broker."""
+"""Tests that run applications against a broker."""
 
 import asyncio
 from contextlib import ExitStack
@@ -59,7 +59,7 @@ class WordCount:
             return found
 
 
-def test_tasks_start_although_the_response_that_assigns_them_is_lost(
+def test_tasks_start_even_if_the_assignment_response_is_lost(
     bootstrap: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     request = Cluster.request
@@ -84,7 +84,7 @@ def test_tasks_start_although_the_response_that_assigns_them_is_lost(
     assert lost
 
 
-def test_a_restarted_application_continues_with_its_state(bootstrap: str) -> None:
+def test_a_restarted_application_keeps_its_state(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=3)
@@ -121,7 +121,7 @@ def test_an_application_warns_if_its_offsets_have_expired(
     run(work)
 
 
-def test_a_deleted_source_topic_ends_the_application_and_is_not_created_again(bootstrap: str) -> None:
+def test_a_deleted_source_topic_stops_the_application_and_is_not_recreated(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=2)
@@ -142,7 +142,7 @@ def test_a_deleted_source_topic_ends_the_application_and_is_not_created_again(bo
     run(work)
 
 
-def test_an_application_logs_that_it_waits_for_its_coordinator(caplog: pytest.LogCaptureFixture) -> None:
+def test_an_application_logs_that_it_is_waiting_for_its_coordinator(caplog: pytest.LogCaptureFixture) -> None:
     async def work() -> None:
         with ExitStack() as stack:
             node = stack.enter_context(broker(group_streams_initial_rebalance_delay_ms="0"))
@@ -175,7 +175,7 @@ def test_two_members_share_the_tasks(bootstrap: str) -> None:
     run(work)
 
 
-def test_a_missing_input_topic_is_named(bootstrap: str) -> None:
+def test_a_missing_input_topic_is_reported_by_name(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         with pytest.raises(TopologyError, match=f"Source topics {words.lines.name} are missing"):
@@ -184,7 +184,7 @@ def test_a_missing_input_topic_is_named(bootstrap: str) -> None:
     run(work)
 
 
-def test_windows_keep_the_partition_of_their_key(bootstrap: str) -> None:
+def test_windowed_results_stay_in_the_same_partition_as_their_key(bootstrap: str) -> None:
     async def work() -> None:
         id_ = f"beats-{uuid4().hex}"
         beats = Topic(f"{id_}-in", key=str, value=int)
@@ -213,7 +213,7 @@ def test_windows_keep_the_partition_of_their_key(bootstrap: str) -> None:
     run(work)
 
 
-def test_the_topic_of_windows_is_created_with_the_first_result(bootstrap: str) -> None:
+def test_a_windowed_output_topic_is_created_with_the_first_result(bootstrap: str) -> None:
     async def work() -> None:
         id_ = f"beats-{uuid4().hex}"
         beats = Topic(f"{id_}-in", key=str, value=int)
@@ -258,7 +258,7 @@ def test_timers_work_without_records(bootstrap: str) -> None:
     run(work)
 
 
-def test_a_global_table_is_complete_before_the_first_record(bootstrap: str) -> None:
+def test_a_global_table_is_fully_loaded_before_the_first_record(bootstrap: str) -> None:
     async def work() -> None:
         id_ = f"orders-{uuid4().hex}"
         tests, orders = Topic(f"{id_}-tests", key=str, value=str), Topic(f"{id_}-in", key=str, value=str)
@@ -288,7 +288,7 @@ def test_a_global_table_is_complete_before_the_first_record(bootstrap: str) -> N
     run(work)
 
 
-def test_a_join_by_foreign_key_crosses_partitions(bootstrap: str) -> None:
+def test_a_foreign_key_join_works_across_partitions(bootstrap: str) -> None:
     async def work() -> None:
         id_ = f"stays-{uuid4().hex}"
         patients, wards = Topic(f"{id_}-in", key=str, value=str), Topic(f"{id_}-wards", key=str, value=str)
@@ -315,7 +315,7 @@ def test_a_join_by_foreign_key_crosses_partitions(bootstrap: str) -> None:
     run(work)
 
 
-def test_a_restarted_table_knows_the_values_that_were_processed(bootstrap: str) -> None:
+def test_a_restarted_table_remembers_the_last_processed_values(bootstrap: str) -> None:
     """The next value of a key replaces the last one that was processed, not the last one in the topic."""
 
     async def work() -> None:
@@ -398,7 +398,7 @@ async def has_copy(admin: Admin, group: str) -> bool:
     return any(0 in member.lags.values() for member in described.members if any(member.tasks.standby))
 
 
-def test_a_join_processes_the_records_of_both_topics_in_the_order_of_their_time(bootstrap: str) -> None:
+def test_a_join_processes_records_from_both_topics_in_timestamp_order(bootstrap: str) -> None:
     """The table is read completely before the newer records of the stream."""
 
     async def work() -> None:
@@ -459,7 +459,7 @@ def test_at_least_once_writes_results_before_the_commit(bootstrap: str) -> None:
     run(work)
 
 
-def test_asynchronous_steps_run_at_the_same_time(bootstrap: str) -> None:
+def test_asynchronous_steps_run_concurrently(bootstrap: str) -> None:
     async def work() -> None:
         id_ = f"look-up-{uuid4().hex}"
         orders, found = Topic(f"{id_}-in", key=str, value=int), Topic(f"{id_}-out", key=str, value=int)
@@ -491,7 +491,7 @@ def test_asynchronous_steps_run_at_the_same_time(bootstrap: str) -> None:
     run(work)
 
 
-def test_a_task_continues_with_a_topic_that_was_paused_because_it_was_far_ahead(
+def test_a_task_resumes_a_topic_that_was_paused_for_being_far_ahead(
     ottla_servers: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("ottla.streams.tasks.lanes._UNORDERED_RECORDS_MAX", 100)
@@ -512,7 +512,7 @@ def test_a_task_continues_with_a_topic_that_was_paused_because_it_was_far_ahead(
     run(work)
 
 
-def test_a_refused_change_of_state_ends_an_application_without_transactions(ottla_servers: str) -> None:
+def test_a_rejected_state_change_stops_a_non_transactional_application(ottla_servers: str) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
         await words.create_input(partitions=1)
@@ -532,7 +532,7 @@ def test_a_refused_change_of_state_ends_an_application_without_transactions(ottl
     assert raised.value.code is ErrorCode.MESSAGE_TOO_LARGE
 
 
-def test_an_error_is_logged_when_it_ends_an_application_beside_other_code(
+def test_a_fatal_error_is_logged_when_the_application_runs_alongside_other_code(
     ottla_servers: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def work() -> None:

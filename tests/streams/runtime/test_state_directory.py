@@ -1,4 +1,4 @@
-"""State on disk is used again after a restart, unless it is outdated."""
+"""Tests that on-disk state is reused after a restart unless it is outdated."""
 
 import asyncio
 import os
@@ -26,7 +26,7 @@ from tests.support.paths import ROOT
 from tests.support.waiting import wait_until_async
 
 
-def test_programs_without_a_state_dir_get_different_directories_and_find_them_again() -> None:
+def test_programs_without_a_state_dir_get_distinct_and_stable_directories() -> None:
     settings = StreamsSettings()
     with (
         locked_state_directory(settings, "ward") as first,
@@ -53,13 +53,13 @@ def default_directory() -> Path:
         return directory.path
 
 
-def test_state_is_in_a_private_directory_of_the_home_directory_by_default(home: Path) -> None:
+def test_state_defaults_to_a_private_directory_under_home(home: Path) -> None:
     assert default_directory() == home / ".local/state/ottla/streams/1/ward"
     assert default_directory().stat().st_mode & 0o077 == 0
 
 
 @pytest.mark.integration
-def test_the_state_of_a_users_test_is_not_in_the_home_directory(home: Path) -> None:
+def test_user_tests_do_not_write_state_to_the_home_directory(home: Path) -> None:
     test = home.parent / "test_ward.py"
     check = "assert default_directory().match('ottla-state-*/1/ward') and default_directory().is_dir()"
     test.write_text(f"from {__name__} import default_directory\ndef test(): {check}")
@@ -86,7 +86,7 @@ def test_without_any_writable_directory_the_error_names_the_settings(
         App("ward").run()
 
 
-def test_a_temporary_directory_that_others_can_read_is_refused(home: Path) -> None:
+def test_a_temporary_directory_readable_by_others_is_rejected(home: Path) -> None:
     home.touch()
     root = home.parent / f"ottla-streams-{os.getuid()}"
     root.mkdir()
@@ -95,7 +95,7 @@ def test_a_temporary_directory_that_others_can_read_is_refused(home: Path) -> No
         App("ward").run()
 
 
-def test_a_copy_of_a_state_directory_has_another_id(tmp_path: Path) -> None:
+def test_a_copied_state_directory_gets_a_new_process_id(tmp_path: Path) -> None:
     with locked_state_directory(StreamsSettings(state_dir=str(tmp_path / "original")), "ward") as original:
         shutil.copytree(tmp_path / "original", tmp_path / "copy")
     with locked_state_directory(StreamsSettings(state_dir=str(tmp_path / "copy")), "ward") as copy:
@@ -112,7 +112,9 @@ def test_state_is_deleted_if_it_has_been_closed_for_long_enough(
     assert sorted(each.name for each in tmp_path.iterdir() if each.is_dir()) == kept
 
 
-def test_a_running_application_deletes_the_state_of_other_tasks(ottla_servers: str, tmp_path: Path) -> None:
+def test_a_running_application_deletes_state_for_tasks_it_does_not_own(
+    ottla_servers: str, tmp_path: Path
+) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
         await words.create_input(partitions=1)
@@ -144,7 +146,9 @@ def test_state_is_resumed_unless_it_is_too_old(
 
 
 @pytest.mark.integration
-def test_state_from_before_a_reset_on_another_machine_is_not_used(ottla_servers: str, tmp_path: Path) -> None:
+def test_state_that_predates_a_reset_on_another_machine_is_not_used(
+    ottla_servers: str, tmp_path: Path
+) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
         here, counts = words.app(state_dir=str(tmp_path))
@@ -184,7 +188,7 @@ def test_a_table_is_read_again_after_its_offsets_were_deleted(ottla_servers: str
     run(work)
 
 
-def test_a_global_table_continues_with_its_state_on_disk(ottla_servers: str) -> None:
+def test_a_global_table_resumes_from_its_on_disk_state(ottla_servers: str) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
         await words.create_input(partitions=1)
@@ -202,7 +206,7 @@ def test_a_global_table_continues_with_its_state_on_disk(ottla_servers: str) -> 
 
 
 @pytest.mark.integration
-def test_a_restored_table_is_resumed_although_its_topic_ends_with_a_marker(
+def test_a_restored_table_is_resumed_even_if_its_topic_ends_with_a_marker(
     ottla_servers: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def work() -> None:

@@ -1,4 +1,4 @@
-"""A wall-clock timer is called once in each interval, however often its task starts again."""
+"""Tests that a wall-clock timer fires once per interval, however often its task restarts."""
 
 import asyncio
 from collections.abc import Callable
@@ -61,7 +61,7 @@ def ticking(
 @pytest.mark.parametrize(
     "seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(4, 24))]
 )
-def test_each_interval_has_one_call_despite_retries_restarts_and_deploys(seed: int) -> None:
+def test_a_timer_fires_once_per_interval_despite_retries_restarts_and_deploys(seed: int) -> None:
     random = Random(seed)
     interruptions = INTERRUPTIONS[seed : seed + 1] or random.sample(INTERRUPTIONS, 3)
     intervals_s = random.sample(range(7, 12), random.randint(1, 2))
@@ -111,7 +111,7 @@ def test_each_interval_has_one_call_despite_retries_restarts_and_deploys(seed: i
     with_a_node(check, seed=seed)
 
 
-def test_a_restart_does_not_repeat_a_call_without_results() -> None:
+def test_a_restart_does_not_repeat_a_timer_call_that_produced_no_results() -> None:
     calls: list[int] = []
     app = App("ward", bootstrap_servers=SERVERS)
     app.stream(PULSES).process(partial(Ticker, [8])).foreach(lambda _, ms: calls.append(ms))
@@ -127,7 +127,7 @@ def test_a_restart_does_not_repeat_a_call_without_results() -> None:
     with_a_node(check)
 
 
-def test_the_calls_of_a_timer_do_not_hide_a_stalled_record() -> None:
+def test_timer_calls_do_not_hide_a_stalled_record() -> None:
     def look_up(_: int) -> int:
         raise ConnectionRefusedError
 
@@ -146,7 +146,7 @@ def test_the_calls_of_a_timer_do_not_hide_a_stalled_record() -> None:
 
 
 @pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
-def test_a_crash_loop_commits_no_calls_ahead_of_the_waiting_records(guarantee: str) -> None:
+def test_a_crash_loop_does_not_commit_timer_calls_ahead_of_waiting_records(guarantee: str) -> None:
     """Otherwise the calls add up, and an alarm that counts them reports every monitor."""
     app = ticking(
         [1],
@@ -170,7 +170,7 @@ def test_a_crash_loop_commits_no_calls_ahead_of_the_waiting_records(guarantee: s
     with_a_node(check)
 
 
-def test_an_open_transaction_in_the_input_does_not_hold_the_timer_of_a_new_task() -> None:
+def test_an_open_input_transaction_does_not_block_the_timer_of_a_new_task() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         async with (

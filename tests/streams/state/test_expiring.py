@@ -1,4 +1,4 @@
-"""Keys with a time to live are deleted when it is over."""
+"""Tests that keys are deleted when their time to live expires."""
 
 from datetime import timedelta
 
@@ -17,7 +17,7 @@ RESULTS = Topic("results", key=str, value=nullable(int))
 LABELS = Topic("labels", key=str, value=str)
 
 
-def test_a_count_that_has_expired_starts_again() -> None:
+def test_an_expired_count_starts_over() -> None:
     app = App("ward")
     app.stream(PULSES).group_by_key().count("beats", ttl=HOUR).to(RESULTS)
     driver = TopologyTestDriver(app)
@@ -32,7 +32,7 @@ def test_a_count_that_has_expired_starts_again() -> None:
     ]
 
 
-def test_values_that_expire_are_removed_from_their_group() -> None:
+def test_expired_values_are_removed_from_their_group() -> None:
     app = App("ward")
     patients = app.table(WARDS, name="patients", ttl=HOUR).group_by(str.upper, key=str).count("by-ward")
     driver = TopologyTestDriver(app)
@@ -42,7 +42,7 @@ def test_values_that_expire_are_removed_from_their_group() -> None:
     assert dict(driver.query(patients)) == {"EAST": 1, "NORTH": 1}
 
 
-def test_a_value_that_has_expired_is_not_joined() -> None:
+def test_an_expired_value_is_not_joined() -> None:
     """The timestamps of the other topic also count."""
     app = App("ward")
     wards = app.stream(WARDS).to_table("latest", ttl=HOUR)
@@ -54,7 +54,7 @@ def test_a_value_that_has_expired_is_not_joined() -> None:
     assert driver.read(LABELS) == [("ana", "72 north")]
 
 
-def test_keys_of_a_processor_expire() -> None:
+def test_keys_in_a_processor_store_expire() -> None:
     last = StateStore("last", key=str, value=int, ttl=HOUR)
 
     class Changes:
@@ -90,7 +90,7 @@ def test_the_changelog_restores_the_same_state() -> None:
     assert expired > 10
 
 
-def test_windows_have_no_time_to_live() -> None:
+def test_windowed_tables_do_not_support_a_time_to_live() -> None:
     minutes = App("ward").stream(PULSES).group_by_key().windowed_by(TimeWindows(HOUR))
     with pytest.raises(TopologyError, match="Remove ttl"):
         minutes.count("beats", ttl=HOUR)

@@ -1,4 +1,4 @@
-"""Storages read ranges in blocks."""
+"""Tests that storage backends read ranges in blocks."""
 
 import tracemalloc
 from collections.abc import Iterator
@@ -47,7 +47,7 @@ def test_a_scan_returns_each_key_once_while_the_caller_deletes_and_commits(state
     assert not list(storage.range())
 
 
-def test_a_descending_scan_has_the_entries_of_an_ascending_one(state: TaskState) -> None:
+def test_a_descending_scan_is_the_reverse_of_an_ascending_scan(state: TaskState) -> None:
     storage = state.storage("store")
     for key in _KEYS[::3]:
         storage.put(key, b"new")
@@ -60,7 +60,7 @@ def test_a_descending_scan_has_the_entries_of_an_ascending_one(state: TaskState)
 
 
 @pytest.mark.parametrize("scan", ["range", "reverse_range"])
-def test_a_scan_keeps_only_a_part_of_the_store_in_memory(state: TaskState, scan: str) -> None:
+def test_a_scan_keeps_only_part_of_the_store_in_memory(state: TaskState, scan: str) -> None:
     tracemalloc.start()
     try:
         total_bytes = sum(len(key) for key, _ in getattr(state.storage("store"), scan)(b"", None))
@@ -70,7 +70,7 @@ def test_a_scan_keeps_only_a_part_of_the_store_in_memory(state: TaskState, scan:
     assert peak_bytes < total_bytes / 3
 
 
-def test_a_queue_is_read_as_quickly_after_many_deletions(state: TaskState) -> None:
+def test_reading_a_queue_stays_fast_after_many_deletions(state: TaskState) -> None:
     storage = state.storage("store")
 
     def pass_through(numbers: range) -> float:
@@ -90,7 +90,7 @@ def test_a_queue_is_read_as_quickly_after_many_deletions(state: TaskState) -> No
     assert pass_through(range(30_001, 30_201)) < 5 * first_s
 
 
-def test_scans_find_keys_that_are_put_before_deleted_ones(state: TaskState) -> None:
+def test_scans_find_keys_inserted_before_deleted_keys(state: TaskState) -> None:
     storage, random = state.storage("store"), Random(1)
     for key in _KEYS[::2]:
         storage.delete(key)

@@ -1,4 +1,5 @@
-"""Expired windows are deleted gradually, so that no single record can stall a task or fill its memory."""
+"""Tests that expired windows are deleted gradually, so that no single record can stall a task or exhaust its
+memory."""
 
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.segments import TIME_MAX, Segments
@@ -52,7 +53,7 @@ def test_deletions_continue_after_a_restart() -> None:
     assert count_stored(state, day=0) == 0
 
 
-def test_deletions_that_were_undone_are_repeated() -> None:
+def test_rolled_back_deletions_are_repeated() -> None:
     segments = open_segments(journal := Journal(MemoryState()))
     write(segments, day=0, count=_ENTRIES)
     write(segments, day=2, count=1)

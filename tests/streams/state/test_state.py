@@ -1,4 +1,4 @@
-"""State in memory and on disk."""
+"""Tests for in-memory and on-disk state."""
 
 import json
 from collections.abc import Callable, Iterator, Mapping
@@ -44,7 +44,7 @@ def check(
 
 
 @given(_CHANGES, _KEYS, st.none() | _KEYS)
-def test_memory_is_a_sorted_map(
+def test_memory_storage_behaves_like_a_sorted_map(
     changes: list[tuple[bytes, bytes | None]], start: bytes, end: bytes | None
 ) -> None:
     with pytest.MonkeyPatch.context() as patched:
@@ -53,7 +53,7 @@ def test_memory_is_a_sorted_map(
 
 
 @given(_CHANGES, _KEYS, st.none() | _KEYS)
-def test_time_ordered_storage_is_a_sorted_map(
+def test_time_ordered_storage_behaves_like_a_sorted_map(
     changes: list[tuple[bytes, bytes | None]], start: bytes, end: bytes | None
 ) -> None:
     check(changes, start, end, TimeOrderedStorage(MemoryStorage()))
@@ -76,12 +76,12 @@ def open_state(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OpenS
     opened[-1].close()
 
 
-def test_disk_is_a_sorted_map(open_state: OpenState) -> None:
+def test_disk_storage_behaves_like_a_sorted_map(open_state: OpenState) -> None:
     changes = [(b"b", b"1"), (b"", b"2"), (b"a", b"3"), (b"b", None), (b"c", None), (b"ab", b"4")]
     check(changes, b"a", b"b", open_state(COUNTS).storage("counts"))
 
 
-def test_changes_since_a_commit_are_part_of_the_map(open_state: OpenState) -> None:
+def test_uncommitted_changes_are_visible_to_reads(open_state: OpenState) -> None:
     state = open_state(COUNTS)
     counts = state.storage("counts")
     for key in (b"a", b"b", b"c"):
@@ -105,7 +105,7 @@ def test_changes_and_offsets_are_committed_together(open_state: OpenState) -> No
 
 
 @pytest.mark.parametrize("name", ["default", "offsets"])
-def test_no_name_of_a_store_is_reserved(open_state: OpenState, name: str) -> None:
+def test_store_names_are_not_reserved(open_state: OpenState, name: str) -> None:
     offsets, state = {TopicPartition("changelog", 3): 7}, open_state({name: "integers"})
     state.storage(name).put(b"ana", b"1")
     state.commit(offsets)
@@ -115,7 +115,7 @@ def test_no_name_of_a_store_is_reserved(open_state: OpenState, name: str) -> Non
     assert reopened.offsets == offsets
 
 
-def test_state_of_other_stores_is_deleted(open_state: OpenState) -> None:
+def test_state_from_different_stores_is_discarded(open_state: OpenState) -> None:
     """A renamed table can have the same changelog, whose offset would hide that the new store is empty."""
     state = open_state(COUNTS)
     state.commit({TopicPartition("patients", 3): 7})
@@ -130,7 +130,7 @@ _LONG_KEYS = st.builds(
 
 @settings(max_examples=50)
 @given(st.lists(st.tuples(_LONG_KEYS, st.none() | _KEYS), max_size=40), _LONG_KEYS, st.none() | _LONG_KEYS)
-def test_lmdb_is_a_sorted_map_for_keys_of_any_length(
+def test_lmdb_behaves_like_a_sorted_map_for_keys_of_any_length(
     changes: list[tuple[bytes, bytes | None]], start: bytes, end: bytes | None
 ) -> None:
     with TemporaryDirectory() as directory, closing(DiskState(Path(directory, "0_0"), COUNTS)) as state:
@@ -140,7 +140,7 @@ def test_lmdb_is_a_sorted_map_for_keys_of_any_length(
         assert all(stored.get(key) == value for key, value in dict(changes).items())
 
 
-def test_state_in_lmdb_from_before_a_boot_is_deleted(tmp_path: Path) -> None:
+def test_lmdb_state_is_discarded_after_a_reboot(tmp_path: Path) -> None:
     state = DiskState(tmp_path / "0_0", COUNTS)
     state.commit({TopicPartition("app-counts-changelog", 3): 7})
     state.close()
@@ -150,7 +150,7 @@ def test_state_in_lmdb_from_before_a_boot_is_deleted(tmp_path: Path) -> None:
         assert reopened.offsets == {}
 
 
-def test_cleared_state_has_only_the_ids_of_its_changelogs(open_state: OpenState) -> None:
+def test_cleared_state_keeps_only_its_changelog_ids(open_state: OpenState) -> None:
     state = open_state(COUNTS)
     state.storage("counts").put(b"ana", b"1")
     state.commit({TopicPartition("app-counts-changelog", 3): 7})
@@ -160,13 +160,15 @@ def test_cleared_state_has_only_the_ids_of_its_changelogs(open_state: OpenState)
     assert (state.changelog_ids, state.offsets, state.storage("counts").get(b"ana")) == ("new ids", {}, None)
 
 
-def test_a_task_gets_another_directory_while_a_stuck_process_holds_its_own(open_state: OpenState) -> None:
+def test_a_task_uses_another_directory_while_a_stuck_process_holds_the_usual_one(
+    open_state: OpenState,
+) -> None:
     with closing(open_state(COUNTS)) as stuck:
         stuck.commit({TopicPartition("app-counts-changelog", 3): 7})
         assert open_state(COUNTS).offsets == {}
 
 
-def test_a_journal_forgets_old_values_at_a_commit() -> None:
+def test_a_journal_discards_old_values_on_commit() -> None:
     journal = Journal(MemoryState())
     journal.storage("counts").put(b"ana", b"1")
     journal.commit({})

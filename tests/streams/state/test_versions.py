@@ -1,4 +1,4 @@
-"""Tables with a history keep earlier values."""
+"""Tests that versioned tables keep earlier values."""
 
 import asyncio
 from datetime import timedelta
@@ -29,7 +29,7 @@ PULSES = Topic("pulses", key=str, value=int)
 LABELS = Topic("labels", key=str, value=str)
 
 
-def test_a_record_is_joined_with_the_value_of_its_time() -> None:
+def test_a_record_is_joined_with_the_value_valid_at_its_timestamp() -> None:
     app = App("ward")
     wards = app.table(WARDS, name="wards", history=HOUR)
     app.stream(PULSES).join(wards, "{} {}".format, value=str).to(LABELS)
@@ -75,7 +75,7 @@ def test_records_wait_for_late_values() -> None:
     assert (label.value, label.timestamp, label.headers) == ("72 north", 10, (("device", b"A"),))
 
 
-def test_a_table_without_a_history_has_no_late_values() -> None:
+def test_a_join_grace_period_requires_a_versioned_table() -> None:
     app = App("ward")
     wards = app.table(WARDS, name="wards")
     with pytest.raises(TopologyError, match="its table needs a history of at least 1:00:00"):
@@ -117,19 +117,19 @@ def test_each_value_is_valid_until_the_next_one(changes: list[tuple[int, int | N
     assert [each[:2] for each in store.versions("k", as_of_ms, as_of_ms)] == ([found] if found else [])
 
 
-def test_other_tables_have_no_earlier_values() -> None:
+def test_an_unversioned_table_cannot_be_queried_as_of_an_earlier_time() -> None:
     app = App("ward")
     wards = app.table(WARDS, name="wards")
     with pytest.raises(ValueError, match="Pass a history to the step that creates it"):
         TopologyTestDriver(app).query(wards, as_of_ms=10)
 
 
-def test_changes_of_a_table_with_a_history_are_not_held_back() -> None:
+def test_a_versioned_table_cannot_be_suppressed() -> None:
     with pytest.raises(TopologyError, match="needs a table without a history"):
         App("ward").table(WARDS, name="wards", history=HOUR).suppress("latest", time_limit=HOUR)
 
 
-def test_every_process_returns_earlier_values(bootstrap: str) -> None:
+def test_earlier_values_can_be_queried_from_any_process(bootstrap: str) -> None:
     async def work() -> None:
         id_, (port,) = f"wards-{uuid4().hex}", free_ports(1)
         topic = Topic(f"{id_}-in", key=str, value=str)

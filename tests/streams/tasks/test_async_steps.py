@@ -1,4 +1,4 @@
-"""Calls of asynchronous steps overlap, and nothing but their duration shows it."""
+"""Tests that calls in asynchronous steps overlap, with no observable effect except on duration."""
 
 import asyncio
 from collections.abc import Callable, Iterator
@@ -43,7 +43,7 @@ def run_backlog(app: App, orders: int, keys: int = 1_000) -> BacklogDriver:
 @pytest.mark.parametrize(
     ("options", "most"), [({}, 64), ({"concurrency": 3}, 3), ({"concurrency": 300}, 300)]
 )
-def test_as_many_calls_run_at_once_as_the_step_allows(options: dict[str, Any], most: int) -> None:
+def test_calls_run_concurrently_up_to_the_step_limit(options: dict[str, Any], most: int) -> None:
     app, service = App("ward"), Service(latency_s=20)
     app.stream(ORDERS).map_values_async(service.call, **options).to(RESULTS)
     run_backlog(app, orders=5 * most)
@@ -51,12 +51,12 @@ def test_as_many_calls_run_at_once_as_the_step_allows(options: dict[str, Any], m
 
 
 @pytest.mark.parametrize("concurrency", [0, 1.5, None])
-def test_the_concurrency_is_a_positive_int(concurrency: Any) -> None:
+def test_concurrency_must_be_a_positive_int(concurrency: Any) -> None:
     with pytest.raises(ValueError, match="must be an int of at least 1"):
         App("ward").stream(ORDERS).map_values_async(Service().call, concurrency=concurrency)
 
 
-def test_calls_overlap_between_steps_with_state() -> None:
+def test_calls_overlap_between_stateful_steps() -> None:
     app, service = App("ward"), Service()
     with_beds = app.stream(ORDERS).join(app.table(BEDS), max, value=int)
     with_beds.map_values_async(service.call, concurrency=8).group_by_key().count("counts").to(RESULTS)
@@ -64,7 +64,7 @@ def test_calls_overlap_between_steps_with_state() -> None:
     assert service.most == 8
 
 
-def test_steps_before_and_after_a_call_see_the_same_state_of_a_table() -> None:
+def test_steps_before_and_after_a_call_see_the_same_table_state() -> None:
     app = App("ward")
     beds = app.table(BEDS)
     first_beds = app.stream(ORDERS).join(beds, lambda _, bed: bed, value=int)
@@ -76,7 +76,7 @@ def fail_for_multiples_of(divisor: int) -> Callable[[int], int]:
     return lambda number: number + 0 // (number % divisor)
 
 
-def test_records_that_fail_before_in_or_after_a_call_are_skipped_as_without_it() -> None:
+def test_failures_before_during_or_after_a_call_are_skipped_as_in_a_synchronous_step() -> None:
     def results(call: Callable[[Stream[str, int]], Stream[str, int]]) -> tuple[object, ...]:
         app = App("ward", dead_letter_topic="failed", retry_delays_ms=[])
         orders = app.stream(ORDERS)
@@ -107,7 +107,7 @@ def test_a_driver_continues_after_a_call_has_failed() -> None:
     assert driver.read(RESULTS) == [("ana", 4), ("ana", 25)]
 
 
-def test_a_call_that_is_cancelled_from_within_fails_only_its_record() -> None:
+def test_a_call_cancelled_from_within_fails_only_its_own_record() -> None:
     async def call(number: int) -> int:
         response = asyncio.get_running_loop().create_future()
         response.set_result(number) if number else response.cancel()
@@ -131,7 +131,7 @@ def test_calls_for_records_without_a_key_overlap() -> None:
     assert service.most == 8
 
 
-def test_no_later_call_of_a_key_starts_after_one_that_ends_the_application() -> None:
+def test_no_later_call_for_a_key_starts_after_a_fatal_one() -> None:
     calls = []
 
     async def call(number: int) -> int:
@@ -157,7 +157,7 @@ def test_a_function_can_return_one_of_several_types_or_none() -> None:
 
 
 @pytest.mark.parametrize("keeps_key", [True, False])
-def test_calls_get_each_state_of_an_object_that_a_generator_changes(*, keeps_key: bool) -> None:
+def test_each_call_sees_a_snapshot_of_an_object_that_a_generator_mutates(*, keeps_key: bool) -> None:
     def rows(count: int) -> Iterator[dict[str, int]]:
         row = {}
         for row["number"] in range(count):
@@ -176,7 +176,7 @@ def test_calls_get_each_state_of_an_object_that_a_generator_changes(*, keeps_key
 
 
 @pytest.mark.parametrize("setting", ["error_handler", "restore_listener"])
-def test_the_functions_in_the_settings_cannot_be_asynchronous(setting: str) -> None:
+def test_functions_passed_as_settings_cannot_be_asynchronous(setting: str) -> None:
     settings: Any = {setting: Service().call}
     with pytest.raises(TypeError, match=f"{setting} is an `async def`"):
         App("ward", **settings)

@@ -1,4 +1,4 @@
-"""Which wall-clock timers keep their due time when a task starts again."""
+"""Tests for which wall-clock timers keep their due time when a task restarts."""
 
 from collections.abc import Iterable
 from datetime import timedelta
@@ -55,19 +55,21 @@ def records_of(value: int) -> list[RawRecord]:
     [(100, 1_050, 1_100), (100, 9_000, 1_100), (10, 1_050, 1_060), (500, 1_050, 1_550), (100, 0, 100)],
     ids=["a restart", "an outage", "a shorter interval", "a longer interval", "a corrected clock"],
 )
-def test_the_due_time_after(interval_ms: int, now_ms: int, due_ms: int) -> None:
+def test_the_due_time_after_a_restart_depends_on_the_interval_and_current_time(
+    interval_ms: int, now_ms: int, due_ms: int
+) -> None:
     task = start([interval_ms], now_ms=now_ms, after=start([100], now_ms=1_000))
     assert task.clock.wall_timers.next_ms == due_ms
 
 
 @pytest.mark.parametrize(("intervals_ms", "saved"), [([100], {}), ([100, 100], {100: 100})])
-def test_cancelled_timers_and_those_of_records_are_not_saved(intervals_ms: list[int], saved: object) -> None:
+def test_cancelled_timers_and_per_record_timers_are_not_saved(intervals_ms: list[int], saved: object) -> None:
     task = start(intervals_ms, now_ms=0)
     task.process(records_of(7), now_ms=0)
     assert task.offset_metadata().due_ms == saved
 
 
-def test_the_timer_of_a_record_does_not_inherit_a_due_time() -> None:
+def test_a_per_record_timer_does_not_inherit_a_due_time() -> None:
     task = start([500], now_ms=50, after=start([100], now_ms=0))
     task.process(records_of(100), now_ms=50)
     assert task.clock.wall_timers.next_ms == 150

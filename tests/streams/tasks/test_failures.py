@@ -1,4 +1,5 @@
-"""Records that can't be decoded, processed or written end the application, or are skipped."""
+"""Tests that a record that can't be decoded, processed or written either stops the application or is
+skipped."""
 
 from datetime import timedelta
 from pathlib import Path
@@ -33,7 +34,7 @@ def text_of(length: int) -> str:
     return "x" * length
 
 
-def test_a_copy_of_a_topic_has_its_decodable_records_before_and_after_restarts() -> None:
+def test_a_source_table_keeps_its_decodable_records_across_restarts() -> None:
     app = app_with_dead_letters(state_store="memory", topology_optimization="reuse.ktable.source.topics")
     table = app.table(NUMBERS, name="latest")
     table.map_values(text_of).to(TEXTS)
@@ -63,7 +64,7 @@ def test_a_global_table_skips_an_undecodable_record_without_a_dead_letter() -> N
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_stored", [False, True])
-def test_a_record_whose_result_is_too_large_goes_to_the_dead_letters(*, is_stored: bool) -> None:
+def test_a_record_whose_result_is_too_large_is_dead_lettered(*, is_stored: bool) -> None:
     app = app_with_dead_letters()
     texts = app.stream(NUMBERS).map_values(text_of)
     (texts.to_table("latest").map_values(lambda text: text[0]) if is_stored else texts).to(TEXTS)
@@ -74,7 +75,7 @@ def test_a_record_whose_result_is_too_large_goes_to_the_dead_letters(*, is_store
         assert driver.read(FAILED) == [("a", TOO_LARGE.to_bytes(8))]
 
 
-def test_a_dead_letter_that_would_be_too_large_only_names_its_record() -> None:
+def test_an_oversized_dead_letter_contains_only_a_reference_to_its_record() -> None:
     app = app_with_dead_letters()
     app.stream(TEXTS).map_values({"known": 1}.__getitem__)
     driver = TopologyTestDriver(app)
@@ -85,7 +86,7 @@ def test_a_dead_letter_that_would_be_too_large_only_names_its_record() -> None:
     assert len(repr(letter)) < 100_000
 
 
-def test_the_handler_gets_each_kind_of_failure_and_decides() -> None:
+def test_the_handler_decides_the_outcome_for_every_kind_of_failure() -> None:
     kinds = []
 
     def handle(failure: Failure) -> Literal["continue", "fail"]:
@@ -105,7 +106,9 @@ def test_the_handler_gets_each_kind_of_failure_and_decides() -> None:
 
 
 @pytest.mark.integration
-def test_without_dead_letters_a_skipped_record_is_logged_and_undone(caplog: pytest.LogCaptureFixture) -> None:
+def test_without_a_dead_letter_topic_a_skipped_record_is_logged_and_rolled_back(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     app = App("app", error_handler=log_and_continue, retry_delays_ms=[])
     app.stream(NUMBERS).group_by_key().reduce("sums", int.__add__).map_values(text_of).to(TEXTS)
     with SimulatedTestDriver(app) as driver:
@@ -115,7 +118,7 @@ def test_without_dead_letters_a_skipped_record_is_logged_and_undone(caplog: pyte
     assert "Skipped numbers-0, offset 1" in caplog.text
 
 
-def test_a_handler_must_be_a_function_that_decides() -> None:
+def test_a_handler_must_be_a_callable_that_returns_continue_or_fail() -> None:
     with pytest.raises(TypeError, match="error_handler must be Callable"):
         app_with_dead_letters(error_handler="continue")
     app = app_with_dead_letters(error_handler=print)
@@ -124,7 +127,7 @@ def test_a_handler_must_be_a_function_that_decides() -> None:
         TopologyTestDriver(app).send(RAW_NUMBERS, b"bad", key="a")
 
 
-def test_a_skipped_record_closes_no_window() -> None:
+def test_a_skipped_record_does_not_close_windows() -> None:
     app = app_with_dead_letters()
     windows = app.stream(NUMBERS).group_by_key().windowed_by(TimeWindows(timedelta(seconds=1)))
     sums = windows.reduce("sums", int.__add__)
@@ -135,7 +138,7 @@ def test_a_skipped_record_closes_no_window() -> None:
     assert list(driver.query(sums).values()) == [3]
 
 
-def test_keys_expire_although_a_record_with_a_later_timestamp_was_skipped() -> None:
+def test_keys_expire_even_if_a_record_with_a_later_timestamp_was_skipped() -> None:
     app = app_with_dead_letters()
     table = app.stream(NUMBERS).map_values(text_of).to_table("texts", ttl=timedelta(seconds=10))
     driver = TopologyTestDriver(app)
@@ -144,7 +147,9 @@ def test_keys_expire_although_a_record_with_a_later_timestamp_was_skipped() -> N
     assert list(driver.query(table)) == ["new"]
 
 
-def test_a_record_with_several_failed_calls_has_one_dead_letter(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_record_with_several_failed_calls_produces_one_dead_letter(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def call(length: int) -> str:
         return text_of(length)
 
@@ -165,12 +170,12 @@ def test_a_driver_refuses_to_read_a_topic_that_the_application_does_not_use() ->
 
 
 @pytest.mark.parametrize("name", [FAILED, "bad name"])
-def test_the_dead_letter_topic_must_be_a_valid_name(name: Any) -> None:
+def test_the_dead_letter_topic_must_have_a_valid_name(name: Any) -> None:
     with pytest.raises((TypeError, ValueError), match=r"dead_letter_topic .*must be"):
         App("app", dead_letter_topic=name)
 
 
-def test_an_application_cannot_read_its_dead_letters() -> None:
+def test_an_application_cannot_read_its_own_dead_letter_topic() -> None:
     app = app_with_dead_letters()
     app.stream(FAILED)
     with pytest.raises(TopologyError, match="reads its own dead-letter topic"):
@@ -198,7 +203,7 @@ class Unprintable(Exception):
         raise AttributeError("no text")
 
 
-def test_an_error_whose_text_fails_has_a_dead_letter() -> None:
+def test_an_unprintable_error_still_produces_a_dead_letter() -> None:
     def fail(_: int) -> str:
         raise Unprintable
 
@@ -210,7 +215,7 @@ def test_an_error_whose_text_fails_has_a_dead_letter() -> None:
     assert ("__streams.errors.exception", b"Unprintable") in letter.headers
 
 
-def test_properties_name_the_dead_letter_topic_with_kafkas_key() -> None:
+def test_the_dead_letter_topic_can_be_set_with_the_kafka_property() -> None:
     app = App("app", properties={"errors.dead.letter.queue.topic.name": "failed", "retry.delays.ms": ""})
     assert app.settings.dead_letter_topic == "failed"
 
@@ -233,7 +238,9 @@ def test_an_application_that_cannot_skip_records_retries_by_default() -> None:
 
 
 @pytest.mark.parametrize(("text", "delays_ms"), [("100,1000", [100, 1000]), ("5 , 0 ", [5, 0]), ("", [])])
-def test_a_properties_file_lists_the_retry_delays(text: str, delays_ms: list[int], tmp_path: Path) -> None:
+def test_retry_delays_can_be_set_in_a_properties_file(
+    text: str, delays_ms: list[int], tmp_path: Path
+) -> None:
     file = tmp_path / "app.properties"
     file.write_text(f"retry.delays.ms={text}\n")
     assert App("app", properties=file, dead_letter_topic="failed").settings.retry_delays_ms == delays_ms

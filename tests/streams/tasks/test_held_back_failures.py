@@ -1,4 +1,5 @@
-"""A timer or a held-back result that fails is skipped on its own, without the record that releases it."""
+"""Tests that a failing timer or held-back result is skipped on its own, without the record that released
+it."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -54,7 +55,7 @@ def run(app: App, build: Callable[[App], Stream[str, int]]) -> TopologyTestDrive
 
 
 @pytest.mark.parametrize("build", [suppressed, closed, unmatched, after_grace])
-def test_a_held_back_result_that_fails_is_the_only_dead_letter(build: Any) -> None:
+def test_only_the_failed_held_back_result_is_dead_lettered(build: Any) -> None:
     driver = run(App("app", dead_letter_topic=FAILED.name, retry_delays_ms=[]), build)
     assert [number for _, number in driver.read(FAILED)] == [0]
     assert driver.read(RESULTS) == [("b", 3)]
@@ -93,7 +94,7 @@ def test_a_held_back_result_that_cannot_be_decoded_is_never_skipped(step: str) -
     assert not driver.read(Topic(FAILED.name))
 
 
-def test_the_handler_gets_a_held_back_result_once_and_can_end_the_application() -> None:
+def test_the_handler_sees_a_held_back_result_once_and_can_stop_the_application() -> None:
     records = []
 
     def handle(failure: Failure) -> Literal["fail"]:
@@ -106,7 +107,7 @@ def test_the_handler_gets_a_held_back_result_once_and_can_end_the_application() 
     assert records == [("slow-store", None, b"a")]
 
 
-def test_a_key_expires_although_a_later_step_fails_for_its_deletion() -> None:
+def test_a_key_expires_even_if_a_later_step_fails_on_its_deletion() -> None:
     app = App("app", dead_letter_topic=FAILED.name, retry_delays_ms=[])
     table = app.stream(NUMBERS).to_table("latest", ttl=SECOND)
     table.to_stream(deletions=True).map_values(int.__abs__)  # type: ignore[arg-type]  # fails for None
@@ -117,7 +118,7 @@ def test_a_key_expires_although_a_later_step_fails_for_its_deletion() -> None:
 
 
 @pytest.mark.parametrize("clock", ["wall", "stream"])
-def test_a_timer_that_fails_is_undone_and_called_again(clock: Literal["wall", "stream"]) -> None:
+def test_a_failed_timer_is_rolled_back_and_called_again(clock: Literal["wall", "stream"]) -> None:
     class Report:
         def __init__(self, context: Context[str, int]) -> None:
             self.context, self.calls = context, context.store(CALLS)

@@ -1,4 +1,4 @@
-"""Applications choose the timestamps of their input, and the partitions of their results."""
+"""Tests for how applications choose input timestamps and output partitions."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -28,17 +28,17 @@ def extracted(time: Any) -> int:
     return driver.read_records(OUT)[0].timestamp
 
 
-def test_results_have_the_extracted_timestamp() -> None:
+def test_results_carry_the_extracted_timestamp() -> None:
     assert extracted(1001) == extracted(datetime(1970, 1, 1, 0, 0, 1, 1000, UTC)) == 1001
 
 
 @pytest.mark.parametrize("time", [-1, 2**63, 1.5, None, datetime.fromisoformat("2026-01-01")])
-def test_a_record_without_a_valid_time_is_undecodable(time: object) -> None:
+def test_a_record_without_a_valid_timestamp_is_undecodable(time: object) -> None:
     with pytest.raises(UndecodableRecord, match="Its timestamp can't be extracted"):
         extracted(time)
 
 
-def test_a_restored_table_has_the_extracted_timestamps() -> None:
+def test_a_restored_table_keeps_the_extracted_timestamps() -> None:
     app = App("app", state_store="memory")
     table = app.table(TIMES, name="latest", history=timedelta(hours=1), timestamp=value_as_time)
     times = range(80, 0, -10)
@@ -58,7 +58,7 @@ def new_topic() -> Topic[str, int]:
     return Topic(uuid4().hex, key=str, value=int)
 
 
-def test_topics_are_processed_in_the_order_of_the_extracted_timestamps(ottla_servers: str) -> None:
+def test_topics_are_processed_in_extracted_timestamp_order(ottla_servers: str) -> None:
     even, odd, out = new_topic(), new_topic(), new_topic()
     app = App(uuid4().hex, bootstrap_servers=ottla_servers)
     app.stream(even, odd, timestamp=lambda record: record.value).to(out)
@@ -72,7 +72,7 @@ def test_topics_are_processed_in_the_order_of_the_extracted_timestamps(ottla_ser
     run(work)
 
 
-def test_partitioners_choose_the_tasks_and_the_partitions_of_results(ottla_servers: str) -> None:
+def test_partitioners_choose_the_task_and_the_output_partition(ottla_servers: str) -> None:
     numbers, out = new_topic(), new_topic()
     app = App(uuid4().hex, bootstrap_servers=ottla_servers)
     spread = app.stream(numbers).repartition("spread", partitions=2, partitioner=lambda _, number: number)

@@ -1,4 +1,4 @@
-"""Records without a timestamp, and records above the default size."""
+"""Tests for records that have no timestamp or exceed the default size limit."""
 
 from datetime import timedelta
 from typing import Any
@@ -32,14 +32,14 @@ def test_a_record_without_a_timestamp_fails() -> None:
         counting_task().process([WITHOUT_TIMESTAMP], now_ms=9)
 
 
-def test_the_dead_letter_of_a_record_without_a_timestamp_has_the_current_time() -> None:
+def test_a_record_without_a_timestamp_is_dead_lettered_with_the_current_time() -> None:
     task = counting_task(dead_letter_topic="failed", retry_delays_ms=[])
     task.process([WITHOUT_TIMESTAMP], now_ms=9)
     outputs, changes = task.effects.take()
     assert ([output[:5] for output in outputs], changes) == ([("failed", None, b"ana", b"well", 9)], [])
 
 
-def test_max_request_size_lets_large_values_pass_repartitions_and_changelogs() -> None:
+def test_max_request_size_lets_large_values_through_repartitions_and_changelogs() -> None:
     size = 2_000_000
     app = App(
         "ward",

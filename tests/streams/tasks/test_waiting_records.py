@@ -1,4 +1,4 @@
-"""The order in which a task processes the records of several partitions."""
+"""Tests for the order in which a task processes records from several partitions."""
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.ids import TopicPartition
@@ -19,7 +19,7 @@ def waiting(patients: list[RawRecord], pulses: list[RawRecord]) -> WaitingRecord
     return found
 
 
-def test_the_oldest_record_is_next() -> None:
+def test_the_oldest_record_is_processed_first() -> None:
     both = waiting(records(PATIENTS, 2, 5), records(PULSES, 1, 3, 4))
     taken = both.ready(lambda _: True, 10)
     assert [record.timestamp for record in taken] == [1, 2, 3, 4, 5]
@@ -27,7 +27,7 @@ def test_the_oldest_record_is_next() -> None:
     assert not both
 
 
-def test_records_wait_for_a_partition_that_has_more() -> None:
+def test_records_wait_for_a_partition_with_unfetched_records() -> None:
     both = waiting([], records(PULSES, 1, 3))
     assert both.ready(lambda partition: partition == PULSES, 10) == []
     both.lanes[PATIENTS].add(records(PATIENTS, 0, 2), 2)
@@ -37,6 +37,6 @@ def test_records_wait_for_a_partition_that_has_more() -> None:
     assert both.lanes[PULSES].count == 1
 
 
-def test_records_do_not_wait_for_a_partition_without_more_records() -> None:
+def test_records_do_not_wait_for_a_drained_partition() -> None:
     taken = waiting([], records(PULSES, 1, 3)).ready(lambda partition: partition == PATIENTS, 10)
     assert len(taken) == 2

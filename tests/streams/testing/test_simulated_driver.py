@@ -1,4 +1,4 @@
-"""Tests of applications run in the simulator, where brokers and processes fail."""
+"""Tests for running application tests in the simulator, where brokers and processes fail."""
 
 import asyncio
 import gc
@@ -51,19 +51,19 @@ def test_counts_are_exact_and_no_file_is_written(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_state_outside_of_stores_is_lost() -> None:
+def test_state_kept_outside_stores_is_lost() -> None:
     app = App("ward")
     app.stream(PULSES).process(CountInMemory).to(RESULTS)
     assert results(app, 8) != list(range(1, 9))
 
 
-def test_at_least_once_repeats_results() -> None:
+def test_at_least_once_can_duplicate_results() -> None:
     app = App("ward", processing_guarantee="at_least_once")
     app.stream(PULSES).to(RESULTS)
     assert any(len(results(app, 8, seed)) > 8 for seed in range(1, 10))
 
 
-def test_a_seed_always_has_the_same_faults(caplog: pytest.LogCaptureFixture) -> None:
+def test_the_same_seed_always_produces_the_same_faults(caplog: pytest.LogCaptureFixture) -> None:
     def log(seed: int) -> list[str]:
         caplog.clear()
         results(app, 2, seed)
@@ -74,7 +74,7 @@ def test_a_seed_always_has_the_same_faults(caplog: pytest.LogCaptureFixture) -> 
     assert log(1) == log(1) != log(2)
 
 
-def test_a_query_shows_the_records_that_are_sent_later() -> None:
+def test_a_query_view_reflects_records_sent_later() -> None:
     app = App("ward")
     counts = app.stream(PULSES).group_by_key().count("beats")
     with SimulatedTestDriver(app) as driver:
@@ -85,7 +85,7 @@ def test_a_query_shows_the_records_that_are_sent_later() -> None:
 
 
 @pytest.mark.slow
-def test_a_loop_over_a_table_can_send_records() -> None:
+def test_records_can_be_sent_while_iterating_over_a_table() -> None:
     app = App("ward")
     counts = app.stream(PULSES).group_by_key().count("beats")
     with SimulatedTestDriver(app) as driver:
@@ -99,7 +99,7 @@ def test_a_loop_over_a_table_can_send_records() -> None:
         assert state == {"ana": 3, "ben": 3}
 
 
-def test_timers_follow_the_time_of_the_test() -> None:
+def test_timers_follow_the_test_clock() -> None:
     app = App("ward")
     app.stream(PULSES).process(Clock).to(RESULTS)
     with SimulatedTestDriver(app) as driver:
@@ -109,7 +109,7 @@ def test_timers_follow_the_time_of_the_test() -> None:
         assert driver.read(RESULTS) == [("now", 3_600_000), ("now", 7_200_000)]
 
 
-def test_an_idle_window_after_a_repartition_closes_by_the_time_of_the_test() -> None:
+def test_an_idle_window_after_a_repartition_closes_on_the_test_clock() -> None:
     app, minute = App("ward"), timedelta(minutes=1)
     groups = app.stream(PULSES).group_by(str, key=str)
     counts = groups.windowed_by(TimeWindows(minute), emit="close", idle=minute).count("beats")
@@ -122,7 +122,7 @@ def test_an_idle_window_after_a_repartition_closes_by_the_time_of_the_test() -> 
         assert driver.read(RESULTS) == [("70", 1)]
 
 
-def test_the_error_of_a_step_is_raised_even_if_no_result_is_read() -> None:
+def test_a_step_error_is_raised_even_if_no_result_is_read() -> None:
     app = App("ward")
     app.stream(PULSES).map_values(lambda pulse: 60 // pulse).to(RESULTS)
     driver = SimulatedTestDriver(app)
@@ -131,7 +131,7 @@ def test_the_error_of_a_step_is_raised_even_if_no_result_is_read() -> None:
         driver.close()
 
 
-def test_a_step_that_never_ends_is_a_timeout() -> None:
+def test_a_step_that_never_finishes_times_out() -> None:
     async def wait(pulse: int) -> int:
         gc.collect()  # must not close the coroutines of a killed process
         await asyncio.Event().wait()
@@ -143,7 +143,7 @@ def test_a_step_that_never_ends_is_a_timeout() -> None:
         results(app, 1)
 
 
-def test_the_driver_is_refused_in_a_coroutine() -> None:
+def test_the_driver_cannot_be_used_in_a_coroutine() -> None:
     async def create() -> None:
         SimulatedTestDriver(App("ward"))
 

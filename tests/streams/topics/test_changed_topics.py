@@ -1,4 +1,4 @@
-"""An application notices that topics were created again or have lost records, and skips no new record."""
+"""Tests that an application detects recreated topics and lost records, and never skips a new record."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -43,7 +43,7 @@ def warnings(caplog: pytest.LogCaptureFixture) -> str:
 
 
 @pytest.mark.parametrize("is_running", [True, False], ids=["running", "stopped"])
-def test_an_input_that_was_created_again_is_read_from_its_start(
+def test_a_recreated_input_topic_is_read_from_the_beginning(
     caplog: pytest.LogCaptureFixture, *, is_running: bool
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -102,7 +102,7 @@ def test_a_deleted_changelog_is_logged_by_a_process_without_state(caplog: pytest
 
 
 @pytest.mark.parametrize("steps", [join, join_global])
-def test_a_table_that_is_restored_from_expired_records_is_logged(
+def test_restoring_a_table_from_a_topic_with_expired_records_is_logged(
     caplog: pytest.LogCaptureFixture, steps: Callable[[App], None]
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -117,7 +117,7 @@ def test_a_table_that_is_restored_from_expired_records_is_logged(
     with_a_node(check)
 
 
-def test_a_global_table_forgets_the_keys_of_a_deleted_topic(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_global_table_drops_keys_from_a_deleted_topic(caplog: pytest.LogCaptureFixture) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(BEDS.name, PULSES.name)
         await node.send(BEDS, ana=12)
@@ -133,7 +133,7 @@ def test_a_global_table_forgets_the_keys_of_a_deleted_topic(caplog: pytest.LogCa
 
 
 @pytest.mark.parametrize("reset", ["latest", timedelta(seconds=1)])
-def test_auto_offset_reset_skips_old_records_of_streams_only_at_the_first_start(reset: object) -> None:
+def test_auto_offset_reset_skips_old_stream_records_only_on_the_first_start(reset: object) -> None:
     async def check(node: SimulatedNode) -> None:
         app = create(join, auto_offset_reset=reset)
         await node.create(BEDS.name, PULSES.name)
@@ -149,7 +149,7 @@ def test_auto_offset_reset_skips_old_records_of_streams_only_at_the_first_start(
     with_a_node(check)
 
 
-def test_a_changelog_that_is_deleted_under_load_gets_its_partitions_again() -> None:
+def test_a_changelog_deleted_under_load_is_recreated_with_the_right_partition_count() -> None:
     """The producer must not create it first, with the defaults of the cluster."""
 
     async def check(node: SimulatedNode) -> None:
@@ -165,7 +165,7 @@ def test_a_changelog_that_is_deleted_under_load_gets_its_partitions_again() -> N
 
 
 @pytest.mark.parametrize("is_running", [True, False], ids=["running", "stopped"])
-def test_a_sum_does_not_continue_if_its_table_has_lost_the_values_to_subtract(*, is_running: bool) -> None:
+def test_a_sum_fails_if_its_table_has_lost_the_values_to_subtract(*, is_running: bool) -> None:
     def total(app: App) -> None:
         app.table(BEDS).group_by(lambda _: "all", key=str).sum("total").to(OUT)
 

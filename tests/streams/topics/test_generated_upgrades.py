@@ -1,4 +1,4 @@
-"""Random changes between two deployments have the results that docs/streams/upgrades.md promises.
+"""Tests that random changes between two deployments behave as docs/streams/upgrades.md promises.
 
 If the new version refuses to start, the test follows the advice in the error, and expects correct results.
 """
@@ -174,7 +174,7 @@ def upgrade(old: Version, new: Version) -> list[str]:
 
 
 @pytest.mark.parametrize("seed", blocks(120, quick=1))
-def test_a_random_upgrade_is_correct_or_its_advice_makes_it_correct(seed: int) -> None:
+def test_a_random_upgrade_is_correct_or_becomes_correct_after_following_the_advice(seed: int) -> None:
     upgrade(*random_upgrade(Random(seed)))
 
 
@@ -213,12 +213,12 @@ def test_an_aggregation_that_no_longer_matches_its_table_needs_a_reset(old: Vers
     ],
     ids=["unrelated step", "removed join", "added join", "renamed join", "renamed copy and added join"],
 )
-def test_a_change_that_keeps_the_rows_of_an_aggregation_needs_no_repair(old: Version, changes: Any) -> None:
+def test_a_change_that_preserves_the_aggregated_rows_needs_no_repair(old: Version, changes: Any) -> None:
     assert upgrade(old, replace(old, **changes)) == []
 
 
 @pytest.mark.slow
-def test_the_renaming_of_an_optimized_table_can_be_rolled_back() -> None:
+def test_renaming_an_optimized_table_can_be_rolled_back() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PATIENTS.name, CALLS.name)
         for number, table in enumerate(["patients", "residents", "patients"]):
@@ -230,7 +230,7 @@ def test_the_renaming_of_an_optimized_table_can_be_rolled_back() -> None:
 
 
 @pytest.mark.slow
-def test_a_removed_aggregation_cannot_return_with_a_new_table() -> None:
+def test_a_removed_aggregation_cannot_be_added_back_with_a_new_table() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PATIENTS.name, CALLS.name)
         await node.send(PATIENTS, **BEFORE)

@@ -1,4 +1,5 @@
-"""An application reads all partitions, also if its topics have different numbers or get more of them."""
+"""Tests that an application reads all partitions, even if its topics have different partition counts or gain
+partitions."""
 
 import asyncio
 from datetime import timedelta
@@ -30,7 +31,7 @@ async def keys(node: SimulatedNode) -> list[str]:
 
 
 @pytest.mark.parametrize("optimization", ["none", "all"])
-def test_merged_topics_can_have_different_numbers_of_partitions(optimization: Any) -> None:
+def test_merged_topics_can_have_different_partition_counts(optimization: Any) -> None:
     app = App("ward", bootstrap_servers=SERVERS, topology_optimization=optimization)
     app.table(ALARMS, name="alarms").to_stream().merge(app.stream(BEDS)).merge(app.stream(PULSES)).to(OUT)
 
@@ -51,7 +52,7 @@ def test_merged_topics_can_have_different_numbers_of_partitions(optimization: An
 
 @pytest.mark.parametrize("is_running", [True, False])
 @pytest.mark.parametrize(("optimization", "pulse_partitions"), [("all", 1), ("all", 3), ("none", 3)])
-def test_a_table_whose_keys_have_moved_ends_the_application(
+def test_a_table_whose_keys_have_moved_stops_the_application(
     optimization: Any, pulse_partitions: int, is_running: bool
 ) -> None:
     app = App("ward", bootstrap_servers=SERVERS, topology_optimization=optimization)
@@ -88,7 +89,7 @@ def test_a_join_can_be_merged_with_a_topic_that_has_more_partitions() -> None:
     with_a_node(check)
 
 
-def test_a_global_table_reads_partitions_that_are_added() -> None:
+def test_a_global_table_reads_newly_added_partitions() -> None:
     app = App("ward", bootstrap_servers=SERVERS)
     app.stream(PULSES).join(app.global_table(BEDS), max, on=lambda _: "b1").to(OUT)
 
@@ -105,7 +106,7 @@ def test_a_global_table_reads_partitions_that_are_added() -> None:
 
 
 @pytest.mark.parametrize("reset", ["latest", timedelta(seconds=1)])
-def test_auto_offset_reset_skips_no_records_of_partitions_that_are_added(reset: Any) -> None:
+def test_auto_offset_reset_does_not_skip_records_in_newly_added_partitions(reset: Any) -> None:
     app = App("ward", bootstrap_servers=SERVERS, auto_offset_reset=reset)
     app.stream(PULSES).to(OUT)
 

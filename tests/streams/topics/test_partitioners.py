@@ -1,4 +1,4 @@
-"""An application warns if equal keys of joined topics are in different partitions."""
+"""Tests that an application warns if joined topics put equal keys in different partitions."""
 
 from zlib import crc32
 
@@ -23,7 +23,7 @@ _HASHES = {"java": lambda key: murmur2(key) & 0x7FFFFFFF, "librdkafka": crc32}
         ("java", "librdkafka", True, 0),
     ],
 )
-def test_a_join_of_topics_with_different_partitioners_logs_the_setting(
+def test_joining_topics_with_different_partitioners_logs_the_setting_to_change(
     caplog: pytest.LogCaptureFixture, of_beds: str, of_pulses: str, warnings: int, *, is_repartitioned: bool
 ) -> None:
     async def check(node: SimulatedNode) -> None:

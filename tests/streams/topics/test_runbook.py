@@ -1,4 +1,4 @@
-"""The warnings and procedures in docs/streams/upgrades.md are accurate."""
+"""Tests that the warnings and procedures in docs/streams/upgrades.md are accurate."""
 
 import asyncio
 import shlex
@@ -66,7 +66,7 @@ def test_a_changed_filter_before_a_table_aggregation_needs_a_reset() -> None:
     with_a_node(check)
 
 
-def test_a_field_that_the_topic_always_had_needs_a_reset() -> None:
+def test_reading_a_previously_ignored_field_needs_a_reset() -> None:
     def look_up_allergies(type_: Any) -> App:
         app = new_app()
         patients = app.table(Topic("patients", key=str, value=type_), name="patients")
@@ -117,7 +117,7 @@ def test_moving_only_the_offsets_counts_records_twice() -> None:
 
 
 @pytest.mark.parametrize("resets", [True, False])
-def test_reprocessing_from_a_time_only_keeps_tables_after_a_reset(
+def test_reprocessing_from_a_timestamp_preserves_tables_only_after_a_reset(
     ottla_servers: str, *, resets: bool
 ) -> None:
     id_ = f"ward-{uuid4().hex}"

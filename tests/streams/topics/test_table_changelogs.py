@@ -1,4 +1,4 @@
-"""A table does not depend on how long its topic keeps records."""
+"""Tests that a table doesn't depend on its topic's retention."""
 
 from ottla.client import Producer, TopicPartition
 from ottla.client.administering.offsets import delete_before
@@ -10,7 +10,7 @@ from tests.streams.runtime.test_running import WordCount
 BEDS = Topic("beds", key=str, value=int)
 
 
-def test_a_restored_table_has_the_keys_whose_records_have_expired(ottla_servers: str) -> None:
+def test_a_restored_table_keeps_keys_whose_records_have_expired(ottla_servers: str) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
         await words.create_input(partitions=1)
@@ -27,7 +27,7 @@ def test_a_restored_table_has_the_keys_whose_records_have_expired(ottla_servers:
     run(work)
 
 
-def test_a_table_without_a_name_keeps_its_changelog_when_steps_are_added_before_it() -> None:
+def test_an_unnamed_table_keeps_its_changelog_when_steps_are_added_before_it() -> None:
     def changelogs(*, has_filter: bool) -> list[str]:
         app = App("ward")
         pulses = app.stream(Topic("pulses", key=str, value=int))
@@ -37,7 +37,7 @@ def test_a_table_without_a_name_keeps_its_changelog_when_steps_are_added_before_
     assert changelogs(has_filter=True) == changelogs(has_filter=False) == ["ward-beds-STATE-STORE-changelog"]
 
 
-def test_a_table_accepts_a_key_of_600_bytes(ottla_servers: str) -> None:
+def test_a_table_accepts_a_600_byte_key(ottla_servers: str) -> None:
     async def work() -> None:
         words, key = WordCount(ottla_servers), "k" * 600
         topic = Topic(words.lines.name, key=str, value=int)

@@ -1,4 +1,4 @@
-"""A new version of an application loses no records and no state. If it can't continue, it is refused."""
+"""Tests that a new application version loses no records or state, and is rejected if it can't continue."""
 
 import asyncio
 from collections.abc import Callable
@@ -81,7 +81,7 @@ async def run_version(node: SimulatedNode, steps: Steps) -> None:
         "renamed group",
     ],
 )
-def test_a_change_that_would_give_wrong_results_is_refused(old: Steps, new: Steps, reason: str) -> None:
+def test_a_change_that_would_produce_wrong_results_is_rejected(old: Steps, new: Steps, reason: str) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await run_version(node, old)
@@ -97,7 +97,7 @@ def test_a_change_that_would_give_wrong_results_is_refused(old: Steps, new: Step
     ("unreadable", "advice"),
     [("latest", "run `reset`"), ("sums", "run `reset`"), ("highest", "Rename the step")],
 )
-def test_unreadable_state_of_a_table_or_its_aggregation_needs_a_reset(unreadable: str, advice: str) -> None:
+def test_unreadable_table_or_aggregation_state_needs_a_reset(unreadable: str, advice: str) -> None:
     def version(changed: str | None) -> Steps:
         def type_of(store: str) -> Any:
             return dict[str, int] if store == changed else list[int]
@@ -128,7 +128,7 @@ def test_unreadable_state_of_a_table_or_its_aggregation_needs_a_reset(unreadable
         (windows(), joined_windows, "retention.ms", "-1"),
     ],
 )
-def test_a_changelog_keeps_its_records_longer_if_its_step_does(
+def test_changelog_retention_grows_with_the_step_retention(
     old: Steps, new: Steps, config: str, expected: str
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -142,7 +142,7 @@ def test_a_changelog_keeps_its_records_longer_if_its_step_does(
     with_a_node(check)
 
 
-def test_the_records_of_a_removed_repartition_cause_a_warning_and_wait_for_their_version(
+def test_records_left_in_a_removed_repartition_cause_a_warning_and_survive_for_a_rollback(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -158,7 +158,7 @@ def test_the_records_of_a_removed_repartition_cause_a_warning_and_wait_for_their
     with_a_node(check)
 
 
-def test_a_step_that_moves_behind_a_repartition_does_not_advise_a_reset(
+def test_moving_a_step_behind_a_repartition_does_not_suggest_a_reset(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -171,7 +171,7 @@ def test_a_step_that_moves_behind_a_repartition_does_not_advise_a_reset(
     assert "reset" not in caplog.text
 
 
-def test_an_aggregation_of_a_table_cannot_return_after_it_has_missed_changes() -> None:
+def test_a_table_aggregation_cannot_be_added_back_after_missing_changes() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await run_version(node, grouped("wards"))

@@ -1,4 +1,4 @@
-"""An application whose steps have changed continues with the state of the others."""
+"""Tests that when an application's steps change, the unchanged steps keep their state."""
 
 import asyncio
 from datetime import timedelta
@@ -27,7 +27,7 @@ def with_lengths(words: WordCount) -> tuple[App, Table[str, int], Table[int, int
     return app, counts, lines.group_by(len, key=int).count("lengths")
 
 
-def test_an_added_step_leaves_the_state_of_the_others(bootstrap: str) -> None:
+def test_adding_a_step_preserves_the_state_of_other_steps(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=2)
@@ -44,7 +44,7 @@ def test_an_added_step_leaves_the_state_of_the_others(bootstrap: str) -> None:
     run(work)
 
 
-def test_changed_steps_wait_until_no_process_has_the_old_ones(
+def test_changed_steps_wait_until_no_process_runs_the_old_ones(
     bootstrap: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def work() -> None:
@@ -85,7 +85,7 @@ def test_an_interrupted_change_keeps_the_committed_offsets(bootstrap: str) -> No
     run(work)
 
 
-def test_a_step_that_does_not_fit_its_state_is_refused_by_name(bootstrap: str) -> None:
+def test_a_step_incompatible_with_its_state_is_rejected_by_name(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=1)
@@ -100,7 +100,7 @@ def test_a_step_that_does_not_fit_its_state_is_refused_by_name(bootstrap: str) -
     run(work)
 
 
-def test_a_refused_number_of_partitions_leaves_the_application_as_it_was(bootstrap: str) -> None:
+def test_a_rejected_partition_count_leaves_the_application_unchanged(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=1)
@@ -128,7 +128,7 @@ def test_a_refused_number_of_partitions_leaves_the_application_as_it_was(bootstr
     run(work)
 
 
-def test_a_step_that_does_not_fit_is_refused_at_once_although_the_old_version_had_no_record(
+def test_an_incompatible_step_is_rejected_even_if_the_old_version_processed_nothing(
     bootstrap: str,
 ) -> None:
     async def work() -> None:

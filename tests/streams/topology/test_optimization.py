@@ -1,4 +1,4 @@
-"""Optimized topologies have fewer topics, and the same results."""
+"""Tests that optimized topologies use fewer topics and produce the same results."""
 
 from datetime import timedelta
 
@@ -14,7 +14,7 @@ from tests.streams.comparison.topologies import LEFT, OUT, RIGHT, both, text
 pytestmark = pytest.mark.integration
 
 
-def test_a_self_join_with_one_store_writes_the_same_as_kafka_streams_with_two() -> None:
+def test_a_single_store_self_join_matches_kafka_streams_with_two_stores() -> None:
     name, left_out = "stream_join_with_itself", ("|", "app-near-other-join-store-changelog")
     lines = output_of(name, RECORDED_INPUTS, topology_optimization="all")
     expected = [line for line in recorded_outputs()[name] if not line.startswith(left_out)]
@@ -29,7 +29,7 @@ def by_value(optimization: Optimization) -> App:
     return app
 
 
-def test_steps_of_one_stream_share_the_repartition_topic_of_the_first() -> None:
+def test_steps_on_one_stream_share_the_first_repartition_topic() -> None:
     optimized, plain = by_value("all"), TopologyTestDriver(by_value("none"))
     assert list(optimized.topology.repartition_topics) == ["counts-repartition"]
     with SimulatedTestDriver(optimized) as simulated:

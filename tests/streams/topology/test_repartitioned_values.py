@@ -1,4 +1,5 @@
-"""A value passes through an internal topic unchanged, or its record fails. Only NaN may become None."""
+"""Tests that a value either passes through an internal topic unchanged or fails its record. Only NaN may
+become None."""
 
 import json
 from collections.abc import Callable
@@ -130,7 +131,7 @@ def test_serdes_with_schemas_are_checked_and_accept_nan() -> None:
     assert isnan(send_through(repartition, avro, Reading(72, nan)).oxygen)
 
 
-def test_a_format_that_has_nan_keeps_it() -> None:
+def test_a_format_that_supports_nan_preserves_it() -> None:
     assert isnan(send_through(repartition, Double(), nan))
     assert send_through(repartition, Decimal, Decimal("NaN")).is_nan()
 

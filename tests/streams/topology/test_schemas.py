@@ -1,4 +1,4 @@
-"""Topologies can use serdes with a schema registry."""
+"""Tests for topologies that use schema registry serdes."""
 
 import json
 from dataclasses import dataclass
@@ -66,7 +66,7 @@ def test_each_format_passes_through_repartition_topics_stores_and_sinks(format_:
     assert driver.read(sink) == [(Windowed(value, 0, 1000), value)] * 2
 
 
-def test_subjects_have_the_names_of_the_topics_that_the_application_writes() -> None:
+def test_subjects_are_named_after_the_topics_that_the_application_writes() -> None:
     with schema_registry() as url:
         app, vitals = App("app"), Topic("in", key=str, value=avro(url))
         app.global_table(Topic("limits", key=avro(url), value=int), name="limit")
@@ -80,7 +80,7 @@ def test_subjects_have_the_names_of_the_topics_that_the_application_writes() -> 
         assert subjects(url) == [*registered, "in-value", "of-ana-value", "out-value"]
 
 
-def test_joins_encode_values_that_no_topic_has() -> None:
+def test_joins_encode_intermediate_values_that_belong_to_no_topic() -> None:
     app, left, right = App("app"), Topic("left", key=str, value=int), Topic("right", key=str, value=int)
     vitals, limits = (app.table(topic).map_values(Vital, value=avro("mock://")) for topic in (left, right))
     vitals.join(limits, lambda *both: highest(*both).pulse, on=lambda _: "all", name="top", value=int).to(OUT)
@@ -141,7 +141,7 @@ def test_state_with_schemas_survives_faults() -> None:
 
 
 @pytest.mark.parametrize("read", [App.stream, App.table, App.global_table])
-def test_a_record_is_not_skipped_because_the_registry_is_unreachable(read: Any) -> None:
+def test_an_unreachable_registry_does_not_cause_a_record_to_be_skipped(read: Any) -> None:
     app = App("app", dead_letter_topic=DEAD.name, retry_delays_ms=[])
     with schema_registry() as url:
         read(app, Topic("in", key=str, value=avro(url)))
@@ -152,7 +152,7 @@ def test_a_record_is_not_skipped_because_the_registry_is_unreachable(read: Any) 
     assert driver.read(DEAD) == []
 
 
-def test_a_record_with_a_schema_that_does_not_exist_is_skipped() -> None:
+def test_a_record_with_an_unknown_schema_is_skipped() -> None:
     app = App("app", dead_letter_topic=DEAD.name, retry_delays_ms=[])
     with schema_registry() as url:
         app.stream(Topic("in", value=avro(url)))
@@ -161,7 +161,7 @@ def test_a_record_with_a_schema_that_does_not_exist_is_skipped() -> None:
     assert driver.read(DEAD) == [(None, bytes(6))]
 
 
-def test_a_mock_context_registers_the_schemas_of_its_stores() -> None:
+def test_a_mock_context_registers_its_store_schemas() -> None:
     store = StateStore("last", key=str, value=avro("mock://"))
     last = MockContext[str, int](store).store(store)
     last["ana"] = Vital(72)

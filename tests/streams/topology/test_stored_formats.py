@@ -1,4 +1,4 @@
-"""The formats in which steps store their state."""
+"""Tests for the formats in which steps store their state."""
 
 from datetime import timedelta
 from typing import Any
@@ -26,7 +26,7 @@ def format_of(windows: Any) -> str:
     return formats(app)["beats"]
 
 
-def test_the_names_of_formats_never_change() -> None:
+def test_format_names_never_change() -> None:
     """Otherwise applications could not continue with a later version of Ottla."""
     app = App("ward")
     pulses, wards = app.stream(PULSES), app.table(WARDS, name="wards")
@@ -52,10 +52,10 @@ def test_the_names_of_formats_never_change() -> None:
     }
 
 
-def test_each_kind_and_size_of_windows_has_its_own_format() -> None:
+def test_each_window_kind_and_size_has_its_own_format() -> None:
     kinds = [TimeWindows(MINUTE), TimeWindows(HOUR), SlidingWindows(MINUTE), SessionWindows(MINUTE)]
     assert len(set(map(format_of, kinds))) == len(kinds)
 
 
-def test_more_time_for_late_records_is_the_same_format() -> None:
+def test_a_longer_grace_period_does_not_change_the_format() -> None:
     assert format_of(TimeWindows(MINUTE, grace=HOUR)) == format_of(TimeWindows(MINUTE))

@@ -1,4 +1,4 @@
-"""Joins, stores and queries treat a wrapped type like the type inside it."""
+"""Tests that joins, stores and queries treat a wrapped type like its underlying type."""
 
 from typing import Annotated, Any, Literal
 from uuid import UUID
@@ -40,7 +40,7 @@ def test_a_table_with_a_wrapped_type_reads_records_of_the_plain_type(example: Ex
     ("type_", "name"),
     [(PatientId, "text"), (Blood, "text"), (Floor | None, "integer"), (UUID, "UUID"), (bool, "JSON")],
 )
-def test_a_stored_format_is_named_after_its_bytes(type_: Any, name: str) -> None:
+def test_a_stored_format_is_named_after_its_encoding(type_: Any, name: str) -> None:
     app = App("ward")
     app.stream(Topic("input", key=type_, value=str)).group_by_key().count("counts")
     assert formats(app) == {"counts": f"KeyValueStore of {name}, integer"}
@@ -84,7 +84,7 @@ def test_a_key_in_a_query_url_is_plain_text(type_: Any, key: Any, text: str) -> 
 @pytest.mark.parametrize(
     "type_", [Literal[0, 1], Literal[1] | None, Annotated[int, Meta(le=1)], Annotated[float, Meta(le=1)]]
 )
-def test_a_sum_may_exceed_the_limits_of_its_values(type_: Any) -> None:
+def test_a_sum_may_exceed_the_constraints_on_its_values(type_: Any) -> None:
     flags, rows = Topic("flags", key=str, value=type_), Topic("rows", key=str, value=type_)
     app = App("ward")
     stream_sums = app.stream(flags).group_by_key().sum("stream-sums")

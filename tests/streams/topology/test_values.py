@@ -1,4 +1,5 @@
-"""State reads back equal, or its record fails. Functions that would have to be awaited are refused."""
+"""Tests that state either reads back equal or fails its record, and that functions that need awaiting are
+rejected."""
 
 import asyncio
 import math
@@ -51,7 +52,9 @@ LISTS = StateStore("lists", key=str, value=list[int])
     ("type_", "good", "bad"),
     [(float, 1.5, math.nan), (float, 1.5, math.inf), (dict, {"70": 1}, {70: 3}), (list, [1], [(1, 2)])],
 )
-def test_an_aggregate_that_would_not_read_back_fails_only_its_record(type_: Any, good: Any, bad: Any) -> None:
+def test_an_aggregate_that_would_not_round_trip_fails_only_its_own_record(
+    type_: Any, good: Any, bad: Any
+) -> None:
     failures: list[Failure] = []
 
     def note(failure: Failure) -> Any:
@@ -68,7 +71,7 @@ def test_an_aggregate_that_would_not_read_back_fails_only_its_record(type_: Any,
     assert driver.query(totals)["ana"] == good
 
 
-def test_a_dictionary_keeps_its_numbers_as_keys_if_its_type_says_so() -> None:
+def test_a_dictionary_keeps_numeric_keys_if_its_type_declares_them() -> None:
     app = App("ward")
     grouped = app.stream(PULSES).group_by_key()
     counts = grouped.aggregate(
@@ -80,7 +83,7 @@ def test_a_dictionary_keeps_its_numbers_as_keys_if_its_type_says_so() -> None:
     assert driver.query(counts)["ana"] == {70: 3}
 
 
-def test_the_numbers_of_java_have_its_bytes() -> None:
+def test_java_number_serdes_produce_the_same_bytes_as_java() -> None:
     assert Integer().serialize(-2) == bytes.fromhex("fffffffe")
     assert Double().serialize(36.5) == bytes.fromhex("4042400000000000")
     assert Integer().deserialize(bytes.fromhex("00000048")) == 72
@@ -88,7 +91,7 @@ def test_the_numbers_of_java_have_its_bytes() -> None:
 
 
 @pytest.mark.parametrize(("serde", "number"), [(Integer(), 2**31), (Integer(), 1.0), (Double(), 2**53 + 1)])
-def test_a_number_that_a_format_of_java_would_change_is_refused(serde: Any, number: float) -> None:
+def test_a_number_that_a_java_serde_would_alter_is_rejected(serde: Any, number: float) -> None:
     with pytest.raises(TypeError):
         serde.serialize(number)
 
@@ -150,11 +153,11 @@ def _append_to_all(store: MutableMapping[Any, list[int]], key: Any, pulse: int) 
         (SessionStateStore("lists", key=str, value=list[int], retention=MINUTE), Windowed("ana", 0, 5)),
     ],
 )
-def test_a_change_to_a_value_of_a_store_is_saved(store: Any, key: Any, change: Any) -> None:
+def test_mutating_a_stored_value_is_saved(store: Any, key: Any, change: Any) -> None:
     assert stored_after(store, lambda context, pulse: change(context.store(store), key, pulse)) == [[1, 2]]
 
 
-def test_the_changes_of_a_record_that_fails_are_not_saved() -> None:
+def test_changes_made_by_a_failed_record_are_not_saved() -> None:
     def append(context: Context[Any, Any], pulse: int) -> None:
         context.store(LISTS).setdefault("ana", []).append(pulse)
         assert pulse == 2
@@ -162,7 +165,7 @@ def test_the_changes_of_a_record_that_fails_are_not_saved() -> None:
     assert stored_after(LISTS, append) == [[2]]
 
 
-def test_a_changed_value_that_is_deleted_stays_deleted() -> None:
+def test_a_value_that_is_mutated_and_then_deleted_stays_deleted() -> None:
     def append_and_delete(context: Context[Any, Any], pulse: int) -> None:
         context.store(LISTS).setdefault("ana", []).append(pulse)
         context.store(LISTS).pop("ana").append(pulse)
@@ -170,7 +173,7 @@ def test_a_changed_value_that_is_deleted_stays_deleted() -> None:
     assert stored_after(LISTS, append_and_delete) == []
 
 
-def test_processors_that_share_a_store_see_the_changes_of_each_other() -> None:
+def test_changes_are_visible_between_processors_that_share_a_store() -> None:
     def first(context: Context[Any, Any], pulse: int) -> None:
         context.store(LISTS).setdefault("ana", []).append(pulse)
         context.forward("ana", pulse)
@@ -182,7 +185,7 @@ def test_processors_that_share_a_store_see_the_changes_of_each_other() -> None:
     assert stored_after(LISTS, first, second) == [[1, 10, 100, 2, 20, 200]]
 
 
-def test_changes_to_thousands_of_values_of_one_scan_are_saved() -> None:
+def test_changes_to_thousands_of_values_in_one_scan_are_saved() -> None:
     def fill_or_change(context: Context[Any, Any], pulse: int) -> None:
         store = context.store(LISTS)
         if pulse == 1:
@@ -207,7 +210,7 @@ class CountingSerde:
         return list(data or ())
 
 
-def test_a_query_for_a_version_encodes_only_the_value_of_its_key() -> None:
+def test_a_version_query_encodes_only_the_value_for_its_key() -> None:
     serde = CountingSerde()
     history = VersionedStateStore[str, list[int]]("history", key=str, value=serde, history=MINUTE)
 
@@ -220,7 +223,7 @@ def test_a_query_for_a_version_encodes_only_the_value_of_its_key() -> None:
     assert serde.encodings < 20 * 200
 
 
-def test_forward_does_not_encode_the_values_of_a_store_that_no_later_step_shares() -> None:
+def test_forward_does_not_encode_values_in_a_store_that_no_later_step_shares() -> None:
     serde = CountingSerde()
     own = StateStore[str, list[int]]("own", key=str, value=serde)
 
@@ -236,7 +239,7 @@ def test_forward_does_not_encode_the_values_of_a_store_that_no_later_step_shares
     assert serde.encodings < 5 * 200
 
 
-def test_a_change_to_a_part_of_a_value_is_saved_after_a_scan() -> None:
+def test_a_nested_change_to_a_value_is_saved_after_a_scan() -> None:
     notes = StateStore("notes", key=str, value=SeenWithNotes)
 
     def fill_or_change(context: Context[Any, Any], pulse: int) -> None:
@@ -267,7 +270,7 @@ def test_a_change_to_a_part_of_a_value_is_saved_after_a_scan() -> None:
         (Value, {}, lambda each: each.list_value, lambda part: part.append(1)),
     ],
 )
-def test_a_change_to_a_part_of_a_message_is_saved_after_a_scan(
+def test_a_nested_change_to_a_message_is_saved_after_a_scan(
     type_: Any, fields: dict[str, Any], part_of: Callable[[Any], Any], change: Callable[[Any], object]
 ) -> None:
     messages = StateStore("messages", key=str, value=Protobuf(SchemaRegistry(f"mock://{type_}"), type_))
@@ -313,7 +316,7 @@ def test_a_change_from_none_to_nan_fails_its_record() -> None:
     assert finished == [1]
 
 
-def test_a_new_order_of_a_dictionary_is_saved() -> None:
+def test_reordering_a_dictionary_is_saved() -> None:
     recent = StateStore("recent", key=str, value=dict[int, int])
 
     def move_to_end(context: Context[Any, Any], pulse: int) -> None:
@@ -339,7 +342,7 @@ def test_a_later_step_cannot_change_a_store_through_a_forwarded_object(step: str
     assert driver.read(OUT) == [("ana", "1 after []"), ("ana", "2 after [1]")]
 
 
-def test_an_asynchronous_step_gets_an_object_of_a_store_as_it_was_forwarded() -> None:
+def test_an_asynchronous_step_sees_a_stored_object_as_it_was_when_forwarded() -> None:
     def collect(context: Context[Any, Any], pulse: int) -> None:
         pulses = context.store(LISTS).setdefault("ana", [])
         pulses.append(pulse)
@@ -358,7 +361,7 @@ def test_an_asynchronous_step_gets_an_object_of_a_store_as_it_was_forwarded() ->
     assert driver.read(OUT) == [("ana", "[1, 2]")]
 
 
-def test_a_processor_with_a_store_can_forward_an_object_that_has_no_copy() -> None:
+def test_a_processor_with_a_store_can_forward_an_uncopyable_object() -> None:
     def append(context: Context[Any, Any], pulse: int) -> None:
         context.store(LISTS).setdefault("ana", []).append(pulse)
         context.forward("ana", Lock())
@@ -396,14 +399,14 @@ OTHER_STEPS: dict[str, Callable[[Any, Any], object]] = {
 
 @pytest.mark.parametrize("function", [is_high, partial(is_high, 1)])
 @pytest.mark.parametrize("step", STEPS | OTHER_STEPS)
-def test_an_async_def_is_refused_when_the_step_is_added(step: str, function: Any) -> None:
+def test_an_async_def_is_rejected_when_the_step_is_added(step: str, function: Any) -> None:
     with pytest.raises(TypeError, match="Only map_values_async awaits"):
         (STEPS | OTHER_STEPS)[step](App("ward"), function)
 
 
 @pytest.mark.parametrize("function", [is_high, yields])
 @pytest.mark.parametrize("step", [*STEPS, "process"])
-def test_a_function_that_only_promises_its_work_fails_the_record(step: str, function: Any) -> None:
+def test_a_function_that_returns_deferred_work_fails_the_record(step: str, function: Any) -> None:
     app = App("ward")
     if step == "process":
         app.stream(PULSES).process(partial(Calling, function))
@@ -431,7 +434,7 @@ def test_a_coroutine_that_no_step_encodes_fails_the_record(add: Callable[[App, A
         TopologyTestDriver(app).send(PULSES, 72, key="ana")
 
 
-def test_the_error_for_a_plain_function_in_an_asynchronous_step_names_map_values() -> None:
+def test_the_error_for_a_plain_function_in_an_async_step_suggests_map_values() -> None:
     app, function = App("ward"), cast(Any, str)
     app.stream(PULSES).map_values_async(function).to(OUT)
     with pytest.raises(TypeError, match="use `map_values` for a plain function"):
@@ -450,7 +453,7 @@ class Prescription(BaseModel):
 @pytest.mark.parametrize(
     "key", [frozenset[str], tuple[int, Diagnosis], Diagnosis | None, Prescription, list[Prescription]]
 )
-def test_keys_with_sets_are_refused_because_their_bytes_differ_in_each_process(key: Any) -> None:
+def test_keys_containing_sets_are_rejected_because_their_bytes_vary_between_processes(key: Any) -> None:
     pulses = App("ward").stream(PULSES)
     with pytest.raises(TopologyError, match="sorted tuple"):
         pulses.group_by(lambda _: key(), key=key).count("counts")
@@ -458,7 +461,7 @@ def test_keys_with_sets_are_refused_because_their_bytes_differ_in_each_process(k
         pulses.process(partial(Calling, print), StateStore("seen", key=key, value=int))
 
 
-def test_a_value_leaves_its_group_if_an_equal_key_has_other_bytes() -> None:
+def test_a_value_leaves_its_group_even_if_an_equal_key_serializes_differently() -> None:
     app, doses = App("ward"), Topic("doses", key=str, value=Decimal)
     counts = app.table(doses).group_by(lambda dose: dose, key=Decimal).count("counts")
     driver = TopologyTestDriver(app)
@@ -467,7 +470,7 @@ def test_a_value_leaves_its_group_if_an_equal_key_has_other_bytes() -> None:
     assert [(str(dose), count) for dose, count in driver.query(counts).range() if count] == [("2", 1)]
 
 
-def test_equal_protobuf_maps_have_the_same_bytes() -> None:
+def test_equal_protobuf_maps_serialize_identically() -> None:
     topic = Topic("structs", value=Protobuf(SchemaRegistry(f"mock://{uuid4()}"), Struct))
     topic.register_blocking()
     fields = {str(number): Value(number_value=number) for number in range(50)}
@@ -475,7 +478,7 @@ def test_equal_protobuf_maps_have_the_same_bytes() -> None:
     assert len({topic.value.serialize(Struct(fields=each)) for each in orders}) == 1
 
 
-def test_a_null_key_passes_a_repartition_for_a_left_join_with_a_global_table() -> None:
+def test_a_null_key_survives_a_repartition_for_a_left_join_with_a_global_table() -> None:
     app, beds = App("ward"), Topic("beds", key=int, value=str)
     pulses = app.stream(PULSES).repartition("again")
     pulses.left_join(app.global_table(beds), lambda pulse, bed: f"{pulse} {bed}", on=int).to(OUT)
@@ -516,7 +519,7 @@ async def _write_pulse(bootstrap: str) -> Topic[str, int]:
     return pulses
 
 
-def test_a_new_field_of_stored_values_needs_a_default(ottla_servers: str) -> None:
+def test_a_new_field_in_stored_values_needs_a_default(ottla_servers: str) -> None:
     async def work() -> None:
         pulses = await _write_pulse(ottla_servers)
 
@@ -544,7 +547,7 @@ def test_a_new_field_of_stored_values_needs_a_default(ottla_servers: str) -> Non
     run(work)
 
 
-def test_keys_cannot_get_a_new_field_even_with_a_default() -> None:
+def test_keys_cannot_gain_a_new_field_even_with_a_default() -> None:
     def store(key: Any) -> Store:
         return StateStore("counts", key=key, value=int).definition
 
@@ -555,7 +558,7 @@ def test_keys_cannot_get_a_new_field_even_with_a_default() -> None:
         open_checked(store(SeenWithNotes), storage, log_nothing)
 
 
-def test_a_table_of_pydantic_values_is_queried_over_http(ottla_servers: str) -> None:
+def test_a_table_of_pydantic_values_can_be_queried_over_http(ottla_servers: str) -> None:
     async def work() -> None:
         pulses, (port,) = await _write_pulse(ottla_servers), free_ports(1)
         app = App(pulses.name, bootstrap_servers=ottla_servers, application_server=f"127.0.0.1:{port}")

@@ -1,7 +1,7 @@
 """Drives the group coordinator's core without an event loop, and checks invariants after each batch.
 
-As in `runtime/coordinators`, the decisions of one batch are applied immediately, then appended and answered
-together. If the append fails, the state before the batch is restored, and its commands get the error.
+As in `runtime/coordinators`, a batch's decisions are applied immediately, then appended and answered
+together. If the append fails, the state is rolled back and every command in the batch fails with the error.
 """
 
 from collections.abc import Callable, Hashable, Sequence

@@ -1,8 +1,9 @@
-"""Random histories of a group: consumers join, work, stall, crash and restart; appends fail; brokers restart.
+"""Generates random group histories: consumers join, work, stall, crash and restart; appends fail; brokers
+restart.
 
-After each step these invariants are checked. A partition has one owner in a generation. Members act
-only under their generation. Acknowledged commits are not lost, and older generations don't overwrite them.
-Every request is answered once. `Coordinator` also checks that the log replays to the live state.
+These invariants are checked after each step: a partition has only one owner per generation; members act only
+within their own generation; acknowledged commits are never lost or overwritten by an older generation; and
+every request is answered once. `Coordinator` also checks that replaying the log reproduces the live state.
 """
 
 from dataclasses import dataclass, field

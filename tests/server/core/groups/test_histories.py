@@ -1,4 +1,4 @@
-"""Random histories of a group keep the invariants."""
+"""Tests that the group invariants hold in random histories."""
 
 import pytest
 
@@ -9,7 +9,7 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.mark.parametrize("block", blocks(10, quick=3))
-def test_random_histories_keep_the_invariants(block: int) -> None:
+def test_invariants_hold_in_random_histories(block: int) -> None:
     joined = stable = 0
     for seed in range(block * 12, block * 12 + 12):
         history = History(seed)

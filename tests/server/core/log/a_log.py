@@ -1,4 +1,4 @@
-"""Helpers that build logs and read their content."""
+"""Helpers for building logs and reading their contents."""
 
 from collections.abc import Generator, Iterable
 from typing import Any, TypeVar

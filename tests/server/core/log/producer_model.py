@@ -1,4 +1,5 @@
-"""Random histories of one log, checked after each event against an independent replay of all its batches."""
+"""Generates random log histories, checking the log after each event against an independent replay of all its
+batches."""
 
 from dataclasses import dataclass, field
 from random import Random

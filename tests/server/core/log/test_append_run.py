@@ -1,4 +1,4 @@
-"""Appending batches with one write has the same result as appending them one by one."""
+"""Tests that appending a run of batches in one write is equivalent to appending them one by one."""
 
 from typing import Any
 
@@ -92,7 +92,7 @@ def test_a_run_ends_before_a_duplicate_batch() -> None:
 @pytest.mark.parametrize(
     ("config", "apart_ms"), [({"segment_bytes": 300}, 0), ({"segment_ms": HOUR_MS}, HOUR_MS // 2 + 1)]
 )
-def test_a_run_ends_at_the_end_of_the_segment(config: dict[str, Any], apart_ms: int) -> None:
+def test_a_run_ends_at_a_segment_boundary(config: dict[str, Any], apart_ms: int) -> None:
     log = a_log(**config)
     put(log, a_batch(b"first"))
     taken = put_run(log, *[a_batch(bytes(50), ms=apart_ms * n) for n in range(1, 4)], ms=2 * HOUR_MS)
@@ -110,7 +110,7 @@ def test_a_run_ends_when_the_index_is_full() -> None:
     assert len(log.segments.active.index) <= log.segments.active.index.max_entries
 
 
-def test_after_a_truncation_a_run_ends_when_the_index_of_the_active_segment_is_full() -> None:
+def test_a_run_ends_when_the_active_index_fills_up_after_a_truncation() -> None:
     disk = MemoryDisk()
     config: dict[str, Any] = {"segment_index_bytes": 60, "index_interval_bytes": 0}
     log = a_log(disk, **config)
@@ -124,13 +124,13 @@ def test_after_a_truncation_a_run_ends_when_the_index_of_the_active_segment_is_f
     assert len(put_run(again, *(a_batch(b"x") for _ in range(20)))) == room
 
 
-def test_the_first_batch_of_a_segment_is_appended_alone() -> None:
+def test_the_first_batch_in_a_segment_is_appended_on_its_own() -> None:
     log = a_log(segment_ms=HOUR_MS)
 
     assert put_run(log, a_batch(b"a"), a_batch(b"b", ms=2 * HOUR_MS), ms=2 * HOUR_MS) == [0]
 
 
-def test_a_run_can_contain_batches_of_an_open_transaction() -> None:
+def test_a_run_can_contain_batches_from_an_open_transaction() -> None:
     log = a_log()
     put(log, a_batch(b"before"))
     put_run(log, *[a_transactional_batch(b"x", producer=4, sequence=n) for n in range(3)])

@@ -1,4 +1,4 @@
-"""Interrupted deletions and compactions are completed or undone (`LogLoader`)."""
+"""Tests that interrupted deletions and compactions are completed or rolled back (`LogLoader`)."""
 
 from typing import Any
 
@@ -61,7 +61,7 @@ def test_an_interrupted_swap_is_completed() -> None:
     assert not disk.exists(f"{FOLDER}/{1:020d}.log")
 
 
-def test_a_swap_whose_files_were_not_all_renamed_is_undone() -> None:
+def test_a_partially_renamed_swap_is_rolled_back() -> None:
     disk = three_segments()
     disk.replace(f"{FOLDER}/{0:020d}.log.swap", disk.read_all(f"{FOLDER}/{1:020d}.log"))
     disk.replace(f"{FOLDER}/{0:020d}.index.cleaned", b"")
@@ -78,7 +78,7 @@ def test_an_almost_complete_swap_is_completed() -> None:
     assert names(disk) == []
 
 
-def test_remaining_index_files_of_a_swap_are_renamed() -> None:
+def test_leftover_swap_index_files_are_renamed() -> None:
     disk = three_segments()
     disk.rename(f"{FOLDER}/{0:020d}.index", f"{FOLDER}/{0:020d}.index.swap")
     assert firsts(disk) == [b"0", b"1", b"2"]

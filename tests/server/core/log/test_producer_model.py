@@ -1,4 +1,4 @@
-"""A log's producer state always equals a full replay of its batches (`producer_model.py`)."""
+"""Tests that a log's producer state always matches a full replay of its batches (`producer_model.py`)."""
 
 import pytest
 
@@ -71,5 +71,5 @@ def the_index_ignores_other_open_transactions(patch: pytest.MonkeyPatch) -> None
     ],
     ids=str,
 )
-def test_the_histories_find_a_planted_bug(bug: PlantedBug) -> None:
+def test_random_histories_catch_a_planted_bug(bug: PlantedBug) -> None:
     assert bug.is_found(lambda seed: History(seed).run())

@@ -1,4 +1,4 @@
-"""Kafka's classes replay the same logs to the same state, and can read Ottla's snapshots."""
+"""Tests that Kafka's classes replay the same logs to the same state and can read Ottla's snapshots."""
 
 from collections.abc import Sequence
 

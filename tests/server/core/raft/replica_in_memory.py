@@ -1,4 +1,4 @@
-"""A replica whose effects are applied in memory, without disk and network."""
+"""A replica that applies its effects in memory, without a disk or network."""
 
 from collections.abc import Sequence
 from typing import Any

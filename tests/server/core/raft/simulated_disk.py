@@ -1,4 +1,4 @@
-"""The files of a simulated replica, which can lose unsynced data in a crash."""
+"""A simulated replica's files, which can lose unsynced data in a crash."""
 
 from random import Random
 

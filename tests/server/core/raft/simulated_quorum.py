@@ -1,7 +1,7 @@
-"""Several replicas with one random scheduler.
+"""A simulated quorum of replicas, driven by a single random scheduler.
 
-The network delays, loses and repeats messages, and can be split. In a crash, disks lose unsynced data.
-`Member.carry_out` applies all effects of a replica and checks the `Invariants`.
+The network delays, drops and duplicates messages, and can be partitioned. Disks lose unsynced data in a
+crash. `Member.carry_out` applies all of a replica's effects and checks the `Invariants`.
 """
 
 from collections.abc import Callable

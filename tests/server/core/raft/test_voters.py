@@ -1,4 +1,4 @@
-"""Voter sets are immutable, and their history follows the log."""
+"""Tests for immutable voter sets and their history, which tracks the log."""
 
 import pytest
 
@@ -33,7 +33,7 @@ def test_a_dynamic_voter_is_identified_by_node_id_and_directory() -> None:
     assert voters.is_only_voter(ReplicaKey(1, directory(1)))
 
 
-def test_a_changed_voter_set_is_a_new_one() -> None:
+def test_changing_a_voter_set_returns_a_new_set() -> None:
     one = VoterSet.of(voter(1))
     two = one.added(voter(2))
     assert two is not None
@@ -43,7 +43,7 @@ def test_a_changed_voter_set_is_a_new_one() -> None:
     assert two.removed(ReplicaKey(2, directory(1))) is None
 
 
-def test_the_last_voter_can_t_be_removed() -> None:
+def test_the_last_voter_cannot_be_removed() -> None:
     assert VoterSet.of(voter(1)).removed(ReplicaKey(1, directory(1))) is None
 
 
@@ -56,12 +56,12 @@ def test_only_a_voter_can_be_updated() -> None:
     assert static_voters(1).updated(voter(1), ignoring_directory=True) == voters
 
 
-def test_a_voter_set_supports_the_versions_that_all_its_voters_support() -> None:
+def test_a_voter_set_supports_only_versions_common_to_all_voters() -> None:
     assert VoterSet.of(voter(1), voter(2)).support(1)
     assert not VoterSet.of(voter(1), voter(2, levels=VersionRange(0, 0))).support(1)
 
 
-def test_after_a_truncation_the_previous_voter_set_applies_again() -> None:
+def test_truncation_restores_the_previous_voter_set() -> None:
     history = VoterHistory(static_voters(9))
     history.voter_sets.add(-1, VoterSet.of(voter(1)))
     history.voter_sets.add(5, VoterSet.of(voter(1), voter(2)))
@@ -80,6 +80,6 @@ def test_the_voter_set_at_the_log_start_is_kept_when_the_log_is_cleaned() -> Non
     assert [history.at_or_before(offset) for offset in (4, 5, 8, 9)] == [None, "b", "b", "c"]
 
 
-def test_voter_sets_are_added_in_the_order_of_the_log() -> None:
+def test_voter_sets_must_be_added_in_log_order() -> None:
     with pytest.raises(AssertionError):
         LogHistory([(5, "a")]).add(5, "b")

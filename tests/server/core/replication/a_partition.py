@@ -1,4 +1,4 @@
-"""Helpers for a partition with replicas on the brokers 1, 2 and 3. Broker 1 is the leader."""
+"""Helpers for testing a partition with replicas on brokers 1, 2 and 3. Broker 1 is the leader."""
 
 from collections.abc import Mapping
 from types import MappingProxyType

@@ -1,4 +1,4 @@
-"""The log of a replica without files. Its leader epochs are the real ones."""
+"""An in-memory replica log that uses the real leader epoch implementation."""
 
 from struct import Struct
 from typing import NamedTuple

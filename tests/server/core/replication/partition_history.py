@@ -1,4 +1,5 @@
-"""One random history of a partition with three replicas: first with faults, then without until they agree."""
+"""Runs a random history for a three-replica partition: first with faults, then without until the replicas
+converge."""
 
 from collections.abc import Callable
 from random import Random

@@ -1,4 +1,4 @@
-"""A simulated controller that decides like Kafka's. Its decisions are committed immediately."""
+"""A simulated controller that makes the same decisions as Kafka's and commits them immediately."""
 
 from typing import NamedTuple
 

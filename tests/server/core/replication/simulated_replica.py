@@ -1,6 +1,6 @@
-"""A simulated broker with a replica of the partition. It uses the real leader and follower cores.
+"""A simulated broker that hosts one replica of the partition, using the real leader and follower cores.
 
-It gets the metadata with a delay. Its requests are delayed or lost.
+Metadata reaches the broker after a delay, and its requests can be delayed or lost.
 """
 
 from collections.abc import Callable

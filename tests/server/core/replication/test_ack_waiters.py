@@ -1,4 +1,4 @@
-"""Requests with acks=all complete once: on commit, at their deadline, or when the leader changes."""
+"""Tests that acks=all requests complete exactly once: on commit, at their deadline, or on a leader change."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -29,7 +29,7 @@ def test_a_request_times_out_at_its_deadline() -> None:
     assert waiters.step(Ticked(), at(500)) == [Respond(TWO, ErrorCode.REQUEST_TIMED_OUT)]
 
 
-def test_all_waiting_requests_get_an_error_when_the_leader_changes() -> None:
+def test_all_pending_requests_fail_when_the_leader_changes() -> None:
     waiters = AckWaiters(high_watermark=Offset(0))
     waiters.step(Wait(ONE, Offset(1), deadline_ms=500), at(0))
     waiters.step(Wait(TWO, Offset(2), deadline_ms=400), at(0))

@@ -1,4 +1,4 @@
-"""A follower appends a large response in parts."""
+"""Tests for how a follower appends a large response in steps."""
 
 from ottla.server.core.replication.append_steps import BATCHES_PER_STEP, AppendSteps
 from tests.server.core.log.a_log import a_batch
@@ -13,18 +13,18 @@ def split(steps: AppendSteps, records: bytes, bytes_max: int = 1 << 30) -> list[
     ]
 
 
-def test_the_partitions_of_a_response_share_the_limit_of_a_step() -> None:
+def test_partitions_in_one_response_share_the_per_step_limit() -> None:
     steps = AppendSteps()
 
     assert split(steps, _BATCH * (BATCHES_PER_STEP - 1)) == [(BATCHES_PER_STEP - 1, False)]
     assert split(steps, _BATCH * (BATCHES_PER_STEP + 3)) == [(1, False), (BATCHES_PER_STEP, True), (2, True)]
 
 
-def test_a_response_that_exceeds_a_segment_is_split() -> None:
+def test_a_response_larger_than_a_segment_is_split() -> None:
     assert split(AppendSteps(), _BATCH * 5, 2 * len(_BATCH) + 1) == [(2, False), (2, False), (1, False)]
 
 
-def test_a_batch_that_exceeds_a_segment_is_left_for_the_log_to_reject() -> None:
+def test_a_batch_larger_than_a_segment_is_left_for_the_log_to_reject() -> None:
     assert split(AppendSteps(), _BATCH, 10) == [(1, False)]
 
 

@@ -1,4 +1,4 @@
-"""When a log directory is short of space."""
+"""Tests for detecting and handling low disk space in a log directory."""
 
 import pytest
 
@@ -31,7 +31,7 @@ def space() -> DiskSpace:
 @pytest.mark.parametrize(
     ("log_bytes", "reserve_bytes"), [(1_000, 100), (50 * GIB, 5 * GIB), (900 * GIB, 5 * GIB)]
 )
-def test_the_reserve_is_a_tenth_of_the_logs_and_at_most_5_gib(
+def test_the_reserve_is_a_tenth_of_the_log_size_capped_at_5_gib(
     space: DiskSpace, log_bytes: int, reserve_bytes: int
 ) -> None:
     space.update(1, [DirectorySpace("/data", reserve_bytes, {VITALS: log_bytes})])
@@ -39,26 +39,26 @@ def test_the_reserve_is_a_tenth_of_the_logs_and_at_most_5_gib(
     assert list(space.low_space) == [2]
 
 
-def test_a_replica_is_judged_by_its_own_directory(space: DiskSpace) -> None:
+def test_low_space_is_determined_by_the_directory_holding_the_replica(space: DiskSpace) -> None:
     space.update(1, [DirectorySpace("/full", 1, {VITALS: GIB}), DirectorySpace("/other", GIB, {ORDERS: GIB})])
     assert space.is_low_on_space(1, VITALS)
     assert not space.is_low_on_space(1, ORDERS)
 
 
-def test_a_directory_stays_short_until_the_files_of_deleted_segments_are_removed(space: DiskSpace) -> None:
+def test_space_stays_low_until_deleted_segment_files_are_removed(space: DiskSpace) -> None:
     for free_bytes, log_bytes, is_low_on_space in ((90, 1_000, True), (90, 10, True), (1_080, 10, False)):
         space.update(1, [DirectorySpace("/data", free_bytes, {VITALS: log_bytes})])
         assert space.is_low_on_space(1, VITALS) == is_low_on_space
 
 
-def test_one_broker_is_spared_only_if_the_isr_is_larger_than_its_minimum(space: DiskSpace) -> None:
+def test_one_full_broker_is_tolerated_only_if_the_isr_exceeds_min_isr(space: DiskSpace) -> None:
     space.update(2, [DirectorySpace("/data", 1, {VITALS: GIB})])
     space.check_room(VITALS, a_leader(isr=(1, 2, 3), min_isr=2))
     with pytest.raises(AppendRefused):
         space.check_room(VITALS, a_leader(isr=(1, 2), min_isr=2))
 
 
-def test_full_disks_still_accept_the_records_of_internal_topics(space: DiskSpace) -> None:
+def test_full_disks_still_accept_writes_to_internal_topics(space: DiskSpace) -> None:
     internal = TopicPartition("__remote_log_metadata", 0)
     for broker in (1, 2, 3):
         space.update(broker, [DirectorySpace("/data", 1, {VITALS: GIB, internal: GIB})])
@@ -68,5 +68,5 @@ def test_full_disks_still_accept_the_records_of_internal_topics(space: DiskSpace
 
 
 @pytest.mark.parametrize(("free_gib", "interval_s"), [(0, 1), (5, 1), (8, 6), (900, 15)])
-def test_a_broker_with_much_room_is_measured_rarely(free_gib: int, interval_s: int) -> None:
+def test_a_broker_with_plenty_of_free_space_is_checked_less_often(free_gib: int, interval_s: int) -> None:
     assert check_interval_s([DirectorySpace("/data", free_gib * GIB, {})]) == interval_s

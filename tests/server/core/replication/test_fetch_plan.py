@@ -1,4 +1,4 @@
-"""The response of a replica to a fetch of one partition, before records are read."""
+"""Tests for how a replica plans its response to a single-partition fetch, before reading any records."""
 
 import pytest
 
@@ -36,7 +36,7 @@ def log() -> PartitionLog:
 @pytest.mark.parametrize(
     ("named", "error"), [(4, ErrorCode.FENCED_LEADER_EPOCH), (6, ErrorCode.UNKNOWN_LEADER_EPOCH)]
 )
-def test_a_fetch_with_another_leader_epoch_gets_an_error(
+def test_a_fetch_with_a_mismatched_leader_epoch_fails(
     log: PartitionLog, named: int, error: ErrorCode
 ) -> None:
     fetch = requested(leader_epoch=named)
@@ -44,13 +44,13 @@ def test_a_fetch_with_another_leader_epoch_gets_an_error(
     assert result == FetchResult(fetch, error)
 
 
-def test_a_follower_with_records_after_the_end_of_the_leader_s_log_must_truncate(log: PartitionLog) -> None:
+def test_a_follower_that_is_ahead_of_the_leader_must_truncate(log: PartitionLog) -> None:
     fetch = requested(offset=7, last_epoch=LEADER_EPOCH)
     result = refuse_read(a_leader(), log, fetch, follower(2), ReplicationConfig())
     assert result == FetchResult(fetch, diverging=(LEADER_EPOCH, 3))
 
 
-def test_a_consumer_is_sent_to_the_follower_in_its_rack(log: PartitionLog) -> None:
+def test_a_consumer_is_redirected_to_the_follower_in_its_rack(log: PartitionLog) -> None:
     cluster = Cluster()
     cluster.change(2, rack="near")
     leader = a_leader(cluster=cluster)
@@ -60,12 +60,12 @@ def test_a_consumer_is_sent_to_the_follower_in_its_rack(log: PartitionLog) -> No
     assert result == FetchResult(requested(), preferred_replica=2)
 
 
-def test_consumers_get_committed_records_and_followers_all(log: PartitionLog) -> None:
+def test_consumers_read_only_committed_records_but_followers_read_everything(log: PartitionLog) -> None:
     leader = a_leader(log_end=3, high_watermark=1)
     assert [read_end(leader, log, params, None, 0) for params in (CONSUMER, follower(2))] == [1, 3]
 
 
-def test_an_exceeded_throttle_stops_only_followers_out_of_sync(log: PartitionLog) -> None:
+def test_an_exceeded_throttle_blocks_only_out_of_sync_followers(log: PartitionLog) -> None:
     throttle = Throttle(windows=11, window_ms=1_000)
     throttle.bytes_per_s = 1
     throttle.record(1_000, now_ms=0)

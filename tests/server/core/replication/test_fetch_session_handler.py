@@ -1,4 +1,4 @@
-"""Fetch requests to one leader: first all partitions, then only changes."""
+"""Tests for fetch requests to one leader: a full fetch first, then incremental fetches."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
@@ -55,7 +55,7 @@ def fetch_response(*partitions: PartitionData, session: int = 7, error: int = 0)
     return FetchResponse(session_id=session, error_code=error, responses=[topic])
 
 
-def test_a_fetch_request_has_the_follower_and_the_configured_limits() -> None:
+def test_a_fetch_request_includes_the_replica_id_and_configured_limits() -> None:
     request = fetch(a_handler(ONE))
     assert (request.replica_state.replica_id, request.replica_state.replica_epoch) == (2, 11)
     assert (request.max_wait_ms, request.min_bytes, request.max_bytes) == (70, 3, 5_000)
@@ -79,7 +79,7 @@ def a_wide_handler() -> FetchSessionHandler:
     return handler
 
 
-def test_a_session_with_many_partitions_grows_over_requests_that_do_not_wait() -> None:
+def test_a_large_session_is_built_up_over_several_non_blocking_fetches() -> None:
     handler = a_wide_handler()
     first = fetch(handler)
     handler.handle_response(fetch_response(), at())
@@ -88,21 +88,21 @@ def test_a_session_with_many_partitions_grows_over_requests_that_do_not_wait() -
     assert (named(second), second.max_wait_ms) == ([ADDITIONS_PER_REQUEST_MAX], 70)
 
 
-def test_a_new_session_begins_with_the_partitions_that_the_lost_one_did_not_have() -> None:
+def test_a_new_session_starts_with_the_partitions_missing_from_the_lost_session() -> None:
     handler = a_wide_handler()
     fetch(handler)
     handler.reset_session()
     assert named(fetch(handler))[0] == ADDITIONS_PER_REQUEST_MAX
 
 
-def test_a_leader_that_opens_no_session_gets_all_partitions_in_each_request() -> None:
+def test_every_fetch_lists_all_partitions_if_the_leader_does_not_open_a_session() -> None:
     handler = a_wide_handler()
     fetch(handler)
     handler.handle_response(fetch_response(session=0), at())
     assert len(named(fetch(handler))) == ADDITIONS_PER_REQUEST_MAX + 1
 
 
-def test_partitions_that_are_no_longer_copied_are_removed_from_the_session() -> None:
+def test_partitions_that_are_no_longer_replicated_are_removed_from_the_session() -> None:
     handler = a_handler(ONE, TWO)
     fetch(handler)
     handler.handle_response(fetch_response(), at())
@@ -144,7 +144,7 @@ def test_records_for_an_earlier_leader_epoch_are_ignored() -> None:
     assert handler.handle_response(fetch_response(PartitionData(records=b"batches")), at()) == []
 
 
-def test_a_change_sent_to_a_replica_of_an_earlier_epoch_is_fetched_again() -> None:
+def test_an_update_sent_for_an_earlier_epoch_is_fetched_again() -> None:
     """A high watermark without records would be missing until the next record."""
     handler = a_handler(ONE, TWO)
     fetch(handler)

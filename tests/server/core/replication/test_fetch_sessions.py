@@ -1,4 +1,4 @@
-"""What a fetch session sends again."""
+"""Tests for when a fetch session resends partition data."""
 
 from dataclasses import replace
 
@@ -38,7 +38,7 @@ def session(requested: RequestedPartition) -> FetchSession:
     return session
 
 
-def test_partitions_of_a_follower_that_is_out_of_sync_are_read_in_turns(
+def test_partitions_of_an_out_of_sync_follower_are_rechecked_round_robin(
     session: FetchSession, requested: RequestedPartition
 ) -> None:
     def read_by_next_request() -> list[int]:
@@ -54,19 +54,19 @@ def test_partitions_of_a_follower_that_is_out_of_sync_are_read_in_turns(
     assert read_by_next_request()[:2] == [RECHECKS_PER_REQUEST_MAX, 0]
 
 
-def test_the_same_offsets_are_sent_once(session: FetchSession, requested: RequestedPartition) -> None:
+def test_unchanged_offsets_are_sent_only_once(session: FetchSession, requested: RequestedPartition) -> None:
     session.record_sent([a_result(requested)])
     assert not a_result(requested).is_unsent
 
 
-def test_a_follower_gets_the_high_watermark_again_after_it_has_truncated(
+def test_the_high_watermark_is_resent_after_a_follower_truncates(
     session: FetchSession, requested: RequestedPartition
 ) -> None:
     session.record_sent([a_result(requested, diverging=(1, 5))])
     assert a_result(requested).is_unsent
 
 
-def test_the_offsets_are_sent_after_an_error(session: FetchSession, requested: RequestedPartition) -> None:
+def test_offsets_are_resent_after_an_error(session: FetchSession, requested: RequestedPartition) -> None:
     session.record_sent([a_result(requested)])
     session.record_sent([FetchResult(requested, ErrorCode.KAFKA_STORAGE_ERROR)])
     assert a_result(requested).is_unsent

@@ -1,4 +1,4 @@
-"""A follower makes its log equal to the leader's."""
+"""Tests for how a follower keeps its log identical to the leader's."""
 
 import pytest
 
@@ -34,12 +34,12 @@ def a_log_of_epochs(*epochs: int) -> PartitionLog:
     return log
 
 
-def test_a_follower_fetches_from_the_end_of_its_log_with_the_last_epoch() -> None:
+def test_a_follower_fetches_from_its_log_end_offset_with_its_last_epoch() -> None:
     assert a_follower(a_log_of_epochs(0, 0, 3)).position(at()) == (3, 3, 0)
     assert a_follower().position(at()) == (0, -1, 0)
 
 
-def test_the_high_watermark_of_a_follower_is_not_after_the_end_of_its_log() -> None:
+def test_the_follower_high_watermark_never_exceeds_the_log_end_offset() -> None:
     log = a_log_of_epochs(0, 0)
     follower = a_follower(log)
     assert follower.step(LeaderResponse(2, records=b"more", high_watermark=3), at()) == [Append(b"more")]
@@ -61,7 +61,7 @@ def test_a_diverging_log_is_truncated_to_the_end_of_the_last_common_epoch() -> N
     assert follower.high_watermark == 2
 
 
-def test_a_follower_without_the_leader_s_epoch_truncates_to_the_end_of_the_previous_one() -> None:
+def test_a_follower_missing_the_leader_epoch_truncates_to_the_end_of_the_previous_epoch() -> None:
     follower = a_follower(a_log_of_epochs(0, 0, 4))
     assert follower.step(LeaderResponse(3, diverging=(2, 9)), at()) == [TruncateTo(Offset(2))]
 
@@ -75,7 +75,7 @@ def test_a_follower_without_the_leader_s_epoch_truncates_to_the_end_of_the_previ
         (2, 2, TruncateTo(Offset(2))),
     ],
 )
-def test_a_diverging_log_restarts_if_only_the_leader_has_deleted_all_common_records(
+def test_a_diverging_log_is_reset_if_only_the_leader_has_deleted_all_common_records(
     own_start: int, leader_start: int, effect: Effect
 ) -> None:
     log = a_log_of_epochs(0, 0, 0, 0)
@@ -84,7 +84,7 @@ def test_a_diverging_log_restarts_if_only_the_leader_has_deleted_all_common_reco
     assert (type(found), found) == (type(effect), effect)
 
 
-def test_a_log_longer_than_the_leader_s_is_truncated() -> None:
+def test_a_log_that_extends_past_the_leader_log_end_is_truncated() -> None:
     follower = a_follower(a_log_of_epochs(0, 0, 0))
     assert follower.step(LeaderResponse(3, ErrorCode.OFFSET_OUT_OF_RANGE), at()) == [
         Locate(OffsetSpec.LATEST)
@@ -93,7 +93,7 @@ def test_a_log_longer_than_the_leader_s_is_truncated() -> None:
     assert follower.step(Located(OffsetSpec.LATEST, 1), at()) == [TruncateTo(Offset(1))]
 
 
-def test_a_log_that_ends_before_the_leader_s_log_start_restarts_there() -> None:
+def test_a_log_that_ends_before_the_leader_log_start_is_reset_to_that_offset() -> None:
     follower = a_follower(a_log_of_epochs(0, 0, 0))
     follower.step(LeaderResponse(3, ErrorCode.OFFSET_OUT_OF_RANGE), at())
     assert follower.step(Located(OffsetSpec.LATEST, 90), at()) == [Locate(OffsetSpec.EARLIEST)]
@@ -113,5 +113,5 @@ def test_a_fenced_follower_waits_for_new_metadata() -> None:
     assert (follower.position(at(10**6)), follower.next_deadline()) == (None, None)
 
 
-def test_the_response_to_an_earlier_fetch_is_ignored() -> None:
+def test_a_stale_fetch_response_is_ignored() -> None:
     assert a_follower(a_log_of_epochs(0)).step(LeaderResponse(0, records=b"x"), at()) == []

@@ -1,4 +1,5 @@
-"""Random histories of replicas with faults lose no committed record, and end with equal logs."""
+"""Tests that random replica histories with faults never lose a committed record and end with identical
+logs."""
 
 from typing import Any
 
@@ -16,14 +17,14 @@ from tests.support.seeded import EFFORT, PlantedBug, blocks
 
 @pytest.mark.integration
 @pytest.mark.parametrize("block", blocks(4, quick=2))
-def test_random_histories_of_replicas_keep_the_invariants(block: int) -> None:
+def test_invariants_hold_in_random_replica_histories(block: int) -> None:
     for seed in range(block * 50, block * 50 + 50):
         run_history(seed)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("block", range(3 * EFFORT))
-def test_hundreds_of_histories_of_replicas_keep_the_invariants(block: int) -> None:
+def test_invariants_hold_in_hundreds_of_replica_histories(block: int) -> None:
     for seed in range(10_000 + block * 250, 10_250 + block * 250):
         run_history(seed)
 
@@ -102,10 +103,10 @@ BUGS = (
 
 @pytest.mark.integration
 @pytest.mark.parametrize("bug", BUGS, ids=str)
-def test_a_planted_bug_is_found(bug: PlantedBug) -> None:
+def test_a_planted_bug_is_caught(bug: PlantedBug) -> None:
     assert bug.is_found(run_history)
 
 
 @pytest.mark.parametrize("seed", sorted({bug.seed for bug in BUGS}))
-def test_its_seed_passes_without_the_bug(seed: int) -> None:
+def test_the_seed_that_catches_a_planted_bug_passes_without_the_bug(seed: int) -> None:
     run_history(seed)

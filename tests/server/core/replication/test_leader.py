@@ -1,4 +1,4 @@
-"""The high watermark and the ISR of a leader."""
+"""Tests for how a leader maintains the high watermark and the ISR."""
 
 import pytest
 
@@ -18,7 +18,7 @@ def proposal(leader: LeaderReplica, follower: int, offset: int, ms: int = 0) -> 
     return proposed[0]
 
 
-def test_a_record_is_committed_when_the_last_in_sync_replica_has_it() -> None:
+def test_a_record_is_committed_once_every_in_sync_replica_has_it() -> None:
     leader = a_leader()
     leader.appended(Offset(5), at())
     fetch(leader, 2, 5)
@@ -34,37 +34,37 @@ def test_a_new_leader_reaches_its_epoch_start_when_all_earlier_records_are_commi
     assert leader.has_reached_epoch_start
 
 
-def test_a_replica_out_of_sync_does_not_delay_commits() -> None:
+def test_an_out_of_sync_replica_does_not_delay_commits() -> None:
     leader = a_leader(isr=(1, 2))
     leader.appended(Offset(5), at())
     fetch(leader, 2, 5)
     assert leader.high_watermark == 5
 
 
-def test_nothing_is_committed_while_too_few_are_in_sync() -> None:
+def test_nothing_is_committed_while_too_few_replicas_are_in_sync() -> None:
     leader = a_leader(isr=(1,), min_isr=2)
     leader.appended(Offset(5), at())
     assert (leader.high_watermark, leader.has_enough_in_sync_replicas) == (0, False)
 
 
-def test_no_more_replicas_are_required_than_there_are() -> None:
+def test_min_isr_is_capped_at_the_replication_factor() -> None:
     assert a_leader(min_isr=9).min_isr == 3
 
 
-def test_a_follower_that_has_caught_up_is_proposed_for_the_isr_with_its_incarnation() -> None:
+def test_a_caught_up_follower_is_proposed_for_the_isr_with_its_broker_epoch() -> None:
     leader = a_leader(isr=(1, 2), log_end=7, high_watermark=7)
     assert fetch(leader, 3, 6) == []
     assert proposal(leader, 3, 7).members == ((1, EPOCH), (2, -1), (3, EPOCH))
 
 
-def test_a_follower_joins_only_with_the_first_offset_of_this_epoch() -> None:
+def test_a_follower_joins_the_isr_only_after_reaching_the_epoch_start_offset() -> None:
     leader = a_leader(isr=(1, 2), log_end=7, high_watermark=3)
     assert fetch(leader, 3, 5) == []
     assert fetch(leader, 3, 7) == [{1, 2, 3}]
 
 
 @pytest.mark.parametrize("change", [{"fenced": True}, {"in_controlled_shutdown": True}, {"epoch": EPOCH + 1}])
-def test_a_broker_in_shutdown_or_after_a_restart_is_not_proposed(change: dict[str, object]) -> None:
+def test_a_stopping_or_restarted_broker_is_not_proposed_for_the_isr(change: dict[str, object]) -> None:
     cluster = Cluster()
     leader = a_leader(isr=(1, 2), cluster=cluster)
     cluster.change(3, **change)
@@ -78,7 +78,7 @@ def test_a_proposed_replica_counts_before_the_controller_has_accepted_it() -> No
     assert leader.high_watermark == 0
 
 
-def test_there_is_one_isr_proposal_at_a_time() -> None:
+def test_only_one_isr_proposal_is_in_flight_at_a_time() -> None:
     leader = a_leader(isr=(1,))
     first = proposal(leader, 2, 0)
     assert fetch(leader, 3, 0) == []
@@ -101,7 +101,7 @@ def test_a_lagging_follower_counts_until_it_is_removed_from_the_isr() -> None:
     assert leader.high_watermark == 5
 
 
-def test_under_steady_writes_a_follower_is_caught_up_if_it_has_the_records_of_its_last_fetch() -> None:
+def test_under_steady_writes_a_follower_is_caught_up_if_it_reaches_the_previous_log_end() -> None:
     leader = a_leader()
     for second in range(100):
         leader.appended(Offset(second + 1), at(second * 1000))
@@ -110,7 +110,7 @@ def test_under_steady_writes_a_follower_is_caught_up_if_it_has_the_records_of_it
     assert leader.step(Ticked(), at(99_000)) == []
 
 
-def test_a_refused_proposal_is_forgotten() -> None:
+def test_a_rejected_proposal_is_discarded() -> None:
     leader = a_leader(isr=(1,))
     leader.step(IsrResponse(proposal(leader, 2, 0), ErrorCode.INELIGIBLE_REPLICA), at())
     assert fetch(leader, 2, 0) == [{1, 2}]
@@ -125,20 +125,20 @@ def test_an_outdated_proposal_counts_until_the_metadata_shows_the_new_state() ->
     assert leader.high_watermark == 5
 
 
-def test_a_proposal_with_an_unknown_result_is_repeated() -> None:
+def test_a_proposal_with_an_unknown_outcome_is_retried() -> None:
     leader = a_leader(isr=(1,))
     proposed = proposal(leader, 2, 0)
     assert leader.step(IsrResponse(proposed, ErrorCode.REQUEST_TIMED_OUT), at()) == [proposed]
 
 
-def test_metadata_older_than_the_controller_s_response_is_ignored() -> None:
+def test_metadata_older_than_the_controller_response_is_ignored() -> None:
     leader = a_leader(isr=(1,))
     leader.step(IsrResponse(proposal(leader, 2, 0), ErrorCode.NONE, 5, 2, (1, 2)), at())
     leader.step(StateChanged(a_state(isr=(1,), partition_epoch=1)), at())
     assert leader.isr == {1, 2}
 
 
-def test_fetches_of_older_incarnations_and_of_other_brokers_are_refused() -> None:
+def test_fetches_from_stale_broker_epochs_and_non_replicas_are_rejected() -> None:
     leader = a_leader()
     assert leader.follower_error(2, EPOCH, 5) is ErrorCode.NONE
     assert leader.follower_error(2, EPOCH - 1, 5) is ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -146,7 +146,7 @@ def test_fetches_of_older_incarnations_and_of_other_brokers_are_refused() -> Non
     assert leader.follower_error(4, EPOCH, -1) is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-def test_a_follower_of_an_idle_partition_was_caught_up_until_its_last_fetch() -> None:
+def test_an_idle_follower_counts_as_caught_up_until_its_last_fetch() -> None:
     last_fetch_ms = {2: 0, 3: 0}
     leader = a_leader(last_fetch_ms=last_fetch_ms)
     fetch(leader, 2, 0)
@@ -158,7 +158,7 @@ def test_a_follower_of_an_idle_partition_was_caught_up_until_its_last_fetch() ->
     assert proposed.isr == {1, 2}
 
 
-def test_the_preferred_read_replica_has_the_most_records_in_the_consumer_s_rack() -> None:
+def test_the_preferred_read_replica_is_the_most_up_to_date_one_in_the_consumer_rack() -> None:
     cluster = Cluster()
     for broker, rack in ((1, "a"), (2, "b"), (3, "b")):
         cluster.change(broker, rack=rack)

@@ -1,4 +1,5 @@
-"""When broker 1 withholds its replica at a start. `tests/sim/availability` has the consequences."""
+"""Tests for when broker 1 withholds its replica at startup. `tests/sim/availability` tests the
+consequences."""
 
 from typing import Any
 
@@ -33,7 +34,7 @@ def withholds(
 
 
 @pytest.mark.parametrize("claim", [{"isr": (1,)}, {"elr": (1, 2)}, {"last_known_elr": (1,)}])
-def test_a_replica_that_could_be_elected_is_withheld_only_if_it_is_shortened(claim: dict[str, Any]) -> None:
+def test_an_electable_replica_is_withheld_only_if_its_log_was_shortened(claim: dict[str, Any]) -> None:
     assert withholds(**claim)
     assert not withholds(is_shortened=False, **claim)
 
@@ -43,11 +44,11 @@ def test_a_replica_that_would_not_be_elected_is_not_withheld() -> None:
     assert not withholds(leader=2, isr=(2,), elr=(1,))
 
 
-def test_the_only_replica_is_not_withheld() -> None:
+def test_a_sole_replica_is_not_withheld() -> None:
     assert not withholds(replicas=(1,), directories=(ZERO,), last_known_elr=(1,))
 
 
-def test_only_a_clean_restart_without_another_candidate_releases_a_replica() -> None:
+def test_a_replica_is_released_only_after_a_clean_restart_with_no_other_candidate() -> None:
     withheld: dict[str, Any] = {"is_shortened": False, "directories": (LOST_DIRECTORY, ZERO)}
     assert withholds(has_crashed=True, other_runs=False, **withheld)
     assert withholds(has_crashed=False, other_runs=True, **withheld)

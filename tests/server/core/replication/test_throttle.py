@@ -1,10 +1,10 @@
-"""Replication throttles, whose rate is measured over windows."""
+"""Tests for replication throttles, which measure their rate over time windows."""
 
 from ottla.server.core.replication.config import ReplicationConfig
 from ottla.server.core.replication.throttle import Throttle, is_throttled, throttles
 
 
-def test_a_rate_is_exceeded_until_its_windows_have_passed() -> None:
+def test_a_throttle_stays_exceeded_until_its_windows_expire() -> None:
     throttle = Throttle(windows=3, window_ms=1_000)
     throttle.bytes_per_s = 100
     throttle.record(150, 0)
@@ -15,7 +15,7 @@ def test_a_rate_is_exceeded_until_its_windows_have_passed() -> None:
     assert not throttle.is_exceeded(4_500)
 
 
-def test_without_a_limit_nothing_is_throttled() -> None:
+def test_nothing_is_throttled_without_a_limit() -> None:
     throttle = Throttle(windows=1, window_ms=1)
     throttle.record(2**40, 0)
     assert not throttle.is_exceeded(0)
@@ -28,14 +28,14 @@ def test_a_throttle_without_a_limit_keeps_only_its_latest_windows() -> None:
     assert len(throttle._samples) == 3
 
 
-def test_a_topic_can_throttle_single_replicas_or_all() -> None:
+def test_a_topic_can_throttle_individual_replicas_or_all_replicas() -> None:
     some, all_ = frozenset({"0:1", "3:2"}), frozenset({"*"})
     assert [is_throttled(some, partition, 1) for partition in (0, 3)] == [True, False]
     assert is_throttled(all_, 7, 7)
     assert not is_throttled(frozenset(), 0, 1)
 
 
-def test_moves_between_directories_have_windows_of_their_own() -> None:
+def test_moves_between_directories_use_separate_rate_windows() -> None:
     config = ReplicationConfig(
         alter_log_dirs_replication_quota_window_num=2,
         alter_log_dirs_replication_quota_window_size_seconds=3,

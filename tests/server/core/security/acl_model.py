@@ -1,4 +1,4 @@
-"""A simple model of Kafka's rules for ACLs: look at all of them for each question."""
+"""A simple reference model of Kafka's ACL rules, which scans every ACL for each decision."""
 
 from collections.abc import Collection
 from random import Random

@@ -1,4 +1,4 @@
-"""Which access tokens are accepted."""
+"""Tests for access token validation."""
 
 import hmac
 import json
@@ -25,7 +25,7 @@ def tokens(**rules: Any) -> AccessTokens:
     return AccessTokens(TokenRules(**given), lambda key_id: keys.get(key_id or ""), lambda: NOW_S * 1000)
 
 
-def test_a_token_names_the_user_and_when_the_login_expires() -> None:
+def test_a_token_determines_the_user_and_the_session_expiry() -> None:
     identity = tokens().validate(PROVIDER.new_token(exp=NOW_S + 60))
     assert (identity.user, identity.expires_ms) == ("ana", (NOW_S + 60) * 1000)
 
@@ -48,26 +48,26 @@ def test_a_token_names_the_user_and_when_the_login_expires() -> None:
         ({"key_id": "other"}, "has no key"),
     ],
 )
-def test_other_tokens_are_refused(claims: dict[str, Any], reason: str) -> None:
+def test_tokens_with_invalid_claims_are_rejected(claims: dict[str, Any], reason: str) -> None:
     with pytest.raises(InvalidToken, match=reason):
         tokens().validate(PROVIDER.new_token(**claims))
 
 
-def test_clocks_may_differ_a_little() -> None:
+def test_small_clock_skew_is_tolerated() -> None:
     assert tokens().validate(PROVIDER.new_token(exp=NOW_S - 29))
 
 
-def test_a_token_of_another_provider_is_refused() -> None:
+def test_a_token_from_another_provider_is_rejected() -> None:
     with pytest.raises(InvalidToken, match="Signature verification failed"):
         tokens().validate(IdentityProvider().new_token())
 
 
-def test_an_unsigned_token_is_refused() -> None:
+def test_an_unsigned_token_is_rejected() -> None:
     with pytest.raises(InvalidToken):
         tokens().validate(unsigned_token())
 
 
-def test_a_token_that_is_signed_with_the_public_key_is_refused() -> None:
+def test_a_token_signed_with_the_public_key_is_rejected() -> None:
     """The key is public, so anyone could make such a token."""
     public = PROVIDER.public_key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
     _, payload, _ = PROVIDER.new_token().split(".")
@@ -78,7 +78,7 @@ def test_a_token_that_is_signed_with_the_public_key_is_refused() -> None:
         tokens().validate(f"{signed}.{signature}")
 
 
-def test_another_claim_can_name_the_user() -> None:
+def test_the_subject_claim_name_is_configurable() -> None:
     assert tokens(sub_claim_name="email").validate(PROVIDER.new_token(email="a@b.c")).user == "a@b.c"
 
 
@@ -93,7 +93,7 @@ def test_a_client_logs_in_with_a_token() -> None:
     assert started.identity.user == "ana"
 
 
-def test_an_invalid_token_is_refused_after_the_acknowledgement_of_the_client() -> None:
+def test_an_invalid_token_is_rejected_after_the_client_acknowledges_the_error() -> None:
     started = server()
     with pytest.raises(AuthenticationRefused, match="invalid_token"):
         started.respond(b"n,,\x01auth=Bearer x.y.z\x01\x01")
@@ -104,17 +104,17 @@ def test_an_invalid_token_is_refused_after_the_acknowledgement_of_the_client() -
 
 
 @pytest.mark.parametrize("message", [b"", b"\x01", b"n,,\x01\x01", b"n,,\x01auth=Basic x\x01\x01"])
-def test_other_messages_are_refused(message: bytes) -> None:
+def test_malformed_messages_are_rejected(message: bytes) -> None:
     with pytest.raises(AuthenticationError):
         server().respond(message)
 
 
-def test_a_client_may_not_act_for_another_user() -> None:
+def test_a_client_cannot_impersonate_another_user() -> None:
     with pytest.raises(AuthenticationError, match="different from the token's principal name"):
         server().respond(f"n,a=ben,\x01auth=Bearer {PROVIDER.new_token()}\x01\x01".encode())
 
 
-def test_a_huge_token_is_refused_before_it_is_parsed() -> None:
+def test_a_huge_token_is_rejected_before_it_is_parsed() -> None:
     assert tokens().validate(PROVIDER.new_token(groups="g" * 70_000))
     with pytest.raises(InvalidToken, match="more than 100000 characters"):
         tokens().validate(PROVIDER.new_token(groups="g" * 80_000))

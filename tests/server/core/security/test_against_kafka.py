@@ -1,4 +1,4 @@
-"""Apache Kafka's authorizer decides the same, by the same rules."""
+"""Tests that Apache Kafka's authorizer reaches the same decisions from the same rules."""
 
 import logging
 import subprocess
@@ -22,7 +22,7 @@ LOG4J = """Configuration:
 """
 
 
-def test_decisions_and_rules_are_those_of_kafka(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_acl_decisions_match_kafka(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     scenarios = [random_scenario(seed) for seed in range(3_000)]
     (tmp_path / "log4j2.yaml").write_text(LOG4J)
     flags = ("-Xmx256m", f"-Dlog4j2.configurationFile={tmp_path / 'log4j2.yaml'}")

@@ -1,4 +1,4 @@
-"""ACLs are evaluated by Kafka's rules."""
+"""Tests that ACLs are evaluated according to Kafka's rules."""
 
 import pytest
 
@@ -42,27 +42,27 @@ def test_everything_is_allowed_without_acls_if_so_configured() -> None:
     assert authorizer(allows_without_acls=True).authorize(ALICE, READ, ORDERS)
 
 
-def test_a_resource_with_an_acl_for_somebody_else_is_closed() -> None:
+def test_access_is_denied_if_the_resource_has_an_acl_only_for_another_user() -> None:
     found = authorizer(acl(READ, principal="User:bob"), allows_without_acls=True)
     assert not found.authorize(ALICE, READ, ORDERS)
 
 
-def test_a_super_user_may_do_everything() -> None:
+def test_a_super_user_is_allowed_every_operation() -> None:
     found = authorizer(acl(ALL_OPERATIONS, DENY, principal="User:*"))
     assert found.authorize(Session(Principal("User", "root"), "10.0.0.1"), READ, ORDERS)
 
 
-def test_a_denial_has_priority() -> None:
+def test_deny_takes_precedence_over_allow() -> None:
     found = authorizer(acl(READ), acl(READ, DENY, name="ord", pattern=PREFIXED, principal="User:*"))
     assert not found.authorize(ALICE, READ, ORDERS)
 
 
 @pytest.mark.parametrize("operation", [READ, WRITE, Operation.DELETE, Operation.ALTER])
-def test_who_may_use_a_topic_may_describe_it(operation: Operation) -> None:
+def test_permission_to_use_a_topic_implies_describe(operation: Operation) -> None:
     assert authorizer(acl(operation)).authorize(ALICE, DESCRIBE, ORDERS)
 
 
-def test_a_denied_operation_does_not_deny_others() -> None:
+def test_denying_one_operation_does_not_deny_others() -> None:
     assert authorizer(acl(DESCRIBE), acl(READ, DENY)).authorize(ALICE, DESCRIBE, ORDERS)
 
 
@@ -79,7 +79,7 @@ def test_a_denied_operation_does_not_deny_others() -> None:
         ("10.0.0.0/8", "fd00:0:0:0:0:0:0:1", False),
     ],
 )
-def test_the_host_is_an_address_or_a_range(host: str, client: str, matches: bool) -> None:
+def test_an_acl_host_can_be_an_address_or_a_range(host: str, client: str, matches: bool) -> None:
     session = ALICE._replace(client_host=client)
     assert authorizer(acl(READ, host=host)).authorize(session, READ, ORDERS) is matches
 
@@ -91,7 +91,7 @@ def test_only_super_users_are_served_until_the_acls_are_loaded() -> None:
         found.authorize(ALICE, READ, ORDERS)
 
 
-def test_each_change_has_a_new_version() -> None:
+def test_each_acl_change_bumps_the_version() -> None:
     found, granted = authorizer(), acl(READ)
     versions = [found.version]
     for before, after in ((None, granted), (granted, None)):
@@ -102,13 +102,13 @@ def test_each_change_has_a_new_version() -> None:
 
 
 @pytest.mark.integration
-def test_decisions_are_those_of_a_simple_model_in_10_000_cases() -> None:
+def test_decisions_match_the_reference_model_in_10_000_cases() -> None:
     for seed in range(1_000):
         compare(seed)
 
 
 @pytest.mark.slow
-def test_decisions_are_those_of_a_simple_model_in_many_cases() -> None:
+def test_decisions_match_the_reference_model_in_many_cases() -> None:
     for seed in range(1_000, 1_000 + 10_000 * EFFORT):
         compare(seed)
 
@@ -132,5 +132,5 @@ def any_topic_ignores_denied_prefixes(patch: pytest.MonkeyPatch) -> None:
     ],
     ids=str,
 )
-def test_planted_bugs_are_found(bug: PlantedBug) -> None:
+def test_planted_bugs_are_caught(bug: PlantedBug) -> None:
     assert bug.is_found(compare)

@@ -1,4 +1,5 @@
-"""Users for Kerberos principals. The rules are those of Apache Kafka's documentation and tests."""
+"""Tests for mapping Kerberos principals to users. The rules come from Apache Kafka's documentation and
+tests."""
 
 import pytest
 
@@ -24,16 +25,16 @@ RULES = (
         ("kafka/host@REALM.COM", "kafka"),
     ],
 )
-def test_the_first_rule_that_applies_counts(principal: str, user: str) -> None:
+def test_the_first_matching_rule_wins(principal: str, user: str) -> None:
     assert KerberosNames(RULES, "REALM.COM").user(principal) == user
 
 
-def test_without_a_rule_principals_of_other_realms_are_refused() -> None:
+def test_principals_from_other_realms_are_rejected_unless_a_rule_matches() -> None:
     with pytest.raises(AuthenticationError, match=r"No rules apply to ana@OTHER\.COM"):
         KerberosNames(["DEFAULT"], "REALM.COM").user("ana@OTHER.COM")
 
 
-def test_a_user_cannot_contain_a_realm() -> None:
+def test_a_user_name_cannot_contain_a_realm() -> None:
     with pytest.raises(AuthenticationError, match=r"Non-simple name ana@REALM\.COM"):
         KerberosNames(["RULE:[1:$1@$0]"], "REALM.COM").user("ana@REALM.COM")
 
@@ -41,11 +42,11 @@ def test_a_user_cannot_contain_a_realm() -> None:
 @pytest.mark.parametrize(
     "rule", ["default", "RULE:[x:$1]", "RULE:[1:$1](.*)s/a/b", "RULE:[1:$2]", "RULE:[1:$1](*)"]
 )
-def test_invalid_rules_are_refused(rule: str) -> None:
+def test_invalid_rules_are_rejected(rule: str) -> None:
     with pytest.raises(ConfigException, match="Invalid rule"):
         KerberosNames([rule], "REALM.COM")
 
 
-def test_rules_have_the_character_classes_of_java() -> None:
+def test_rules_use_java_character_classes() -> None:
     names = KerberosNames([r"RULE:[1:$1](\w+)s/^/ascii-/", r"RULE:[1:$1](\p{L}+)"], "REALM")
     assert [names.user("jose@REALM"), names.user("josé@REALM")] == ["ascii-jose", "josé"]

@@ -1,4 +1,4 @@
-"""Users for the subjects of certificates. The expected values are those of Apache Kafka 4.4."""
+"""Tests for mapping certificate subjects to users. The expected values come from Apache Kafka 4.4."""
 
 import pytest
 
@@ -33,12 +33,12 @@ EXAMPLE = (
         ("RULE:.*/x/", "CN=Ana", "xx"),
     ],
 )
-def test_the_first_rule_that_matches_the_subject_gives_the_user(rules: str, subject: str, user: str) -> None:
+def test_the_first_matching_rule_determines_the_user(rules: str, subject: str, user: str) -> None:
     assert PrincipalMapping(rules).user(subject) == user
 
 
 @pytest.mark.parametrize("rules", ["", "RULE:CN=x/y/"])
-def test_a_subject_without_a_rule_is_refused(rules: str) -> None:
+def test_a_subject_that_matches_no_rule_is_rejected(rules: str) -> None:
     with pytest.raises(AuthenticationError, match="No rules apply to CN=Ana"):
         PrincipalMapping(rules).user("CN=Ana")
 
@@ -46,6 +46,6 @@ def test_a_subject_without_a_rule_is_refused(rules: str) -> None:
 @pytest.mark.parametrize(
     "rules", ["nonsense", "default", "DEFAULT junk", "RULE:CN=(.*)/$1", "RULE:CN=(.*)/$1/LL", "RULE:(/x/"]
 )
-def test_invalid_rules_are_refused(rules: str) -> None:
+def test_invalid_rules_are_rejected(rules: str) -> None:
     with pytest.raises(ConfigException, match="Invalid rule"):
         PrincipalMapping(rules)

@@ -1,4 +1,4 @@
-"""A share coordinator without a node, in virtual time."""
+"""A share coordinator that runs in virtual time, without a node."""
 
 from collections.abc import Hashable
 from typing import Any

@@ -1,4 +1,4 @@
-"""A share group that reads a log, with a model that has one entry for each record."""
+"""A share group that reads a log, alongside a reference model with one entry per record."""
 
 from random import Random
 

@@ -1,4 +1,4 @@
-"""Records that a share group can't process go to another topic (KIP-1191)."""
+"""Tests for sending records that a share group can't process to a dead-letter topic (KIP-1191)."""
 
 from typing import Final
 
@@ -44,7 +44,7 @@ def test_a_rejected_record_stays_in_the_window_until_it_is_copied() -> None:
     assert partition.start_offset == 1
 
 
-def test_a_record_that_was_delivered_too_often_is_copied() -> None:
+def test_a_record_that_exceeds_the_delivery_limit_is_dead_lettered() -> None:
     partition = SharePartition(0, [], SETTINGS)
     for now_ms in (0, 30_000):
         partition.acquire("ann", [LogBatch(0, 0)], now_ms, max_records=1)
@@ -54,7 +54,7 @@ def test_a_record_that_was_delivered_too_often_is_copied() -> None:
     assert letters[1:] == (0, 0, 2, DELIVERED_TOO_OFTEN)
 
 
-def test_another_leader_copies_what_was_not_finished() -> None:
+def test_a_new_leader_resumes_unfinished_copies() -> None:
     stored = [
         StateBatch(0, 4, RecordState.ARCHIVING, 1),
         StateBatch(5, 5, RecordState.ARCHIVING, 2),
@@ -63,7 +63,7 @@ def test_another_leader_copies_what_was_not_finished() -> None:
     assert [letters[1:] for letters in copies] == [(0, 4, 1, REJECTED), (5, 5, 2, DELIVERED_TOO_OFTEN)]
 
 
-def test_headers_say_where_a_record_was() -> None:
+def test_headers_identify_the_original_record() -> None:
     letters, originals = DeadLetters(1, 7, 8, 2, REJECTED), {7: Original(b"key", b"value")}
     [[copied, missing]] = batches_of(letters, "g", SOURCE, originals, 1_000, 1_000)
     assert copied == Record(
@@ -83,7 +83,7 @@ def test_headers_say_where_a_record_was() -> None:
     assert (missing.key, missing.value) == (None, None)
 
 
-def test_records_are_divided_into_batches_that_the_topic_accepts() -> None:
+def test_records_are_split_into_batches_that_fit_the_topic_limit() -> None:
     letters = DeadLetters(1, 0, 9, 1, REJECTED)
     originals = {0: Original(None, bytes(5_000)), 1: Original(None, bytes(500))}
     batches = list(batches_of(letters, "g", SOURCE, originals, 0, 1_000))
@@ -103,7 +103,7 @@ def test_records_are_divided_into_batches_that_the_topic_accepts() -> None:
         (DeadLetterTopic("g", exists=True, is_enabled=True), "does not comply with the DLQ topic prefix"),
     ],
 )
-def test_a_topic_must_be_allowed_to_be_a_dead_letter_queue(
+def test_only_an_eligible_topic_can_be_used_as_a_dead_letter_queue(
     topic: DeadLetterTopic, reason: str | None
 ) -> None:
     found = refusal("g", topic, "dlq.", creates_topics=False)

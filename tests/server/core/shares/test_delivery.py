@@ -1,4 +1,4 @@
-"""How a share group delivers the records of one partition."""
+"""Tests for how a share group delivers records from one partition."""
 
 from collections.abc import Sequence
 from itertools import pairwise
@@ -45,21 +45,21 @@ class Group:
         self.partition.expire_locks(self.now_ms)
 
 
-def test_batches_of_the_log_are_not_divided() -> None:
+def test_log_batches_are_not_split() -> None:
     assert Group().fetch(15) == [(0, 9, 1), (10, 19, 1)]
 
 
-def test_a_strict_member_gets_no_more_records_than_it_wants() -> None:
+def test_a_strict_fetch_never_returns_more_records_than_requested() -> None:
     group = Group()
     assert group.fetch(15, is_strict=True, batch_size=100) == [(0, 14, 1)]
     assert group.fetch(3, is_strict=True) == [(15, 17, 1)]
 
 
-def test_acquired_records_are_divided_into_the_size_that_the_member_processes_at_once() -> None:
+def test_acquired_records_are_split_by_the_requested_batch_size() -> None:
     assert Group().fetch(60, batch_size=25) == [(0, 29, 1), (30, 59, 1)]
 
 
-def test_records_are_delivered_again_if_a_member_does_not_acknowledge_them_in_time() -> None:
+def test_records_are_redelivered_if_not_acknowledged_in_time() -> None:
     group = Group()
     group.fetch(20, batch_size=100)
     group.acknowledge(0, 4, AcknowledgeType.ACCEPT)
@@ -67,7 +67,7 @@ def test_records_are_delivered_again_if_a_member_does_not_acknowledge_them_in_ti
     assert group.fetch(15, "bob", batch_size=100) == [(5, 19, 2)]
 
 
-def test_a_member_can_renew_its_time() -> None:
+def test_a_member_can_renew_its_acquisition_lock() -> None:
     group = Group()
     group.fetch(10)
     group.now_ms = 20_000
@@ -75,7 +75,7 @@ def test_a_member_can_renew_its_time() -> None:
     assert group.partition.next_deadline() == 50_000
 
 
-def test_a_group_may_not_allow_renewal() -> None:
+def test_a_group_can_disable_lock_renewal() -> None:
     group = Group(renew_acknowledge_enable=False)
     group.fetch(10)
     with pytest.raises(ApiError) as refusal:
@@ -91,7 +91,7 @@ def test_a_member_can_acknowledge_only_its_own_records() -> None:
     assert refusal.value.code is ErrorCode.INVALID_RECORD_STATE
 
 
-def test_records_that_fail_often_are_delivered_in_ever_smaller_portions() -> None:
+def test_repeatedly_failing_records_are_delivered_in_progressively_smaller_batches() -> None:
     group, portions = Group(), []
     group.fetch(10)
     while group.partition.start_offset < 10:
@@ -100,13 +100,13 @@ def test_records_that_fail_often_are_delivered_in_ever_smaller_portions() -> Non
     assert portions[:6] == [(0, 9, 2), (0, 9, 3), (0, 4, 4), (0, 0, 5), (1, 1, 5), (2, 2, 5)]
 
 
-def test_records_of_aborted_transactions_are_skipped() -> None:
+def test_records_from_aborted_transactions_are_skipped() -> None:
     group = Group()
     assert group.fetch(20, batch_size=100, skipped=[LOG[0]]) == [(10, 19, 1)]
     assert group.partition.start_offset == 10
 
 
-def test_a_group_gets_no_new_records_while_too_many_are_not_acknowledged() -> None:
+def test_no_new_records_are_delivered_while_too_many_are_unacknowledged() -> None:
     group = Group(partition_max_record_locks=100)
     group.fetch(100)
     assert not group.partition.can_acquire
@@ -115,7 +115,7 @@ def test_a_group_gets_no_new_records_while_too_many_are_not_acknowledged() -> No
     assert group.fetch(20) == [(50, 59, 2)]
 
 
-def test_acknowledgements_of_records_that_were_deleted_meanwhile_succeed() -> None:
+def test_acknowledging_already_deleted_records_succeeds() -> None:
     group = Group()
     group.fetch(20)
     group.partition.advance_to(15)

@@ -1,4 +1,4 @@
-"""Random histories of a share group, compared with a model that has one entry for each record."""
+"""Tests that compare random share group histories against a reference model with one entry per record."""
 
 import pytest
 
@@ -46,5 +46,5 @@ def forget_failed_writes(patch: pytest.MonkeyPatch) -> None:
     ],
     ids=str,
 )
-def test_the_histories_find_this_bug(bug: PlantedBug) -> None:
+def test_random_histories_catch_a_planted_bug(bug: PlantedBug) -> None:
     assert bug.is_found(_run)

@@ -1,4 +1,4 @@
-"""The share coordinator stores the progress of share groups."""
+"""Tests for the share coordinator, which stores share group progress."""
 
 import pytest
 
@@ -17,7 +17,7 @@ _ID = uuid_text(TOPIC_ID)
 ACCEPTED = StateBatch(3, 5, RecordState.ACKNOWLEDGED, 1)
 
 
-def test_a_new_leader_gets_the_state_that_the_last_one_has_stored() -> None:
+def test_a_new_leader_reads_the_state_stored_by_its_predecessor() -> None:
     coordinator = Coordinator()
     coordinator.initialize(start_offset=2)
     assert coordinator.store(ACCEPTED, start_offset=2).error_code == ErrorCode.NONE
@@ -28,7 +28,7 @@ def test_a_new_leader_gets_the_state_that_the_last_one_has_stored() -> None:
     assert (batch.first_offset, batch.last_offset, batch.delivery_state, batch.delivery_count) == ACCEPTED
 
 
-def test_an_earlier_leader_can_neither_read_nor_write() -> None:
+def test_a_stale_leader_can_neither_read_nor_write() -> None:
     coordinator = Coordinator()
     coordinator.initialize()
     coordinator.read(leader_epoch=2)
@@ -36,7 +36,7 @@ def test_an_earlier_leader_can_neither_read_nor_write() -> None:
     assert coordinator.read(leader_epoch=1).error_code == ErrorCode.FENCED_LEADER_EPOCH
 
 
-def test_a_leader_can_t_write_after_an_administrator_has_moved_the_offset() -> None:
+def test_a_leader_cannot_write_after_an_administrator_resets_the_offset() -> None:
     coordinator = Coordinator()
     coordinator.initialize()
     coordinator.initialize(start_offset=7, state_epoch=2)
@@ -46,7 +46,7 @@ def test_a_leader_can_t_write_after_an_administrator_has_moved_the_offset() -> N
 
 
 @pytest.mark.parametrize("start_offset", [-1, 0], ids=["new topic", "added partition"])
-def test_a_late_repeat_of_the_first_initialization_keeps_the_progress(start_offset: int) -> None:
+def test_a_delayed_duplicate_initialization_does_not_reset_progress(start_offset: int) -> None:
     coordinator = Coordinator()
     coordinator.initialize(start_offset=start_offset)
     coordinator.store(ACCEPTED, start_offset=2)
@@ -54,14 +54,14 @@ def test_a_late_repeat_of_the_first_initialization_keeps_the_progress(start_offs
     assert coordinator.read().start_offset == 2
 
 
-def test_apache_kafka_can_change_an_offset_twice_with_one_epoch() -> None:
+def test_kafka_can_change_the_start_offset_twice_in_the_same_epoch() -> None:
     coordinator = Coordinator()
     coordinator.initialize(start_offset=5)
     coordinator.initialize(start_offset=0)
     assert coordinator.read().start_offset == 0
 
 
-def test_a_group_must_initialize_a_partition_that_exists() -> None:
+def test_a_partition_must_exist_and_be_initialized_before_use() -> None:
     coordinator = Coordinator()
     assert coordinator.store(ACCEPTED).error_code == ErrorCode.INVALID_REQUEST
     assert coordinator.read().error_code == ErrorCode.INVALID_REQUEST
@@ -69,7 +69,7 @@ def test_a_group_must_initialize_a_partition_that_exists() -> None:
     assert unknown.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
-def test_many_updates_are_followed_by_a_snapshot() -> None:
+def test_a_snapshot_is_written_after_many_updates() -> None:
     coordinator = Coordinator(snapshot_update_records_per_snapshot=2)
     coordinator.initialize()
     for offset in range(4):
@@ -96,7 +96,7 @@ def test_records_before_the_oldest_snapshot_are_deleted() -> None:
     coordinator.fail_over()
 
 
-def test_old_snapshots_are_repeated_to_shorten_the_log() -> None:
+def test_old_snapshots_are_rewritten_so_that_the_log_can_be_trimmed() -> None:
     coordinator = Coordinator(cold_partition_snapshot_interval_ms=1_000, state_topic_prune_interval_ms=1_500)
     coordinator.initialize(start_offset=5)
     coordinator.wait(1_500)
@@ -107,7 +107,7 @@ def test_old_snapshots_are_repeated_to_shorten_the_log() -> None:
     assert coordinator.read().start_offset == 5
 
 
-def test_the_state_of_deleted_groups_and_topics_is_deleted() -> None:
+def test_state_is_removed_for_deleted_groups_and_topics() -> None:
     coordinator = Coordinator()
     coordinator.initialize()
     coordinator.initialize(key=OTHER)
@@ -119,7 +119,7 @@ def test_the_state_of_deleted_groups_and_topics_is_deleted() -> None:
 
 
 @pytest.mark.parametrize("text", ["", "g", "g:0", f":{_ID}:0", "g:x:0", f"g:{_ID}:x"])
-def test_other_texts_are_no_keys_of_share_coordinators(text: str) -> None:
+def test_malformed_share_partition_keys_are_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=r".*"):
         SharePartitionKey.parse(text)
 

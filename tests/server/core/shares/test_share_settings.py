@@ -1,4 +1,4 @@
-"""The settings of a share group: its own configuration, within the limits of the broker."""
+"""Tests for share group settings: per-group overrides within the broker's limits."""
 
 import pytest
 
@@ -13,12 +13,12 @@ CONFIG = SharesConfig(
 )
 
 
-def test_a_group_has_the_settings_of_the_broker() -> None:
+def test_a_group_inherits_the_broker_settings_by_default() -> None:
     expected = ShareGroupSettings(DeliverySettings(30, 4, 200), "latest", read_committed=False)
     assert ShareGroupSettings.of(CONFIG, {}) == expected
 
 
-def test_a_group_can_have_other_settings() -> None:
+def test_a_group_can_override_the_broker_settings() -> None:
     overrides = {
         "share.record.lock.duration.ms": "20",
         "share.delivery.count.limit": "5",
@@ -32,7 +32,7 @@ def test_a_group_can_have_other_settings() -> None:
     assert ShareGroupSettings.of(CONFIG, overrides) == expected
 
 
-def test_a_group_has_a_dead_letter_queue_if_the_cluster_supports_them() -> None:
+def test_a_dead_letter_queue_requires_cluster_support() -> None:
     overrides = {
         "errors.deadletterqueue.topic.name": "dlq.g",
         "errors.deadletterqueue.copy.record.enable": "true",
@@ -43,7 +43,7 @@ def test_a_group_has_a_dead_letter_queue_if_the_cluster_supports_them() -> None:
     assert not ShareGroupSettings.of(CONFIG, overrides).delivery.has_dead_letter_queue
 
 
-def test_settings_stay_within_the_limits_of_the_broker() -> None:
+def test_settings_are_clamped_to_the_broker_limits() -> None:
     names = "share.record.lock.duration.ms", "share.delivery.count.limit", "share.partition.max.record.locks"
     assert ShareGroupSettings.of(CONFIG, dict.fromkeys(names, "1")).delivery[:3] == (10, 3, 100)
     assert ShareGroupSettings.of(CONFIG, dict.fromkeys(names, "999")).delivery[:3] == (50, 6, 300)
@@ -60,7 +60,7 @@ def test_the_number_of_sessions_is_limited() -> None:
     sessions.open("g", "bob", [])
 
 
-def test_requests_of_a_session_have_consecutive_epochs() -> None:
+def test_requests_in_a_session_must_use_consecutive_epochs() -> None:
     sessions = ShareSessions(10)
     session = sessions.open("g", "ann", [])
     for epoch in (1, 2):

@@ -1,4 +1,4 @@
-"""A deferred result is set once, read once, and ignored after it was abandoned."""
+"""Tests that a deferred result is set once, read once, and ignored once abandoned."""
 
 import pytest
 
@@ -25,7 +25,7 @@ def test_transformations_run_in_order_before_or_after_the_result_is_set() -> Non
     assert results == ["2", "3"]
 
 
-def test_results_are_collected_in_the_order_of_their_requests() -> None:
+def test_results_are_collected_in_request_order() -> None:
     results: list[list[str]] = []
     first, second = Deferred[str](), Deferred[str]()
     all_of([first, second]).on_result(results.append)
@@ -44,7 +44,7 @@ def test_an_abandoned_result_is_not_delivered() -> None:
     assert results == []
 
 
-def test_a_result_can_not_be_set_twice() -> None:
+def test_a_result_cannot_be_set_twice() -> None:
     deferred = Deferred[int]()
     deferred.settle(1)
     with pytest.raises(AssertionError, match="set once"):

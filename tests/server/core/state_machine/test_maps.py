@@ -1,4 +1,4 @@
-"""Persistent maps behave the same with both libraries."""
+"""Tests that persistent maps behave the same with both libraries."""
 
 import runpy
 import sys
@@ -16,14 +16,14 @@ def persistent_map(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPat
     return runpy.run_path(maps.__file__)["PersistentMap"]
 
 
-def test_a_change_leaves_the_old_map_as_it_was(persistent_map: Any) -> None:
+def test_an_update_leaves_the_original_map_unchanged(persistent_map: Any) -> None:
     old = persistent_map((key, 1) for key in "ba")
     new = old.set("c", 2).remove("a").remove("unknown").updated((key, 3) for key in "bd")
     assert old.sorted_items() == [("a", 1), ("b", 1)]
     assert new.sorted_items() == [("b", 3), ("c", 2), ("d", 3)]
 
 
-def test_a_missing_key_gives_the_default_or_a_key_error(persistent_map: Any) -> None:
+def test_a_missing_key_returns_the_default_or_raises_key_error(persistent_map: Any) -> None:
     assert persistent_map().get("a", 7) == 7
     with pytest.raises(KeyError):
         persistent_map()["a"]

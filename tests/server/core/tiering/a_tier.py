@@ -1,4 +1,4 @@
-"""A log whose closed segments are copied to a store in memory."""
+"""A test log whose closed segments are copied to an in-memory store."""
 
 from collections.abc import Collection
 from typing import Any

@@ -1,4 +1,5 @@
-"""Reads, retention and deletions of tiered logs. The names in brackets are bugs that peers have had."""
+"""Tests for reads, retention and deletion in tiered logs. The IDs in brackets refer to bugs in other
+implementations."""
 
 from typing import Any
 
@@ -31,7 +32,7 @@ _BOUNDS = st.sets(st.integers(1, 19), max_size=6).map(lambda bounds: [*sorted(bo
 
 
 @given(st.lists(st.tuples(_BOUNDS, st.integers(0, 3)), max_size=3), _BOUNDS, st.integers(1, 400))
-def test_each_record_is_read_and_counted_once_whichever_leaders_have_copied_it(
+def test_each_record_is_read_and_counted_once_regardless_of_which_leader_copied_it(
     leaders: list[tuple[list[int], int]], bounds: list[int], max_bytes: int
 ) -> None:
     """(KAFKA-20732, KAFKA-16890)"""
@@ -46,7 +47,7 @@ def test_each_record_is_read_and_counted_once_whichever_leaders_have_copied_it(
     assert store.history(log).spans.size == 20 * BATCH_BYTES
 
 
-def test_a_slice_of_history_keeps_to_the_limit_of_the_fetch() -> None:
+def test_a_remote_read_respects_the_fetch_size_limit() -> None:
     """(KAFKA-19462)"""
     store, log = Store(), a_replica(10)
     store.copy(log)
@@ -55,7 +56,7 @@ def test_a_slice_of_history_keeps_to_the_limit_of_the_fetch() -> None:
     assert (part.length, part.next_offset) == (3 * BATCH_BYTES, 4)
 
 
-def test_after_an_unclean_election_no_record_of_the_old_leader_is_served() -> None:
+def test_records_from_the_old_leader_are_not_served_after_an_unclean_election() -> None:
     store = Store()
     store.copy(a_replica(4, 8, epochs="00000000"))
     log = a_replica(3, 9, epochs="000000111")
@@ -64,7 +65,7 @@ def test_after_an_unclean_election_no_record_of_the_old_leader_is_served() -> No
     assert [epoch for _, epoch in read_all(log)] == [0, 0, 0, 0, 0, 0, 1, 1, 1]
 
 
-def test_a_segment_stays_on_the_disk_until_its_copy_is_finished() -> None:
+def test_a_segment_stays_on_disk_until_its_copy_is_finished() -> None:
     store, log = Store(), a_replica(2, 4)
     store.copy(log, 1)
     store.copy(log, state=CopyState.STARTED)
@@ -72,7 +73,7 @@ def test_a_segment_stays_on_the_disk_until_its_copy_is_finished() -> None:
     assert log.segments.base_offsets == [2, 4]
 
 
-def test_offsets_without_a_copy_are_an_error_and_are_never_skipped() -> None:
+def test_offsets_with_no_remote_copy_cause_an_error_instead_of_being_skipped() -> None:
     """(KAFKA-19858)"""
     store, log = Store(), a_replica(2, 4, 6)
     store.copy(log)
@@ -84,9 +85,7 @@ def test_offsets_without_a_copy_are_an_error_and_are_never_skipped() -> None:
 
 
 @pytest.mark.parametrize(("expired_until", "start"), [(0, 0), (2, 2), (9, 2)])
-def test_a_new_leader_moves_its_start_only_over_copies_that_were_deleted(
-    expired_until: int, start: int
-) -> None:
+def test_a_new_leader_advances_the_log_start_only_past_deleted_copies(expired_until: int, start: int) -> None:
     """(KAFKA-15351, KAFKA-15352)"""
     store, log = Store(), a_replica(2, 4)
     store.copy(log)
@@ -97,7 +96,7 @@ def test_a_new_leader_moves_its_start_only_over_copies_that_were_deleted(
     assert policy.start_after_deletions(log, history) == start
 
 
-def test_a_restart_keeps_the_start_and_the_epochs_of_the_history() -> None:
+def test_the_remote_log_start_and_leader_epochs_survive_a_restart() -> None:
     """(KAFKA-16146)"""
     disk = MemoryDisk()
     log = a_log(disk, remote_storage_enable=True, local_retention_bytes=0)
@@ -130,14 +129,12 @@ def test_retention_counts_overlapping_copies_once(config: dict[str, Any], start:
 
 
 @pytest.mark.parametrize(("is_read_only", "start"), [(False, 0), (True, 4)])
-def test_records_that_are_not_copied_expire_only_if_copying_is_disabled(
-    is_read_only: bool, start: int
-) -> None:
+def test_uncopied_records_expire_only_if_copying_is_disabled(is_read_only: bool, start: int) -> None:
     log = a_replica(2, 4, retention_ms=0, remote_log_copy_disable=is_read_only)
     assert policy.start_after_retention(log, Store().history(log), 4, START_MS + 100) == start
 
 
-def test_a_local_retention_of_minus_two_is_the_whole_retention() -> None:
+def test_local_retention_of_minus_two_falls_back_to_the_total_retention() -> None:
     """(KAFKA-17360)"""
     store, log = Store(), a_replica(2, 4, local_retention_bytes=-2, retention_bytes=2 * BATCH_BYTES)
     store.copy(log)
@@ -149,12 +146,14 @@ def test_a_local_retention_of_minus_two_is_the_whole_retention() -> None:
     ("lag_ms", "lag_bytes", "count"),
     [(0, 10**6, 2), (98, 10**6, 1), (10**6, 2 * BATCH_BYTES, 1), (-1, 10**6, 0)],
 )
-def test_a_segment_is_due_when_either_lag_is_reached(lag_ms: int, lag_bytes: int, count: int) -> None:
+def test_a_segment_is_due_for_copying_when_either_lag_limit_is_reached(
+    lag_ms: int, lag_bytes: int, count: int
+) -> None:
     log = a_replica(2, 4, remote_copy_lag_ms=lag_ms, remote_copy_lag_bytes=lag_bytes)
     assert len(policy.due_for_copy(log, Store().history(log), 4, START_MS + 100)) == count
 
 
-def test_an_interrupted_copy_is_deleted_once_another_has_its_records() -> None:
+def test_an_interrupted_copy_is_deleted_once_another_copy_covers_its_records() -> None:
     """(KAFKA-17062, KAFKA-17428)"""
     store, log = Store(), a_replica(2)
     store.copy(log, state=CopyState.STARTED)
@@ -163,7 +162,7 @@ def test_an_interrupted_copy_is_deleted_once_another_has_its_records() -> None:
     assert policy.needless(store.history(log), 0) == store.copies[:1]
 
 
-def test_a_copy_that_a_new_leader_deletes_can_not_be_finished_any_more() -> None:
+def test_a_copy_cannot_be_finished_once_a_new_leader_starts_deleting_it() -> None:
     store, catalog = Store(), Catalog()
     store.copy(a_replica(2))
     [copy] = store.copies
@@ -173,7 +172,7 @@ def test_a_copy_that_a_new_leader_deletes_can_not_be_finished_any_more() -> None
     assert catalog.copies(PARTITION) == [copy._replace(state=CopyState.DELETING)]
 
 
-def test_an_abort_is_found_in_a_later_copy_without_the_indexes_of_the_others() -> None:
+def test_an_abort_in_a_later_copy_is_found_without_reading_other_indexes() -> None:
     """(KAFKA-17801, KAFKA-16780)"""
     store, log = Store(), a_log(remote_storage_enable=True, local_retention_bytes=0)
     put(log, a_transactional_batch(b"x", producer=7))
@@ -189,7 +188,7 @@ def test_an_abort_is_found_in_a_later_copy_without_the_indexes_of_the_others() -
     assert store.opened == {3}
 
 
-def test_a_lookup_by_time_opens_only_the_copy_that_has_the_record() -> None:
+def test_a_timestamp_lookup_opens_only_the_copy_containing_the_record() -> None:
     store, log = Store(), a_replica(3, 6, 9)
     store.copy(log)
     store.serve(log)
@@ -198,7 +197,7 @@ def test_a_lookup_by_time_opens_only_the_copy_that_has_the_record() -> None:
     assert (found.offset, store.opened) == (4, {3})
 
 
-def test_a_replica_that_continues_after_the_history_knows_its_open_transactions() -> None:
+def test_a_replica_that_resumes_after_the_tiered_segments_restores_open_transactions() -> None:
     leader = a_log(remote_storage_enable=True)
     put(leader, a_transactional_batch(b"x", producer=7))
     leader.roll(at())
@@ -208,7 +207,7 @@ def test_a_replica_that_continues_after_the_history_knows_its_open_transactions(
     assert (follower.log_start_offset, follower.log_end_offset, follower.first_unstable_offset) == (0, 1, 0)
 
 
-def test_a_timestamp_in_the_future_keeps_no_copied_segment_on_the_disk() -> None:
+def test_a_future_timestamp_does_not_keep_a_copied_segment_on_disk() -> None:
     log = a_log(remote_storage_enable=True, local_retention_ms=1_000)
     put(log, a_batch(b"x", ms=3_000_000))
     for now_ms, start in ((500, 0), (2_000, 1)):

@@ -1,4 +1,4 @@
-"""A history follows its changes, and the work for that does not depend on its length."""
+"""Tests that a tiered history is updated incrementally, at a cost independent of its length."""
 
 import cProfile
 
@@ -63,11 +63,11 @@ def calls_of_a_round(count: int) -> int:
     return sum(entry.callcount for entry in profile.getstats())
 
 
-def test_a_round_costs_what_has_changed() -> None:
+def test_the_cost_of_a_round_depends_only_on_what_changed() -> None:
     assert calls_of_a_round(5_000) < 1.5 * calls_of_a_round(200)
 
 
-def test_a_long_history_is_found_in_several_steps() -> None:
+def test_a_long_history_is_loaded_in_several_steps() -> None:
     history = History(*an_old_log(2_000))
     history.update()
     assert not history.is_complete
@@ -84,7 +84,7 @@ _CHANGES = st.tuples(
 
 
 @given(st.lists(st.lists(_CHANGES, max_size=4), max_size=10))
-def test_after_any_changes_the_spans_have_exactly_the_copied_offsets(
+def test_spans_cover_exactly_the_copied_offsets_after_any_change(
     rounds: list[list[tuple[str, int, int, int]]],
 ) -> None:
     log = a_replica(*range(2, _END + 1, 2), epochs="000000000111")

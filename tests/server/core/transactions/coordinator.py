@@ -1,4 +1,4 @@
-"""A transaction coordinator without a node, in virtual time."""
+"""A transaction coordinator that runs in virtual time, without a node."""
 
 from collections.abc import Hashable
 from itertools import count

@@ -1,4 +1,4 @@
-"""The life of a transaction, as its coordinator decides it."""
+"""Tests for the transaction lifecycle in the transaction coordinator."""
 
 import pytest
 
@@ -12,7 +12,7 @@ BOTH_VERSIONS = pytest.mark.parametrize("version", [1, 2])
 
 
 @BOTH_VERSIONS
-def test_a_committed_transaction_has_commit_markers_in_all_its_partitions(version: int) -> None:
+def test_committing_writes_commit_markers_to_all_partitions_in_the_transaction(version: int) -> None:
     coordinator = Coordinator(version)
     producer = coordinator.start_producer()
     assert coordinator.add(producer, A) is ErrorCode.NONE
@@ -27,7 +27,7 @@ def test_a_committed_transaction_has_commit_markers_in_all_its_partitions(versio
 
 
 @BOTH_VERSIONS
-def test_an_aborted_transaction_has_abort_markers(version: int) -> None:
+def test_aborting_writes_abort_markers(version: int) -> None:
     coordinator = Coordinator(version)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -38,7 +38,7 @@ def test_an_aborted_transaction_has_abort_markers(version: int) -> None:
     assert coordinator.is_in(TransactionStatus.COMPLETE_ABORT)
 
 
-def test_the_next_transaction_starts_when_the_last_one_has_its_markers() -> None:
+def test_the_next_transaction_starts_once_the_previous_markers_are_written() -> None:
     coordinator = Coordinator(1)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -50,7 +50,7 @@ def test_the_next_transaction_starts_when_the_last_one_has_its_markers() -> None
     assert coordinator.state.transactions[ID].partitions == {B}
 
 
-def test_the_next_transaction_is_refused_if_the_markers_take_as_long_as_a_retry() -> None:
+def test_the_next_transaction_is_rejected_if_the_markers_take_as_long_as_a_retry() -> None:
     coordinator = Coordinator(1)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -64,7 +64,7 @@ def test_the_next_transaction_is_refused_if_the_markers_take_as_long_as_a_retry(
     assert coordinator.is_in(TransactionStatus.COMPLETE_COMMIT)
 
 
-def test_a_request_that_was_refused_while_it_waited_has_no_effect() -> None:
+def test_a_request_rejected_while_waiting_has_no_effect() -> None:
     coordinator = Coordinator(1)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -75,7 +75,7 @@ def test_a_request_that_was_refused_while_it_waited_has_no_effect() -> None:
     assert coordinator.is_in(TransactionStatus.COMPLETE_COMMIT)
 
 
-def test_brokers_need_not_wait_for_markers() -> None:
+def test_a_request_from_a_broker_fails_immediately_instead_of_waiting_for_markers() -> None:
     coordinator = Coordinator(2)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -83,7 +83,7 @@ def test_brokers_need_not_wait_for_markers() -> None:
     assert coordinator.add(ended.producer, B) is ErrorCode.CONCURRENT_TRANSACTIONS
 
 
-def test_each_transaction_has_an_epoch_of_its_own_from_version_2_on() -> None:
+def test_version_2_bumps_the_epoch_for_each_transaction() -> None:
     coordinator = Coordinator(2)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -100,7 +100,7 @@ def test_the_epoch_stays_the_same_before_version_2() -> None:
 
 
 @BOTH_VERSIONS
-def test_a_repeated_end_has_the_same_response(version: int) -> None:
+def test_a_retried_end_txn_returns_the_same_response(version: int) -> None:
     coordinator = Coordinator(version)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -111,7 +111,7 @@ def test_a_repeated_end_has_the_same_response(version: int) -> None:
 
 
 @BOTH_VERSIONS
-def test_a_transaction_that_was_committed_can_not_be_aborted(version: int) -> None:
+def test_a_committed_transaction_cannot_be_aborted(version: int) -> None:
     coordinator = Coordinator(version)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -121,7 +121,7 @@ def test_a_transaction_that_was_committed_can_not_be_aborted(version: int) -> No
     assert coordinator.end(producer, is_commit=False).error is ErrorCode.INVALID_TXN_STATE
 
 
-def test_a_transaction_that_has_not_started_can_be_aborted_from_version_2_on() -> None:
+def test_version_2_allows_aborting_a_transaction_that_has_not_started() -> None:
     coordinator = Coordinator(2)
     producer = coordinator.start_producer()
     assert coordinator.end(producer, is_commit=False).producer.epoch == producer.epoch + 1
@@ -131,7 +131,7 @@ def test_a_transaction_that_has_not_started_can_be_aborted_from_version_2_on() -
 
 
 @BOTH_VERSIONS
-def test_a_new_producer_aborts_the_transaction_of_the_old_one_and_fences_it(version: int) -> None:
+def test_a_new_producer_fences_the_old_one_and_aborts_its_transaction(version: int) -> None:
     coordinator = Coordinator(version)
     old = coordinator.start_producer()
     coordinator.add(old, A)
@@ -181,7 +181,7 @@ def test_a_new_coordinator_keeps_the_timeout_of_ongoing_transactions() -> None:
     assert coordinator.is_in(TransactionStatus.PREPARE_ABORT)
 
 
-def test_a_transaction_times_out_although_the_clock_of_its_first_coordinator_was_ahead() -> None:
+def test_a_transaction_times_out_even_if_its_first_coordinator_had_a_fast_clock() -> None:
     coordinator = Coordinator()
     coordinator.wait(3_600_000)
     _, producer = coordinator.init(timeout_ms=5_000)
@@ -231,7 +231,7 @@ def test_a_producer_gets_a_new_id_when_its_epochs_are_exhausted(version: int) ->
     assert coordinator.add(next_producer, A) is ErrorCode.NONE
 
 
-def test_a_transaction_times_out_later_if_no_new_producer_id_is_available_yet() -> None:
+def test_a_transaction_timeout_is_deferred_until_a_new_producer_id_is_available() -> None:
     coordinator = Coordinator(2)
     producer = coordinator.start_exhausted_producer()
     coordinator.add(producer, A)
@@ -247,7 +247,7 @@ def _refuse() -> int:
     raise ApiError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
 
 
-def test_a_client_that_missed_its_new_epoch_gets_it_again() -> None:
+def test_a_client_that_missed_an_epoch_bump_gets_the_same_epoch_on_retry() -> None:
     coordinator = Coordinator(1)
     producer = coordinator.start_producer()
     first = coordinator.init(expected=producer)
@@ -263,7 +263,9 @@ def test_a_client_with_an_older_epoch_is_fenced() -> None:
 
 
 @pytest.mark.parametrize("is_exhausted", [False, True])
-def test_the_next_epoch_may_retry_any_request_until_the_markers_are_written(is_exhausted: bool) -> None:
+def test_requests_with_the_next_epoch_get_a_retriable_error_until_markers_are_written(
+    is_exhausted: bool,
+) -> None:
     coordinator = Coordinator(2)
     producer = coordinator.start_exhausted_producer() if is_exhausted else coordinator.start_producer()
     coordinator.add(producer, A)

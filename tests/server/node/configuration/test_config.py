@@ -1,4 +1,4 @@
-"""The configuration of a node from server.properties."""
+"""Tests for loading a node's configuration from server.properties."""
 
 import pytest
 
@@ -51,7 +51,7 @@ def test_clients_get_the_advertised_address() -> None:
     ]
 
 
-def test_a_controller_on_all_interfaces_is_advertised_with_its_address_in_the_voters() -> None:
+def test_a_controller_bound_to_all_interfaces_advertises_its_voter_address() -> None:
     listeners = "PLAINTEXT://:9092,CONTROLLER://:9093"
     config = node_config(
         COMBINED | {"listeners": listeners, "controller.quorum.voters": "3@kafka.example:19093"}
@@ -59,49 +59,49 @@ def test_a_controller_on_all_interfaces_is_advertised_with_its_address_in_the_vo
     assert (config.controller_listener.host, config.controller_listener.port) == ("kafka.example", 19093)
 
 
-def test_the_protocol_map_sets_the_protocol_of_a_listener() -> None:
+def test_the_protocol_map_sets_the_listener_security_protocol() -> None:
     protocols = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SSL"
     config = node_config(COMBINED | {"listener.security.protocol.map": protocols})
     assert [each.security_protocol.name for each in config.advertised] == ["SASL_PLAINTEXT", "SSL"]
 
 
-def test_an_ipv6_address_has_brackets() -> None:
+def test_a_bracketed_ipv6_address_is_parsed() -> None:
     listeners = "PLAINTEXT://[::1]:9092,CONTROLLER://127.0.0.1:9093"
     assert node_config(COMBINED | {"listeners": listeners}).listeners[0].host == "::1"
 
 
-def test_broker_id_is_an_older_name_of_node_id() -> None:
+def test_broker_id_is_a_legacy_alias_for_node_id() -> None:
     given = {key: value for key, value in COMBINED.items() if key != "node.id"} | {"broker.id": "3"}
     assert node_config(given).node_id == 3
 
 
-def test_the_error_for_a_missing_key_names_it() -> None:
+def test_a_missing_setting_is_named_in_the_error() -> None:
     assert (
         refusal(process_roles="")
         == "Configuration 'process.roles' must not be empty. Valid values include: [broker, controller]"
     )
 
 
-def test_an_advertised_wildcard_is_refused() -> None:
+def test_an_advertised_wildcard_address_is_rejected() -> None:
     text = refusal(advertised_listeners="PLAINTEXT://0.0.0.0:9092")
     assert "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0" in text
 
 
-def test_two_listeners_on_one_port_are_refused() -> None:
+def test_two_listeners_on_the_same_port_are_rejected() -> None:
     text = refusal(listeners="PLAINTEXT://localhost:9092,CONTROLLER://localhost:9092")
     assert "Each listener must have a different port" in text
 
 
-def test_overrides_replace_values_of_the_file() -> None:
+def test_overrides_take_precedence_over_the_file() -> None:
     assert with_overrides({"a": "1"}, ["a=2", "b=x=y", "c="]) == {"a": "2", "b": "x=y", "c": ""}
 
 
-def test_an_override_without_a_key_is_refused() -> None:
+def test_an_override_without_a_key_is_rejected() -> None:
     with pytest.raises(ConfigException, match="--override takes key=value, not 'nonsense'"):
         with_overrides({}, ["nonsense"])
 
 
-def test_variables_become_properties_as_in_the_kafka_image() -> None:
+def test_environment_variables_map_to_properties_as_in_the_kafka_image() -> None:
     variables = {
         "KAFKA_NODE_ID": "1",
         "KAFKA_LISTENER_NAME_A__B___C_SSL_KEY": "x",
@@ -112,5 +112,5 @@ def test_variables_become_properties_as_in_the_kafka_image() -> None:
     assert environment_properties(variables) == {"node.id": "1", "listener.name.a_b-c.ssl.key": "x"}
 
 
-def test_values_of_variables_are_parsed_like_those_in_a_file() -> None:
+def test_environment_values_are_parsed_like_values_in_a_file() -> None:
     assert environment_properties({"KAFKA_LOG_DIRS": "  C:\\\\data"}) == {"log.dirs": "C:\\data"}

@@ -1,4 +1,4 @@
-"""Kafka accepts and refuses the same configurations, with the same messages."""
+"""Tests that Kafka accepts and rejects the same configurations, with the same messages."""
 
 import pytest
 from hypothesis import HealthCheck, example, given, settings
@@ -103,7 +103,7 @@ def assert_same(ask: Ask, properties: dict[str, str]) -> None:
 @example(COMBINED, ("group.share.assignors", "none"))
 @example(COMBINED, ("group.streams.assignors", "none"))
 @example(COMBINED, ("group.streams.rack.aware.assignment.tags", "a, a"))
-def test_kafka_agrees_about_the_value_of_any_key(
+def test_value_validation_matches_kafka_for_every_setting(
     kafka: Ask,
     node: dict[str, str],
     change: tuple[str, str],
@@ -118,7 +118,7 @@ def test_kafka_agrees_about_the_value_of_any_key(
 @example(COMBINED, {"inter.broker.listener.name": "NOWHERE"})
 @example(BROKER_ONLY, {"listeners": "PLAINTEXT://:9092,CONTROLLER://:9093"})
 @example(CONTROLLER_ONLY, {"listeners": "PLAINTEXT://:9092,CONTROLLER://:9093"})
-def test_kafka_agrees_about_listeners_and_voters(
+def test_listener_and_voter_validation_matches_kafka(
     kafka: Ask,
     node: dict[str, str],
     changes: dict[str, str],
@@ -131,6 +131,6 @@ def test_kafka_agrees_about_listeners_and_voters(
 @pytest.mark.parametrize(
     "node", [COMBINED, BROKER_ONLY, CONTROLLER_ONLY], ids=lambda node: node["process.roles"]
 )
-def test_kafka_agrees_about_missing_keys(kafka: Ask, node: dict[str, str], left_out: str) -> None:
+def test_errors_for_missing_settings_match_kafka(kafka: Ask, node: dict[str, str], left_out: str) -> None:
     properties = {key: value for key, value in node.items() if key != left_out}
     assert_same(kafka, properties)

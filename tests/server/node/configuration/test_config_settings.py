@@ -1,4 +1,4 @@
-"""Every effective key changes the settings of some component."""
+"""Tests that every effective configuration key changes some component's settings."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -100,7 +100,7 @@ OF_TIERING = {name for name in BROKER_SUPPORTED if name.startswith(("remote.", "
 @pytest.mark.parametrize(
     "name", sorted(set(BROKER_SUPPORTED) - OF_NODE_CONFIG - OF_WHOLE_NODES - OF_SECURITY - OF_TIERING)
 )
-def test_a_key_changes_the_settings_of_a_component(name: str) -> None:
+def test_each_config_key_affects_a_component(name: str) -> None:
     assert list(settings({**GIVEN, name: another_value(name)})) != list(settings(GIVEN))
 
 
@@ -143,5 +143,5 @@ def settings(properties: Mapping[str, str]) -> Iterator[Any]:
     yield controller_config(values, cluster_id="c", rules=RULES, quorum=_quorum)
 
 
-def test_the_defaults_of_a_single_node_have_an_effect() -> None:
+def test_single_node_defaults_use_only_supported_settings() -> None:
     assert set(alone_properties("data", Ports(9092, 9093))) <= set(BROKER_SUPPORTED)

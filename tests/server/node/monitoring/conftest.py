@@ -1,4 +1,4 @@
-"""One node with a port for metrics."""
+"""Fixtures for a single node with a metrics port."""
 
 from collections.abc import Iterator
 

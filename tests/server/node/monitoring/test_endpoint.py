@@ -1,4 +1,4 @@
-"""The port for `/metrics`, `/health` and `/ready`."""
+"""Tests for the port that serves `/metrics`, `/health` and `/ready`."""
 
 import socket
 from contextlib import ExitStack, suppress
@@ -56,7 +56,7 @@ def test_a_running_node_is_healthy_and_ready(address: str) -> None:
         "endless",
     ],
 )
-def test_each_request_gets_a_fitting_response(address: str, sent: bytes, status: int, end: bytes) -> None:
+def test_each_request_gets_the_expected_response(address: str, sent: bytes, status: int, end: bytes) -> None:
     with connect(address) as connection:
         connection.sendall(sent)
         response = read_all(connection)
@@ -64,14 +64,14 @@ def test_each_request_gets_a_fitting_response(address: str, sent: bytes, status:
     assert response.endswith(end)
 
 
-def test_silent_clients_replace_each_other_and_not_a_scrape(address: str) -> None:
+def test_idle_clients_are_evicted_to_make_room_for_a_scrape(address: str) -> None:
     with ExitStack() as stack:
         silent = [stack.enter_context(connect(address)) for _ in range(CONNECTIONS_MAX)]
         assert get(address, "/metrics")[0] == 200
         assert read_all(silent[0]) == b""
 
 
-def test_a_client_that_leaves_does_not_fail_the_scrape_that_it_shares(address: str) -> None:
+def test_a_client_disconnect_does_not_fail_a_shared_scrape(address: str) -> None:
     with connect(address) as staying:
         with connect(address) as leaving:
             for each in (leaving, staying):
@@ -83,11 +83,11 @@ def test_a_client_that_leaves_does_not_fail_the_scrape_that_it_shares(address: s
     ("text", "expected"),
     [("", None), (":1", ("", 1)), ("[::1]:9404", ("::1", 9404)), ("http://node-1:9404", ("node-1", 9404))],
 )
-def test_the_listener_is_a_host_and_a_port(text: str, expected: object) -> None:
+def test_the_listener_is_parsed_as_host_and_port(text: str, expected: object) -> None:
     assert metrics_listener(BrokerValues({"ottla.metrics.listener": text})) == expected
 
 
 @pytest.mark.parametrize("text", ["9404", "host:", ":0", ":65536", "https://host:9404", "a:1,b:2"])
-def test_any_other_listener_is_refused_with_an_example(text: str) -> None:
+def test_an_invalid_listener_is_rejected_with_an_example(text: str) -> None:
     with pytest.raises(ConfigException, match="such as localhost:9404"):
         metrics_listener(BrokerValues({"ottla.metrics.listener": text}))

@@ -1,4 +1,4 @@
-"""The metrics of a node have true values."""
+"""Tests that a node's metrics report accurate values."""
 
 import asyncio
 import re
@@ -56,7 +56,7 @@ def fetch(topic: str, offset: int) -> FetchRequest:
     return FetchRequest(max_bytes=1 << 20, topics=[FetchTopic(topic=topic, partitions=[partition])])
 
 
-def test_each_path_of_a_write_counts_requests_records_and_bytes(kafka: Kafka, address: str) -> None:
+def test_every_write_path_counts_requests_records_and_bytes(kafka: Kafka, address: str) -> None:
     topic = kafka.topic()
     ask(kafka, 9, [produce(topic)], [produce(topic)], [produce(topic)] * 8)
     scrape = Scrape(address)
@@ -66,7 +66,7 @@ def test_each_path_of_a_write_counts_requests_records_and_bytes(kafka: Kafka, ad
     assert scrape("kafka_log_log_size", topic=topic, partition=0) == 10 * len(BATCH)
 
 
-def test_each_path_of_a_read_counts_requests_and_bytes(kafka: Kafka, address: str) -> None:
+def test_every_read_path_counts_requests_and_bytes(kafka: Kafka, address: str) -> None:
     topic = kafka.topic()
     ask(kafka, 9, [produce(topic)])
     ask(kafka, 11, [fetch(topic, 0)], [fetch(topic, 0)], [fetch(topic, 2)])
@@ -82,7 +82,7 @@ def test_each_path_of_a_read_counts_requests_and_bytes(kafka: Kafka, address: st
         ({"max_message_bytes": 20}, "MESSAGE_TOO_LARGE", 0),
     ],
 )
-def test_a_refused_write_is_a_failure_unless_it_is_too_large_as_in_kafka(
+def test_rejected_writes_count_as_failures_except_oversized_ones_as_in_kafka(
     kafka: Kafka, address: str, config: dict[str, Any], error: str, failures: int
 ) -> None:
     topic = kafka.topic(**config)
@@ -94,7 +94,9 @@ def test_a_refused_write_is_a_failure_unless_it_is_too_large_as_in_kafka(
     assert scrape("kafka_network_requestmetrics_errors_total", request="Produce", error=error) == 2
 
 
-def test_a_deleted_topic_leaves_no_series_but_stays_in_the_sum(kafka: Kafka, address: str) -> None:
+def test_a_deleted_topic_loses_its_series_but_still_counts_towards_the_total(
+    kafka: Kafka, address: str
+) -> None:
     topic = kafka.topic()
     ask(kafka, 9, [produce(topic)])
     before = Scrape(address)(f"{TOPICS}bytesin_total")
@@ -105,7 +107,9 @@ def test_a_deleted_topic_leaves_no_series_but_stays_in_the_sum(kafka: Kafka, add
     assert (Scrape(address)(f"{TOPICS}bytesin_total") or 0) >= before >= len(BATCH)
 
 
-def test_a_transaction_is_open_and_hides_its_records_until_it_ends(kafka: Kafka, address: str) -> None:
+def test_metrics_show_an_open_transaction_holding_back_records_until_it_ends(
+    kafka: Kafka, address: str
+) -> None:
     topic = kafka.topic()
     hidden = "kafka_cluster_partition_laststableoffsetlag"
     with (
@@ -139,7 +143,7 @@ def test_a_single_node_leads_the_quorum_and_all_partitions(kafka: Kafka, address
     assert scrape.total("kafka_cluster_partition_underminisr") == 0
 
 
-def test_a_request_is_in_the_buckets_above_its_duration(kafka: Kafka, address: str) -> None:
+def test_request_duration_is_counted_in_the_correct_histogram_buckets(kafka: Kafka, address: str) -> None:
     def faster_than(seconds: str) -> float:
         return Scrape(address).total(
             "ottla_request_duration_seconds_bucket", request="FetchConsumer", le=seconds
@@ -153,7 +157,7 @@ def test_a_request_is_in_the_buckets_above_its_duration(kafka: Kafka, address: s
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="some metrics come from /proc")
-def test_the_reference_lists_exactly_the_metrics_of_a_node(address: str) -> None:
+def test_the_reference_lists_exactly_the_metrics_that_a_node_serves(address: str) -> None:
     served = set(re.findall(r"^# TYPE (\w+)", Scrape(address).text, re.MULTILINE))
     for page in ("operations/monitoring.md", "es/operations/monitoring.md"):
         reference = (ROOT / "docs" / page).read_text().split("<!-- node metrics -->")[1]

@@ -1,4 +1,4 @@
-"""The audit log says who changed what, and who was refused what. It contains no secrets."""
+"""Tests that the audit log records who changed what and who was denied what, without exposing secrets."""
 
 import asyncio
 import json
@@ -86,7 +86,7 @@ async def _change_everything(client: Client) -> None:
     await client.ask("delete_topics", 6, deleted)
 
 
-def test_each_change_is_written_with_before_and_after(events: list[dict[str, Any]]) -> None:
+def test_each_change_is_logged_with_its_old_and_new_values(events: list[dict[str, Any]]) -> None:
     for event in events:
         for values in (event.get("before"), event.get("after")):
             if values is not None:
@@ -117,7 +117,7 @@ def test_each_change_is_written_with_before_and_after(events: list[dict[str, Any
     ]
 
 
-def test_a_refused_request_is_written_with_the_rule(events: list[dict[str, Any]]) -> None:
+def test_a_denied_request_is_logged_with_the_matching_rule(events: list[dict[str, Any]]) -> None:
     (denied,) = (event for event in events if event["event"] == "denied")
     assert denied["request"] == "DescribeGroups"
     assert (denied["operation"], denied["resource"]) == ("DESCRIBE", "Group:secret")
@@ -127,22 +127,22 @@ def test_a_refused_request_is_written_with_the_rule(events: list[dict[str, Any]]
     )
 
 
-def test_allowed_changes_are_written_with_the_rule(events: list[dict[str, Any]]) -> None:
+def test_allowed_changes_are_logged_with_the_matching_rule(events: list[dict[str, Any]]) -> None:
     allowed = [(event["operation"], event["rule"]) for event in events if event["event"] == "allowed"]
     assert ("DELETE", "DefaultAllow") in allowed
 
 
-def test_secrets_are_not_written(events: list[dict[str, Any]]) -> None:
+def test_secrets_are_not_logged(events: list[dict[str, Any]]) -> None:
     assert "canary" not in json.dumps(events)
 
 
-def test_a_file_that_can_not_be_written_is_reported_at_the_start(tmp_path: Path) -> None:
+def test_an_unwritable_file_is_reported_at_startup(tmp_path: Path) -> None:
     values = BrokerValues({"ottla.audit.log.file": str(tmp_path / "missing" / "audit.log")})
     with pytest.raises(StorageError, match=r"Can't write the audit log .*: No such file or directory"):
         audit_file.open_audit_log(values, Clock())
 
 
-def test_a_full_file_is_renamed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_full_file_is_rotated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(audit_file, "BYTES_MAX", 10)
     path = tmp_path / "audit.log"
     for number in range(12):
@@ -153,7 +153,7 @@ def test_a_full_file_is_renamed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     assert len(list(tmp_path.iterdir())) == 9
 
 
-def test_the_audit_log_can_be_a_pipe_such_as_the_output_of_a_container(tmp_path: Path) -> None:
+def test_the_audit_log_can_be_a_pipe_such_as_container_stdout(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
     with os.fdopen(os.open(tmp_path / "pipe", os.O_RDONLY | os.O_NONBLOCK), "rb") as pipe:
         audit_file.append_line(str(tmp_path / "pipe"), "{}\n")
@@ -161,7 +161,7 @@ def test_the_audit_log_can_be_a_pipe_such_as_the_output_of_a_container(tmp_path:
 
 
 @pytest.mark.parametrize("stream", ["stdout", "stderr"])
-def test_the_audit_log_can_be_a_standard_stream_that_cannot_be_opened_again(stream: str) -> None:
+def test_the_audit_log_can_be_a_standard_stream_that_cannot_be_reopened(stream: str) -> None:
     code = f"from {audit_file.__name__} import append_line; append_line('/dev/{stream}', 'event')"
     journal, output = socket.socketpair()
     with journal, output:

@@ -1,4 +1,4 @@
-"""The audit log has the changes of delegation tokens, and each refused access token."""
+"""Tests that the audit log records delegation token changes and every rejected access token."""
 
 import asyncio
 import json
@@ -20,7 +20,7 @@ def _events(file: Path, kind: str) -> list[dict[str, Any]]:
     return [event for event in map(json.loads, file.read_text().splitlines()) if event["event"] == kind]
 
 
-def test_creating_renewing_and_expiring_a_delegation_token_are_written(tmp_path: Path) -> None:
+def test_delegation_token_creation_renewal_and_expiry_are_logged(tmp_path: Path) -> None:
     file = tmp_path / "audit.log"
     settings = {"ottla.audit.log.file": str(file), "delegation.token.secret.key": "key"}
 
@@ -38,7 +38,7 @@ def test_creating_renewing_and_expiring_a_delegation_token_are_written(tmp_path:
 
 
 @pytest.mark.parametrize("is_acknowledged", [False, True])
-def test_a_refused_access_token_is_written_once_even_if_the_client_abandons_the_login(
+def test_a_rejected_access_token_is_logged_once_even_if_the_client_abandons_the_login(
     is_acknowledged: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file, keys, provider = tmp_path / "audit.log", tmp_path / "keys.json", IdentityProvider()
@@ -58,7 +58,7 @@ def test_a_refused_access_token_is_written_once_even_if_the_client_abandons_the_
     assert [event["mechanism"] for event in _events(file, "failed login")] == ["OAUTHBEARER"]
 
 
-def test_renewing_a_token_again_and_again_does_not_fill_the_log(
+def test_repeated_token_renewals_do_not_flood_the_log(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("ottla.server.requests.audit_log._LINES_PER_HOUR_MAX", 3)

@@ -1,4 +1,4 @@
-"""The configured authorizer decides what clients may do."""
+"""Tests that the configured authorizer decides what clients may do."""
 
 import asyncio
 import logging
@@ -34,11 +34,11 @@ def _may_read(principal: Principal, **overrides: str) -> bool:
     return asyncio.run(run())
 
 
-def test_with_an_authorizer_clients_need_permissions() -> None:
+def test_clients_need_permissions_when_an_authorizer_is_configured() -> None:
     assert not _may_read(ALICE, super_users="User:ANONYMOUS")
 
 
-def test_a_super_user_may_do_everything() -> None:
+def test_a_super_user_is_allowed_every_operation() -> None:
     assert _may_read(ANONYMOUS, super_users="User:admin;User:ANONYMOUS")
 
 
@@ -46,7 +46,7 @@ def test_a_resource_without_acls_can_be_open_to_all() -> None:
     assert _may_read(ALICE, allow_everyone_if_no_acl_found="true")
 
 
-def test_a_super_user_has_a_type() -> None:
+def test_a_super_user_must_include_a_principal_type() -> None:
     with pytest.raises(ConfigException, match="expected a string in format principalType:principalName"):
         super_users({"super.users": "admin"})
 

@@ -1,4 +1,4 @@
-"""New certificates are checked before a running broker uses them."""
+"""Tests that new certificates are validated before a running broker uses them."""
 
 import time
 from pathlib import Path
@@ -42,6 +42,6 @@ def test_a_new_certificate_must_be_for_the_same_node(first: str, tmp_path: Path)
     change(first, fewer, san="true")
 
 
-def test_a_missing_file_is_refused(first: str) -> None:
+def test_a_missing_file_is_rejected(first: str) -> None:
     with pytest.raises(ConfigException, match="Validation of dynamic config update of SSLFactory failed"):
         change(first, "/missing.pem")

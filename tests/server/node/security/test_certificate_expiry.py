@@ -1,4 +1,4 @@
-"""A node reports the expiry of the certificates that it really uses."""
+"""Tests that a node reports the expiry of the certificates that it actually uses."""
 
 import time
 from pathlib import Path
@@ -12,7 +12,7 @@ from ottla.server.node.security.certificate_files import AUTHORITY, create_certi
 
 
 @pytest.mark.parametrize(("host", "days"), [("localhost", 90), ("another-node", 5)])
-def test_only_an_accepted_renewal_postpones_the_expiry(host: str, days: int, tmp_path: Path) -> None:
+def test_only_an_accepted_renewal_extends_the_reported_expiry(host: str, days: int, tmp_path: Path) -> None:
     now_s = int(time.time())
     path = create_certificate(str(tmp_path), "node", ["localhost"], now_s * 1000, days=5)
     settings = TlsSettings(

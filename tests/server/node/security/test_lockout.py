@@ -1,4 +1,4 @@
-"""A node refuses to start with settings that would lock out the other nodes."""
+"""Tests that a node refuses to start with settings that would lock out the other nodes."""
 
 import asyncio
 import time
@@ -47,13 +47,15 @@ def production_controller(directory: Path, changes: dict[str, str]) -> NodeConfi
         ("listener.name.controller.ssl.client.auth", "none"),
     ],
 )
-def test_a_controller_refuses_a_change_of_who_the_nodes_are(name: str, value: str, tmp_path: Path) -> None:
+def test_a_controller_rejects_settings_that_change_node_identities(
+    name: str, value: str, tmp_path: Path
+) -> None:
     check_controller(production_controller(tmp_path, {}))
     with pytest.raises(ConfigException, match="would lock out"):
         check_controller(production_controller(tmp_path, {name: value}))
 
 
-def test_a_broker_that_is_no_super_user_starts_only_with_an_acl_for_its_followers() -> None:
+def test_a_broker_that_is_not_a_super_user_needs_a_replication_acl_to_start() -> None:
     world = SimWorld(1)
     settings = {"authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:ANONYMOUS"}
     members = create_cluster(world, 1, 2, settings)

@@ -1,4 +1,4 @@
-"""A broker loads its listeners' security after the dynamic configuration, and before it is unfenced."""
+"""Tests that a broker loads listener security after the dynamic configuration and before it is unfenced."""
 
 import asyncio
 import time
@@ -75,7 +75,7 @@ KEYTAB = (
         ),
     ],
 )
-def test_a_broker_that_lacks_something_for_a_listener_is_never_unfenced(
+def test_a_broker_with_incomplete_listener_security_is_never_unfenced(
     settings: dict[str, str], reason: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(
@@ -121,7 +121,7 @@ def assert_exits_while_fenced(settings: dict[str, str], reason: str) -> None:
 
 
 @pytest.mark.integration
-def test_a_node_without_its_jaas_file_exits_before_it_has_any_metadata(tmp_path: Path) -> None:
+def test_a_node_with_a_missing_jaas_file_exits_before_writing_metadata(tmp_path: Path) -> None:
     error = refused(
         [str(properties(tmp_path))], tmp_path, KAFKA_OPTS="-Djava.security.auth.login.config=missing.conf"
     )
@@ -129,7 +129,7 @@ def test_a_node_without_its_jaas_file_exits_before_it_has_any_metadata(tmp_path:
     assert not list(tmp_path.glob("**/*.log"))
 
 
-def test_a_broker_restarts_with_a_rotated_key_store_although_the_static_path_is_stale(tmp_path: Path) -> None:
+def test_a_broker_restarts_with_a_rotated_keystore_even_if_the_static_path_is_stale(tmp_path: Path) -> None:
     key = f"listener.name.ssl.{KEY_STORE}"
     old = create_certificate(str(tmp_path / "old"), "broker", ["localhost"], NOW_MS)
     new = create_certificate(str(tmp_path / "new"), "broker", ["localhost"], NOW_MS)

@@ -1,4 +1,4 @@
-"""A node to format on the local disk, with predictable random numbers."""
+"""A test node for formatting on the local disk, with deterministic random numbers."""
 
 from pathlib import Path
 from typing import Any

@@ -1,4 +1,4 @@
-"""Bootstrap records in bootstrap.checkpoint and in the first snapshot."""
+"""Tests for bootstrap records in bootstrap.checkpoint and in the first snapshot."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ LEVEL = FeatureLevelRecord(name="metadata.version", feature_level=21)
 OTHER = FeatureLevelRecord(name="group.version", feature_level=1)
 
 
-def test_bootstrap_records_survive_writing_and_reading(tmp_path: Path) -> None:
+def test_bootstrap_records_survive_a_round_trip(tmp_path: Path) -> None:
     content = bootstrap_content([MetadataRecord(LEVEL, 0), MetadataRecord(OTHER, 0)], NOW_MS)
     (tmp_path / BOOTSTRAP_FILE).write_bytes(content)
     bootstrap = read_bootstrap(local_disk(), str(tmp_path))
@@ -41,12 +41,12 @@ def test_the_file_is_read_if_the_first_snapshot_has_only_voters(tmp_path: Path) 
     assert read_bootstrap(local_disk(), str(tmp_path)).records == (LEVEL,)
 
 
-def test_without_a_file_the_cluster_starts_with_the_default_level(tmp_path: Path) -> None:
+def test_the_default_metadata_version_is_used_if_there_is_no_file(tmp_path: Path) -> None:
     bootstrap = read_bootstrap(local_disk(), str(tmp_path))
     assert (bootstrap.metadata_version, bootstrap.source) == (33, "the default bootstrap")
 
 
-def test_a_file_without_metadata_version_is_refused(tmp_path: Path) -> None:
+def test_a_file_without_a_metadata_version_is_rejected(tmp_path: Path) -> None:
     (tmp_path / BOOTSTRAP_FILE).write_bytes(bootstrap_content([MetadataRecord(OTHER, 0)], NOW_MS))
     with pytest.raises(
         StorageError, match=r"No FeatureLevelRecord for metadata\.version was found in the bootstrap"
@@ -54,7 +54,7 @@ def test_a_file_without_metadata_version_is_refused(tmp_path: Path) -> None:
         read_bootstrap(local_disk(), str(tmp_path))
 
 
-def test_a_torn_or_damaged_file_is_refused(tmp_path: Path) -> None:
+def test_a_torn_or_corrupt_file_is_rejected(tmp_path: Path) -> None:
     content = bootstrap_content([MetadataRecord(LEVEL, 0)], NOW_MS)
     for damaged in (content[:-1], content[:-80], b"", content[:100] + b"\xff" + content[101:]):
         (tmp_path / BOOTSTRAP_FILE).write_bytes(damaged)
@@ -62,7 +62,7 @@ def test_a_torn_or_damaged_file_is_refused(tmp_path: Path) -> None:
             read_bootstrap(local_disk(), str(tmp_path))
 
 
-def test_the_error_for_an_invalid_directory_names_it(tmp_path: Path) -> None:
+def test_an_invalid_directory_is_named_in_the_error(tmp_path: Path) -> None:
     with pytest.raises(StorageError, match="No such directory as"):
         read_bootstrap(local_disk(), f"{tmp_path}/missing")
     (tmp_path / "file").touch()

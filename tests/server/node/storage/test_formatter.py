@@ -1,4 +1,4 @@
-"""Formatting log directories."""
+"""Tests for formatting log directories."""
 
 from pathlib import Path
 from typing import Any
@@ -31,7 +31,7 @@ def voters_in(root: Path) -> VoterHistory:
     return history
 
 
-def test_standalone_writes_a_quorum_of_one(tmp_path: Path) -> None:
+def test_standalone_writes_a_single_voter_quorum(tmp_path: Path) -> None:
     said = run_format(a_node(tmp_path), standalone=True)
     assert said == [
         "Bootstrap metadata: "
@@ -64,7 +64,7 @@ def test_standalone_writes_a_quorum_of_one(tmp_path: Path) -> None:
     assert not (tmp_path / "b" / "__cluster_metadata-0").exists()
 
 
-def test_a_static_quorum_gets_no_snapshot(tmp_path: Path) -> None:
+def test_no_snapshot_is_written_for_a_static_quorum(tmp_path: Path) -> None:
     said = run_format(a_node(tmp_path, has_static_voters=True))
     assert said[1] == f"Formatting metadata directory {tmp_path}/a with metadata.version 4.4-IV2."
     assert not (tmp_path / SNAPSHOT).exists()
@@ -83,13 +83,13 @@ def test_a_node_that_is_not_an_initial_controller_is_not_a_voter(tmp_path: Path)
     assert said[1].startswith(f"Formatting dynamic metadata directory {tmp_path}/a")
 
 
-def test_a_node_that_joins_later_has_no_voters(tmp_path: Path) -> None:
+def test_no_voters_are_written_for_a_node_that_joins_later(tmp_path: Path) -> None:
     said = run_format(a_node(tmp_path), no_initial_controllers=True)
     assert said[1].startswith(f"Formatting metadata directory {tmp_path}/a")
     assert not (tmp_path / "a" / SNAPSHOT).exists()
 
 
-def test_formatted_directories_do_not_change(tmp_path: Path) -> None:
+def test_already_formatted_directories_are_left_unchanged(tmp_path: Path) -> None:
     run_format(a_node(tmp_path, log_dirs=(f"{tmp_path}/a",)), standalone=True)
     before = (tmp_path / "a/meta.properties").read_bytes()
     with pytest.raises(
@@ -103,13 +103,13 @@ def test_formatted_directories_do_not_change(tmp_path: Path) -> None:
     assert said == ["All of the log directories are already formatted."]
 
 
-def test_directories_of_another_cluster_are_refused(tmp_path: Path) -> None:
+def test_directories_from_another_cluster_are_rejected(tmp_path: Path) -> None:
     run_format(a_node(tmp_path, log_dirs=(f"{tmp_path}/a",)), standalone=True)
     with pytest.raises(StorageError, match=f"Expected other, but read {CLUSTER}"):
         run_format(a_node(tmp_path), standalone=True, ignore_formatted=True, cluster_id="other")
 
 
-def test_a_credential_is_written_and_not_printed(tmp_path: Path) -> None:
+def test_a_credential_is_written_but_not_printed(tmp_path: Path) -> None:
     said = run_format(a_node(tmp_path), standalone=True, add_scram=["SCRAM-SHA-256=[name=alice,password=pw]"])
     assert "UserScramCredentialRecord(name='alice', mechanism=1, [hidden])" in said[0]
     assert len(read_bootstrap(local_disk(), f"{tmp_path}/a").records) == 7
@@ -175,7 +175,7 @@ def test_a_credential_is_written_and_not_printed(tmp_path: Path) -> None:
         ({}, {"initial_controllers": "1"}, "No @ found in dynamic voter string."),
     ],
 )
-def test_a_wrong_command_changes_nothing(
+def test_an_invalid_command_changes_nothing(
     tmp_path: Path, changes: dict[str, Any], options: dict[str, Any], wrong: str
 ) -> None:
     with pytest.raises(StorageError) as refused:

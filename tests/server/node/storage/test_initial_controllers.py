@@ -1,4 +1,4 @@
-"""Parsing of `--initial-controllers`."""
+"""Tests for parsing `--initial-controllers`."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def test_several_controllers_are_parsed_in_order() -> None:
     ]
 
 
-def test_they_become_voters_of_both_kraft_versions() -> None:
+def test_initial_controllers_become_voters_that_support_both_kraft_versions() -> None:
     voters = initial_voters(parse_initial_controllers(f"1@host:9093:{DIRECTORY}"), "controller")
     assert voters.by_id[1].endpoints == {"CONTROLLER": Address("host", 9093)}
     assert voters.by_id[1].kraft_versions == VersionRange(0, 1)
@@ -45,7 +45,7 @@ def test_they_become_voters_of_both_kraft_versions() -> None:
         (f"1@h:1:{DIRECTORY},1@i:1:{DIRECTORY}", "Node id 1 was specified more than once."),
     ],
 )
-def test_invalid_controllers_are_refused(text: str, wrong: str) -> None:
+def test_invalid_controllers_are_rejected(text: str, wrong: str) -> None:
     with pytest.raises(InvalidController) as refused:
         parse_initial_controllers(text)
     assert str(refused.value) == wrong

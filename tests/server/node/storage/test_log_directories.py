@@ -1,4 +1,4 @@
-"""A node accepts only formatted log directories of its own."""
+"""Tests that a node accepts only formatted log directories that belong to it."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -35,7 +35,7 @@ def prepare(*log_dirs: str, metadata: str | None = None) -> dict[str, MetaProper
     return found.formatted
 
 
-def test_directories_of_one_node_are_accepted(tmp_path: Path) -> None:
+def test_directories_from_the_same_node_are_accepted(tmp_path: Path) -> None:
     a, b = directory(tmp_path, "a", directory_id=ONE), directory(tmp_path, "b", directory_id=TWO)
     assert [meta.directory_id for meta in prepare(a, b).values()] == [ONE, TWO]
 
@@ -100,7 +100,7 @@ def _damaged(root: Path) -> list[str]:
         (_damaged, "Encountered I/O error in metadata log directory {root}/a. Cannot continue."),
     ],
 )
-def test_inconsistent_directories_are_refused(
+def test_inconsistent_directories_are_rejected(
     tmp_path: Path, prepared: Callable[[Path], list[str]], text: str
 ) -> None:
     with pytest.raises(StorageError) as refused:
@@ -108,7 +108,7 @@ def test_inconsistent_directories_are_refused(
     assert str(refused.value).startswith(text.format(root=tmp_path))
 
 
-def test_a_damaged_data_directory_is_offline_and_the_node_starts(tmp_path: Path) -> None:
+def test_the_node_starts_with_a_corrupt_data_directory_offline(tmp_path: Path) -> None:
     a, b = directory(tmp_path, "a"), directory(tmp_path, "b")
     (tmp_path / "b" / "meta.properties").write_text("version=9")
     assert list(prepare(a, b)) == [a]

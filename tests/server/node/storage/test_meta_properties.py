@@ -1,4 +1,4 @@
-"""Reading versions 0 and 1 of meta.properties, and writing version 1."""
+"""Tests for reading versions 0 and 1 of meta.properties, and writing version 1."""
 
 import pytest
 
@@ -12,7 +12,7 @@ from ottla.server.node.storage.meta_properties import (
 DIRECTORY = parse_uuid("TLUzW20ZRU-mDmmFf7WQmg")
 
 
-def test_a_file_of_apache_kafka_can_be_parsed() -> None:
+def test_a_file_written_by_kafka_can_be_parsed() -> None:
     content = (
         b"#\n#Wed Nov 25 02:52:25 UTC 2026\nnode.id=1\ndirectory.id=TLUzW20ZRU-mDmmFf7WQmg\n"
         b"version=1\ncluster.id=c\n"
@@ -20,12 +20,12 @@ def test_a_file_of_apache_kafka_can_be_parsed() -> None:
     assert parse_meta_properties(content) == MetaProperties(1, "c", 1, DIRECTORY)
 
 
-def test_version_0_has_a_broker_id_and_no_required_keys() -> None:
+def test_version_0_uses_broker_id_and_has_no_required_keys() -> None:
     assert parse_meta_properties(b"broker.id=7") == MetaProperties(0, None, 7, None)
     assert parse_meta_properties(b"version=0") == MetaProperties(0)
 
 
-def test_written_data_can_be_read_again() -> None:
+def test_meta_properties_survive_a_round_trip() -> None:
     meta = MetaProperties(1, "cluster", 3, DIRECTORY)
     assert parse_meta_properties(meta.file_content(0)) == meta
 
@@ -41,7 +41,7 @@ def test_written_data_can_be_read_again() -> None:
         (b"version=1\nnode.id=1\ncluster.id=c\ndirectory.id=x", "Unable to read directory.id as a Uuid: "),
     ],
 )
-def test_an_incomplete_file_is_refused(content: bytes, text: str) -> None:
+def test_an_incomplete_file_is_rejected(content: bytes, text: str) -> None:
     with pytest.raises(InvalidMetaProperties) as refused:
         parse_meta_properties(content)
     assert str(refused.value).startswith(text)

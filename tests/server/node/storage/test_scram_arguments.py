@@ -1,4 +1,4 @@
-"""Parsing of `--add-scram`, and the keys according to RFC 5802."""
+"""Tests for parsing `--add-scram` and deriving keys according to RFC 5802."""
 
 from base64 import b64encode
 
@@ -9,7 +9,7 @@ from ottla.server.node.storage.scram_arguments import scram_record
 from tests.server.node.storage.a_node import CountingEntropy
 
 
-def test_the_keys_are_the_same_as_in_apache_kafka() -> None:
+def test_derived_keys_match_kafka() -> None:
     record = scram_record('SCRAM-SHA-256=[name=alice,salt="c2FsdA==",password=pw]', CountingEntropy())
     assert (record.name, record.mechanism, record.salt, record.iterations) == ("alice", 1, b"salt", 4096)
     assert record.stored_key.hex() == "33a804b3beca68a23f44a53cf922d65297a7a658526973600159e39573fc4417"
@@ -60,7 +60,7 @@ def test_a_missing_salt_is_generated() -> None:
         ("SCRAM-SHA-256=[name=a,password=b,x=y]", "Unknown SCRAM configurations: x"),
     ],
 )
-def test_an_invalid_argument_is_refused(argument: str, wrong: str) -> None:
+def test_an_invalid_argument_is_rejected(argument: str, wrong: str) -> None:
     with pytest.raises(StorageError) as refused:
         scram_record(argument, CountingEntropy())
     assert str(refused.value) == wrong

@@ -1,4 +1,4 @@
-"""Objects that are created during a start, or for many partitions, are excluded from garbage collection."""
+"""Tests that objects created at startup, or for many partitions, are excluded from garbage collection."""
 
 import gc
 from collections.abc import Iterator
@@ -14,7 +14,7 @@ def _as_before() -> Iterator[None]:
     gc.unfreeze()
 
 
-def test_objects_created_during_the_start_are_not_collected() -> None:
+def test_objects_created_at_startup_are_excluded_from_collection() -> None:
     with frozen_objects():
         assert not gc.isenabled()
         lasts = [object()]
@@ -22,7 +22,7 @@ def test_objects_created_during_the_start_are_not_collected() -> None:
     assert not any(each is lasts for each in gc.get_objects())
 
 
-def test_a_large_node_freezes_many_new_objects_but_not_a_few() -> None:
+def test_a_large_node_freezes_new_objects_only_if_there_are_many() -> None:
     def is_frozen(count: int) -> bool:
         survivors = [[None] for _ in range(count)]
         gc.collect()
@@ -33,7 +33,7 @@ def test_a_large_node_freezes_many_new_objects_but_not_a_few() -> None:
         assert (is_frozen(10), is_frozen(20_001)) == (False, True)
 
 
-def test_a_large_node_does_full_collections_more_often_until_it_stops() -> None:
+def test_a_large_node_runs_full_collections_more_often_until_shutdown() -> None:
     usual = gc.get_threshold()
     with freezing_on_growth(lambda: 1_000):
         gc.collect()
@@ -41,7 +41,7 @@ def test_a_large_node_does_full_collections_more_often_until_it_stops() -> None:
     assert gc.get_threshold() == usual
 
 
-def test_objects_are_frozen_only_when_the_node_is_much_larger_than_ever_before() -> None:
+def test_objects_are_frozen_only_when_the_node_grows_well_beyond_its_previous_peak() -> None:
     size, frozen = 0, []
     with freezing_on_growth(lambda: size):
         for size in (999, 1_000, 0, 1_999, 2_000):

@@ -1,4 +1,4 @@
-"""Limits for the connections of a host apply to its addresses, however the host is written."""
+"""Tests that per-host connection limits apply to the host's addresses, however the host is written."""
 
 import asyncio
 
@@ -18,7 +18,7 @@ from tests.support.waiting import wait_until_async
 @pytest.mark.parametrize(
     ("host", "address"), [("localhost", "127.0.0.1"), ("::1", "0:0:0:0:0:0:0:1"), ("10.0.0.1", "10.0.0.1")]
 )
-def test_the_quota_of_a_host_applies_to_its_address(host: str, address: str) -> None:
+def test_a_host_quota_applies_to_the_resolved_address(host: str, address: str) -> None:
     async def check() -> None:
         entry = EntryData(
             entity=[EntityData(entity_type="ip", entity_name=host)],
@@ -33,7 +33,7 @@ def test_the_quota_of_a_host_applies_to_its_address(host: str, address: str) -> 
     asyncio.run(check())
 
 
-def test_a_host_name_can_have_its_own_maximum_of_connections() -> None:
+def test_a_host_name_can_have_its_own_connection_limit() -> None:
     async def check() -> None:
         async with (
             a_node(max_connections_per_ip="0", max_connections_per_ip_overrides="localhost:10") as running,

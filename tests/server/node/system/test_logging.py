@@ -1,4 +1,4 @@
-"""Log formats, and log levels from the environment."""
+"""Tests for log formats and for setting log levels from the environment."""
 
 import json
 import logging
@@ -30,7 +30,7 @@ def record(
     return made
 
 
-def test_a_log_line_has_the_pattern_of_kafka() -> None:
+def test_log_lines_use_the_kafka_pattern() -> None:
     line = PatternFormatter().format(record("took %d ms", 5))
     assert line.endswith(",250] INFO took 5 ms (kafka.log.LogManager)")
 
@@ -41,11 +41,11 @@ def test_line_breaks_from_clients_are_escaped() -> None:
 
 
 @pytest.mark.parametrize(("level", "name"), [(logging.WARNING, "WARN"), (logging.CRITICAL, "FATAL")])
-def test_levels_have_the_names_of_log4j(level: int, name: str) -> None:
+def test_levels_use_log4j_names(level: int, name: str) -> None:
     assert f"] {name} x (" in PatternFormatter().format(record("x", level=level))
 
 
-def test_json_has_the_arguments_of_the_message() -> None:
+def test_json_output_includes_the_message_arguments() -> None:
     entry = json.loads(JsonFormatter().format(record("%s took %d ms", "loading", 5)))
     assert entry == {
         "time": "2023-11-14T22:13:20.250Z",
@@ -56,13 +56,13 @@ def test_json_has_the_arguments_of_the_message() -> None:
     }
 
 
-def test_json_has_the_extra_fields_by_name() -> None:
+def test_json_output_includes_extra_fields_by_name() -> None:
     made = record("x")
     made.partition = "t-0"
     assert json.loads(JsonFormatter().format(made))["partition"] == "t-0"
 
 
-def test_an_exception_is_part_of_the_json_line() -> None:
+def test_json_output_includes_the_exception() -> None:
     try:
         raise ValueError("bad")
     except ValueError as error:
@@ -83,6 +83,6 @@ def test_environment_variables_set_levels_as_in_the_kafka_image() -> None:
     logging.getLogger("another").setLevel(logging.NOTSET)
 
 
-def test_an_unknown_level_is_debug_as_in_log4j() -> None:
+def test_an_unknown_level_defaults_to_debug_as_in_log4j() -> None:
     configure_logging(environment={"KAFKA_LOG4J_ROOT_LOGLEVEL": "loud"})
     assert logging.getLogger().level == logging.DEBUG

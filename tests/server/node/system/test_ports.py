@@ -1,4 +1,4 @@
-"""Checks of free ports before a start."""
+"""Tests for checking that ports are free before startup."""
 
 import socket
 
@@ -23,7 +23,7 @@ def test_a_port_with_a_listener_is_not_free() -> None:
             check_ports((listener,))
 
 
-def test_the_error_for_an_unknown_host_names_it() -> None:
+def test_an_unknown_host_is_named_in_the_error() -> None:
     listener = Listener("PLAINTEXT", "broker", "nowhere.invalid", 9092, SecurityProtocol.PLAINTEXT)
     with pytest.raises(
         PortTaken, match=r"bind to nowhere\.invalid:9092: the host nowhere\.invalid is not known"
@@ -31,7 +31,7 @@ def test_the_error_for_an_unknown_host_names_it() -> None:
         check_ports((listener,))
 
 
-def test_an_address_of_another_machine_is_refused() -> None:
+def test_a_non_local_address_is_rejected() -> None:
     listener = Listener("PLAINTEXT", "broker", "192.0.2.1", 9092, SecurityProtocol.PLAINTEXT)
     with pytest.raises(PortTaken, match=r"192\.0\.2\.1:9092: Can(not|'t) assign requested address"):
         check_ports((listener,))
@@ -42,7 +42,7 @@ def test_a_free_port_can_be_bound() -> None:
         pass
 
 
-def test_the_controller_gets_the_next_free_port() -> None:
+def test_the_controller_uses_the_next_free_port() -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1] - 1
         chosen = choose_ports(port)

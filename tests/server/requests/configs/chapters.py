@@ -1,4 +1,5 @@
-"""Requests to Apache Kafka and to Ottla, in chapters. Later chapters see the changes of earlier ones."""
+"""The requests sent to both Apache Kafka and Ottla, in chapters. Later chapters see the changes made by
+earlier ones."""
 
 from collections.abc import Iterator
 

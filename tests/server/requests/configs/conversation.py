@@ -1,4 +1,4 @@
-"""Sends requests about configurations, and converts the responses to a comparable form."""
+"""Sends configuration requests and converts the responses to a comparable form."""
 
 import asyncio
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Records all responses of a node, and stores those of Kafka in a file."""
+"""Records all of a node's responses, and stores Kafka's responses in a file."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What nodes say about their own configuration and directories."""
+"""Tests for how nodes describe their own configuration and directories."""
 
 import asyncio
 from pathlib import Path
@@ -32,7 +32,7 @@ async def _described(
     return response.results[0].configs[0]
 
 
-def test_a_controller_shows_dynamic_configurations() -> None:
+def test_a_controller_reports_dynamic_configurations() -> None:
     async def check(cluster: SmallCluster) -> None:
         (controller,) = cluster.members.controllers
         await cluster.client.call(alter_configs(ALL_BROKERS, {"log.retention.ms": "12345"}, []))
@@ -43,7 +43,7 @@ def test_a_controller_shows_dynamic_configurations() -> None:
     in_a_cluster(check)
 
 
-def test_configurations_have_documentation_if_the_client_asks_for_it() -> None:
+def test_config_documentation_is_included_on_request() -> None:
     async def check(cluster: SmallCluster) -> None:
         broker = cluster.brokers[0]
         for resource, key in (

@@ -1,6 +1,6 @@
-"""Requests about configurations get the same responses as from Apache Kafka with the same properties.
+"""Tests that configuration requests get the same responses as from Apache Kafka with the same properties.
 
-`kafka_responses.json` has Kafka's responses. `test_against_kafka` records them.
+`kafka_responses.json` contains Kafka's responses, as recorded by `test_against_kafka`.
 """
 
 from pathlib import Path
@@ -15,7 +15,7 @@ from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
 pytestmark = pytest.mark.integration
 
 
-def test_responses_are_the_same_as_those_of_kafka(tmp_path: Path) -> None:
+def test_responses_match_kafka(tmp_path: Path) -> None:
     named = ApacheKafka(tmp_path / "named")
     properties = named.configure()
     assert storage.run(["format", "--standalone", "-t", CLUSTER_ID, "-c", str(properties)]) == 0

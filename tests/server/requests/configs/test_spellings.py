@@ -1,4 +1,4 @@
-"""Each spelling of a value that passes the validation has the effect of the plain spelling."""
+"""Tests that every valid spelling of a value has the same effect as its canonical form."""
 
 import asyncio
 from collections.abc import Iterator
@@ -42,18 +42,20 @@ def in_effect(kind: ConfigResourceType, name: str, text: str) -> dict[str, str]:
 @pytest.mark.parametrize(
     ("kind", "keys"), [(ConfigResourceType.TOPIC, TOPIC), (ConfigResourceType.GROUP, GROUP)]
 )
-def test_equal_values_of_every_key_have_one_spelling(kind: ConfigResourceType, keys: Definitions) -> None:
+def test_equivalent_spellings_are_normalized_for_every_setting(
+    kind: ConfigResourceType, keys: Definitions
+) -> None:
     for key in keys:
         if key.default is not None:
             for other in spellings(key, key.default):
                 assert in_effect(kind, key.name, other) == in_effect(kind, key.name, key.default)
 
 
-def test_a_key_of_a_later_version_keeps_its_text() -> None:
+def test_a_setting_from_a_later_version_keeps_its_value_verbatim() -> None:
     assert in_effect(ConfigResourceType.TOPIC, "later", " Text ") == {"later": " Text "}
 
 
-def test_a_topic_works_with_blanks_after_all_its_values() -> None:
+def test_a_topic_works_with_trailing_whitespace_in_all_its_config_values() -> None:
     configs = {key.name: f"{key.default} \x01" for key in TOPIC if key.default}
     configs["min.cleanable.dirty.ratio"] = "0.5f"
 
@@ -67,7 +69,7 @@ def test_a_topic_works_with_blanks_after_all_its_values() -> None:
     assert asyncio.run(produce()) == 0
 
 
-def test_a_share_group_gets_settings_with_blanks_and_capitals() -> None:
+def test_share_group_settings_tolerate_whitespace_and_uppercase() -> None:
     texts = {"share.isolation.level": "read_committed ", "share.renew.acknowledge.enable": "True"}
     configs = [AlterableConfig(name=name, value=text) for name, text in texts.items()]
     group = AlterConfigsResource(resource_type=ConfigResourceType.GROUP, resource_name="g", configs=configs)
@@ -85,7 +87,7 @@ def test_a_share_group_gets_settings_with_blanks_and_capitals() -> None:
     asyncio.run(alter())
 
 
-def test_a_throttle_gets_its_rate_as_the_validation_read_it() -> None:
+def test_a_throttle_uses_the_rate_as_parsed_during_validation() -> None:
     limits = throttles(ReplicationConfig())
     throttle_replication(limits, BrokerValues({"leader.replication.throttled.rate": "1000\x01"}))
     assert [each.bytes_per_s for each in limits] == [1000, UNLIMITED, UNLIMITED]

@@ -1,4 +1,4 @@
-"""Valid and invalid requests of all APIs for classic groups, in all versions."""
+"""Valid and invalid requests for every version of every classic group API."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,5 @@
-"""Apache Kafka returns the recorded responses. If OTTLA_RECORD is set, the test records them again."""
+"""Tests that Apache Kafka returns the recorded responses. If OTTLA_RECORD is set, the test records them
+again."""
 
 import json
 import os
@@ -15,7 +16,7 @@ from tests.support.oracle.apache_kafka import apache_kafka
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
-def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
+def test_recorded_responses_match_kafka(tmp_path: Path) -> None:
     with apache_kafka(tmp_path / "kafka", overrides={"auto.create.topics.enable": "false"}) as node:
         broker = KafkaBroker(node.port)
         transcript = Transcript(broker)

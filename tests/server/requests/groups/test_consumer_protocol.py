@@ -1,4 +1,4 @@
-"""Which brokers assign partitions to consumers (KIP-848)."""
+"""Tests for when brokers enable server-side partition assignment (KIP-848)."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -40,18 +40,20 @@ def error_of_a_heartbeat(loop: SimLoop, group_version: int, **config: Any) -> in
     return error
 
 
-def test_consumers_of_the_new_protocol_need_the_group_version_1(loop: SimLoop) -> None:
+def test_the_new_consumer_protocol_requires_group_version_1(loop: SimLoop) -> None:
     assert error_of_a_heartbeat(loop, 1) == ErrorCode.NONE
     assert error_of_a_heartbeat(loop, 0) == ErrorCode.UNSUPPORTED_VERSION
 
 
-def test_the_broker_can_refuse_the_new_protocol(loop: SimLoop) -> None:
+def test_the_broker_can_disable_the_new_protocol(loop: SimLoop) -> None:
     protocols = ("classic", "streams")
     error = error_of_a_heartbeat(loop, 1, group_coordinator_rebalance_protocols=protocols)
     assert error == ErrorCode.UNSUPPORTED_VERSION
 
 
-def test_only_a_few_refused_consumers_are_logged(loop: SimLoop, caplog: pytest.LogCaptureFixture) -> None:
+def test_logging_of_rejected_consumers_is_rate_limited(
+    loop: SimLoop, caplog: pytest.LogCaptureFixture
+) -> None:
     broker = OurBroker(loop)
     broker.image = apply(broker.image, FeatureLevelRecord(name="group.version", feature_level=1))
     connection = broker.connect("cl")

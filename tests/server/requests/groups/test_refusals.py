@@ -1,4 +1,4 @@
-"""Errors of group requests that clients act upon."""
+"""Tests for group request errors that clients act on."""
 
 import asyncio
 from collections.abc import Iterator
@@ -50,7 +50,7 @@ def first_error(response: Any) -> ErrorCode:
         (6, "unknown", ErrorCode.GROUP_ID_NOT_FOUND),
     ],
 )
-def test_offsets_of_a_transaction_are_refused_with_an_error_that_the_version_knows(
+def test_transactional_offset_commits_fail_with_an_error_known_to_the_request_version(
     node: Kafka, version: int, group: str | None, expected: ErrorCode
 ) -> None:
     topic = node.topic()
@@ -81,7 +81,7 @@ def test_offsets_of_a_transaction_are_refused_with_an_error_that_the_version_kno
     assert asyncio.run(work()) is expected
 
 
-def test_a_refused_change_of_the_protocol_is_explained_in_the_log(
+def test_a_rejected_protocol_change_is_explained_in_the_log(
     node: Kafka, caplog: pytest.LogCaptureFixture
 ) -> None:
     topic = node.topic()
@@ -97,7 +97,7 @@ def test_a_refused_change_of_the_protocol_is_explained_in_the_log(
     assert "because online upgrade is disabled" in caplog.text
 
 
-def test_a_streams_member_needs_permission_for_a_repartition_topic_that_it_only_writes() -> None:
+def test_a_streams_member_needs_permission_for_a_write_only_repartition_topic() -> None:
     acls = {
         "authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow_everyone_if_no_acl_found": "true",

@@ -1,6 +1,6 @@
-"""All requests about groups get the same responses as from Apache Kafka, in every version.
+"""Tests that every version of every group request gets the same response as from Apache Kafka.
 
-`kafka_responses.json` has Kafka's responses. `test_against_kafka` records them.
+`kafka_responses.json` contains Kafka's responses, as recorded by `test_against_kafka`.
 """
 
 import json
@@ -29,7 +29,7 @@ def loop() -> Iterator[SimLoop]:
     loop.close()
 
 
-def test_all_responses_are_the_same_as_those_of_kafka(loop: SimLoop) -> None:
+def test_all_responses_match_kafka(loop: SimLoop) -> None:
     transcript = Transcript(OurBroker(loop))
     send_all(transcript)
     recorded = json.loads(RECORDED.read_text())
@@ -38,14 +38,14 @@ def test_all_responses_are_the_same_as_those_of_kafka(loop: SimLoop) -> None:
         assert json.loads(json.dumps(response)) == recorded[label], label
 
 
-def test_the_key_of_a_share_coordinator_must_name_a_group_and_a_partition(loop: SimLoop) -> None:
+def test_a_share_coordinator_key_must_include_a_group_and_a_partition(loop: SimLoop) -> None:
     connection = OurBroker(loop).connect("cl")
     connection.send("find_coordinator", 6, FindCoordinatorRequest(key_type=2, coordinator_keys=["x"]))
     (found,) = connection.receive().coordinators
     assert (found.error_code, found.node_id, found.port) == (ErrorCode.INVALID_REQUEST, -1, -1)
 
 
-def test_the_first_search_for_a_coordinator_creates_its_topic(loop: SimLoop) -> None:
+def test_the_first_coordinator_lookup_creates_the_offsets_topic(loop: SimLoop) -> None:
     broker = OurBroker(loop, with_offsets_topic=False)
     connection = broker.connect("cl")
     connection.send("find_coordinator", 4, FindCoordinatorRequest(coordinator_keys=["g"]))
@@ -55,7 +55,7 @@ def test_the_first_search_for_a_coordinator_creates_its_topic(loop: SimLoop) -> 
     assert set(broker.created) == {GROUP_METADATA_TOPIC}
 
 
-def test_members_keep_their_sessions_while_their_group_is_loaded(loop: SimLoop) -> None:
+def test_members_keep_their_sessions_while_their_group_is_loading(loop: SimLoop) -> None:
     broker = OurBroker(loop)
     broker.groups.resign(0)
     broker.groups.resign(1)

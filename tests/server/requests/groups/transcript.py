@@ -1,7 +1,7 @@
-"""Requests about groups in every version, and a transcript of the responses.
+"""Sends every version of the group requests and keeps a transcript of the responses.
 
-Apache Kafka and Ottla get the same requests. In the transcript, names replace values that differ between
-runs, such as ids and ports.
+Apache Kafka and Ottla receive the same requests. In the transcript, placeholders replace values that differ
+between runs, such as ids and ports.
 """
 
 import re

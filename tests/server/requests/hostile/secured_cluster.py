@@ -1,4 +1,5 @@
-"""A simulated cluster with logins and ACLs. Nodes and the user `admin` may do everything."""
+"""A simulated cluster with authentication and ACLs. The nodes and the user `admin` are allowed every
+operation."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping

@@ -1,4 +1,4 @@
-"""A client gets no further than its login allows, however it sends its requests."""
+"""Tests that a client can't do more than its authentication allows, however it sends its requests."""
 
 import asyncio
 import json
@@ -61,7 +61,7 @@ async def _count_responses(settings: dict[str, str], frames: list[bytes]) -> int
 
 
 @pytest.mark.parametrize(("valid_s", "responses"), [(600, 3), (-1, 2)])
-def test_a_request_that_arrives_with_the_login_is_served_only_if_the_credentials_have_not_expired(
+def test_a_request_pipelined_with_the_login_is_served_only_if_credentials_are_unexpired(
     valid_s: int, responses: int, settings: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("ottla.server.network.connection.SLICE_S", 60)
@@ -70,12 +70,12 @@ def test_a_request_that_arrives_with_the_login_is_served_only_if_the_credentials
     assert asyncio.run(_count_responses(settings, frames)) == responses
 
 
-def test_messages_without_a_header_count_as_requests_before_the_login(settings: dict[str, str]) -> None:
+def test_headerless_messages_count_towards_the_pre_login_request_limit(settings: dict[str, str]) -> None:
     frames = [_handshake(0), *[_message("a.b.c")] * 20]
     assert asyncio.run(_count_responses(settings, frames)) == 10
 
 
-def test_the_audit_log_has_a_name_that_is_not_valid_unicode(settings: dict[str, str]) -> None:
+def test_the_audit_log_records_a_name_that_is_not_valid_unicode(settings: dict[str, str]) -> None:
     assert asyncio.run(_count_responses(settings, _login(PROVIDER.new_token(sub="\ud800")))) == 2
     lines = Path(settings["ottla.audit.log.file"]).read_text().splitlines()
     assert "User:\ud800" in [json.loads(line).get("principal") for line in lines]

@@ -1,4 +1,4 @@
-"""A client waits for little CPU time of the node, whatever another client asks for."""
+"""Tests that one client's requests can't make another client wait long for the node's CPU."""
 
 import asyncio
 import gc
@@ -50,7 +50,7 @@ async def _longest_wait_s(bystander: Client, client: Client, request: bytes) -> 
     return longest_s, response.result()
 
 
-def test_a_list_of_many_groups_does_not_delay_a_bystander() -> None:
+def test_listing_many_groups_does_not_delay_a_bystander() -> None:
     names = [f"group {number:05}" for number in range(30_000)]
 
     async def story() -> tuple[float, bytes]:
@@ -74,7 +74,7 @@ def test_a_list_of_many_groups_does_not_delay_a_bystander() -> None:
     assert sorted(group.group_id for group in decoded(response, "list_groups", 5).groups) == names
 
 
-def test_a_slow_match_of_a_transactional_id_does_not_delay_a_bystander() -> None:
+def test_a_slow_transactional_id_match_does_not_delay_a_bystander() -> None:
     long_id = "".join(Random(1).choices("ab", k=10_000))
     request = ListTransactionsRequest(transactional_id_pattern="[ab]*a[ab]{999}" * 3 + ".*")
 

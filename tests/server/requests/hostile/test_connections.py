@@ -1,4 +1,5 @@
-"""The connections of one client take neither the memory of a node nor the places of other brokers."""
+"""Tests that one client's connections can't exhaust a node's memory or take other brokers' connection
+slots."""
 
 import asyncio
 import socket
@@ -36,7 +37,7 @@ def test_other_brokers_are_served_when_clients_have_reached_max_connections() ->
     asyncio.run(story())
 
 
-def test_connections_without_a_login_share_their_memory_and_displace_no_login() -> None:
+def test_unauthenticated_connections_share_a_memory_limit_and_do_not_displace_a_login() -> None:
     incomplete = (60_001).to_bytes(4, "big") + bytes(60_000)
 
     async def story() -> None:
@@ -62,7 +63,7 @@ def test_connections_without_a_login_share_their_memory_and_displace_no_login() 
     asyncio.run(story())
 
 
-def test_few_refused_connections_are_logged(caplog: pytest.LogCaptureFixture) -> None:
+def test_logging_of_rejected_connections_is_rate_limited(caplog: pytest.LogCaptureFixture) -> None:
     async def story() -> None:
         async with a_node(max_connections_per_ip="1") as node, node.connection():
             for _ in range(200):
@@ -75,7 +76,7 @@ def test_few_refused_connections_are_logged(caplog: pytest.LogCaptureFixture) ->
     assert 0 < sum("Rejected connection" in line for line in caplog.messages) < 200
 
 
-def test_a_client_that_left_a_request_behind_a_waiting_fetch_becomes_idle() -> None:
+def test_a_connection_with_a_request_queued_behind_a_waiting_fetch_times_out_as_idle() -> None:
     async def story() -> None:
         async with a_node(connections_max_idle_ms="500") as node:
             waiting = a_fetch_request(await node.create_topic("t"), max_wait_ms=2**31 - 1)
@@ -87,7 +88,7 @@ def test_a_client_that_left_a_request_behind_a_waiting_fetch_becomes_idle() -> N
     asyncio.run(story())
 
 
-def test_the_large_requests_of_one_client_are_received_one_after_the_other() -> None:
+def test_large_requests_from_one_client_are_received_one_at_a_time() -> None:
     request = a_frame("api_versions", 0, ApiVersionsRequest())[4:]
     padded = memoryview((32 * _MIB).to_bytes(4, "big") + request.ljust(32 * _MIB, b"\0"))
 
@@ -114,7 +115,7 @@ def test_the_large_requests_of_one_client_are_received_one_after_the_other() -> 
     asyncio.run(story())
 
 
-def test_a_controller_limits_the_connections_of_an_address_but_leaves_room_for_nodes() -> None:
+def test_a_controller_limits_connections_per_address_but_leaves_room_for_nodes() -> None:
     async def story() -> None:
         async with a_node(max_connections_per_ip="1") as node, AsyncExitStack() as stack:
             controller, served = RunningNode(node.node, node.node.config.controller_listener.port), 0

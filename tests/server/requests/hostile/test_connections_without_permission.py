@@ -1,4 +1,4 @@
-"""A client without a permission can't hold so many connections that reading them makes others wait."""
+"""Tests that a client without permissions can't hold enough connections to delay other clients."""
 
 import pytest
 
@@ -22,7 +22,7 @@ async def _open_connections(members: Members, count: int) -> None:
         await (await connect(members, "eve")).request(ApiVersionsRequest(), version=0)
 
 
-def test_a_user_without_a_permission_loses_its_oldest_connection() -> None:
+def test_a_user_without_permissions_loses_its_oldest_connection() -> None:
     async def story(members: Members) -> None:
         oldest = await connect(members, "eve")
         await _open_connections(members, 12)
@@ -32,7 +32,7 @@ def test_a_user_without_a_permission_loses_its_oldest_connection() -> None:
     run_secured(story)
 
 
-def test_a_user_that_got_a_permission_after_its_login_keeps_its_connection() -> None:
+def test_a_user_granted_permission_after_login_keeps_its_connection() -> None:
     async def story(members: Members) -> None:
         oldest = await connect(members, "eve")
         await allow_eve(members, Operation.READ, "lab")

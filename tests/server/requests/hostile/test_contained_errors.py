@@ -1,4 +1,4 @@
-"""An error in one request costs only that request or its connection."""
+"""Tests that an error in one request affects only that request or its connection."""
 
 import asyncio
 from collections.abc import Callable
@@ -51,7 +51,7 @@ def _creation(name: str) -> CreateTopicsRequest:
     return CreateTopicsRequest(topics=[topic], timeout_ms=10_000)
 
 
-def test_an_error_text_that_repeats_the_longest_key_is_cut() -> None:
+def test_an_error_message_that_echoes_a_maximum_length_key_is_truncated() -> None:
     resources = [
         AlterConfigsResource(resource_type=ConfigResourceType.TOPIC, resource_name=name, configs=configs)
         for name, configs in (("a", [AlterableConfig(name=LONGEST, value=None)]), ("b", []))
@@ -66,7 +66,7 @@ def test_an_error_text_that_repeats_the_longest_key_is_cut() -> None:
     run_secured(story)
 
 
-def test_a_topic_with_the_longest_name_is_refused_by_three_controllers() -> None:
+def test_a_maximum_length_topic_name_is_rejected_in_a_three_controller_quorum() -> None:
     async def story(members: Members) -> None:
         await allow_eve(members, Operation.CREATE, "a")
         eve = await connect(members, "eve")
@@ -76,7 +76,7 @@ def test_a_topic_with_the_longest_name_is_refused_by_three_controllers() -> None
     run_secured(story, controllers=3)
 
 
-def test_a_request_that_has_stopped_one_controller_does_not_reach_the_next() -> None:
+def test_a_request_that_crashed_one_controller_does_not_reach_the_next() -> None:
     def make_fatal(machine: SimMachine) -> None:
         def stop(request: Message, context: RequestContext) -> Deferred[Message]:
             asyncio.get_running_loop().call_soon(machine.kill)
@@ -217,7 +217,7 @@ STAGES = {
 
 @pytest.mark.parametrize("stage", STAGES)
 @pytest.mark.parametrize("role", ["broker", "controller"])
-def test_an_exception_in_any_stage_of_any_api_affects_no_other_connection(
+def test_an_exception_at_any_stage_of_any_api_does_not_affect_other_connections(
     role: str, stage: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def send(victim: Channel, api: Api, request_class: Any) -> None:

@@ -1,4 +1,4 @@
-"""All clients of a broker share its connection to the controller. None of them can fill it."""
+"""Tests that no client can monopolize the controller connection that all of a broker's clients share."""
 
 import asyncio
 
@@ -28,7 +28,7 @@ async def _connections(members: Members, user: str) -> list[Channel]:
     return await asyncio.gather(*(connect(members, user) for _ in range(_FLOOD)))
 
 
-def test_a_forwarded_request_does_not_wait_for_all_those_of_another_client() -> None:
+def test_a_forwarded_request_does_not_wait_behind_a_flood_from_another_client() -> None:
     async def story(members: Members) -> None:
         eve = await connect(members, "eve")
         flood = [
@@ -42,7 +42,7 @@ def test_a_forwarded_request_does_not_wait_for_all_those_of_another_client() -> 
     run_secured(story)
 
 
-def test_requests_that_wait_for_their_turn_are_dropped_when_their_client_leaves() -> None:
+def test_queued_requests_are_dropped_when_their_client_disconnects() -> None:
     async def story(members: Members) -> None:
         channels = await _connections(members, "admin")
         flood = [each.send(_creation(f"t{at}")) for at, each in enumerate(channels)]

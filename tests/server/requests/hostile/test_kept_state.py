@@ -1,4 +1,4 @@
-"""What a node keeps for a client is bounded, whatever names and sizes the client invents."""
+"""Tests that a node's per-client state is bounded, whatever names and sizes the client sends."""
 
 import asyncio
 import gc
@@ -35,7 +35,7 @@ async def _create(members: Members, topic: str, partitions: int) -> None:
     await asyncio.sleep(1)  # of virtual time, in which the broker gets the topic
 
 
-def test_a_fetch_session_ends_when_it_has_collected_many_partitions_that_do_not_exist() -> None:
+def test_a_fetch_session_is_closed_after_accumulating_many_unknown_partitions() -> None:
     async def story(members: Members) -> None:
         admin = await connect(members, "admin")
         session_id = (await admin.request(_fetch("t", range(30)), version=_BY_NAME)).session_id
@@ -46,7 +46,7 @@ def test_a_fetch_session_ends_when_it_has_collected_many_partitions_that_do_not_
     run_secured(story)
 
 
-def test_a_client_gets_a_session_for_many_partitions_only_if_it_may_read_them() -> None:
+def test_a_large_fetch_session_requires_read_permission_on_its_partitions() -> None:
     async def story(members: Members) -> None:
         await _create(members, "t", 60)
         eve = await connect(members, "eve")
@@ -58,7 +58,7 @@ def test_a_client_gets_a_session_for_many_partitions_only_if_it_may_read_them() 
     run_secured(story)
 
 
-def test_no_fetch_session_keeps_a_name_that_is_too_long_for_a_topic() -> None:
+def test_a_fetch_session_is_not_created_for_an_overlong_topic_name() -> None:
     async def story(members: Members) -> None:
         eve = await connect(members, "eve")
         assert not (await eve.request(_fetch("t" * 250, range(1)), version=_BY_NAME)).session_id
@@ -66,7 +66,7 @@ def test_no_fetch_session_keeps_a_name_that_is_too_long_for_a_topic() -> None:
     run_secured(story)
 
 
-def test_a_client_that_pretends_to_be_a_follower_gets_no_session() -> None:
+def test_a_client_impersonating_a_follower_gets_no_session() -> None:
     async def story(members: Members) -> None:
         request = _fetch("t", range(1))
         request.replica_id = 7
@@ -77,7 +77,7 @@ def test_a_client_that_pretends_to_be_a_follower_gets_no_session() -> None:
     run_secured(story)
 
 
-def test_a_request_with_many_bytes_in_few_elements_is_not_forwarded() -> None:
+def test_a_request_with_a_few_huge_elements_is_not_forwarded() -> None:
     async def story(members: Members) -> None:
         eve = await connect(members, "eve")
         await eve.request(RenewDelegationTokenRequest(hmac=bytes(64)))
@@ -95,7 +95,7 @@ def _share_fetch(partitions: range, epoch: int) -> share_fetch_request.ShareFetc
     )
 
 
-def test_a_share_session_ends_when_it_has_collected_many_partitions_that_do_not_exist() -> None:
+def test_a_share_session_is_closed_after_accumulating_many_unknown_partitions() -> None:
     async def story(members: Members) -> None:
         admin = await connect(members, "admin")
         requests = [_share_fetch(range(300 * epoch, 300 * epoch + 300), epoch) for epoch in range(3)]
@@ -106,7 +106,7 @@ def test_a_share_session_ends_when_it_has_collected_many_partitions_that_do_not_
 
 
 @pytest.mark.integration
-def test_a_connection_does_not_keep_the_share_sessions_that_it_has_replaced() -> None:
+def test_a_connection_does_not_retain_replaced_share_sessions() -> None:
     def count() -> int:
         gc.collect()
         return sum(type(each) is ShareSession for each in gc.get_objects())
@@ -129,7 +129,7 @@ async def _create_transactional_ids(members: Members, names: list[str]) -> None:
         assert not (await admin.request(request)).error_code
 
 
-def test_a_pattern_is_not_matched_with_transactional_ids_that_the_client_may_not_see() -> None:
+def test_a_pattern_is_not_matched_against_unauthorized_transactional_ids() -> None:
     async def story(members: Members) -> None:
         await _create_transactional_ids(
             members, ["".join(Random(seed).choices("ab", k=30_000)) for seed in range(8)]
@@ -143,7 +143,7 @@ def test_a_pattern_is_not_matched_with_transactional_ids_that_the_client_may_not
     run_secured(story)
 
 
-def test_a_list_that_needs_many_steps_is_complete() -> None:
+def test_a_listing_that_takes_many_steps_is_complete() -> None:
     names = [f"t{number}" for number in range(150)]
 
     async def story(members: Members) -> None:

@@ -1,4 +1,4 @@
-"""Honest large requests get the same responses as small ones, in the same order."""
+"""Tests that legitimate large requests get the same responses as small ones, in the same order."""
 
 import asyncio
 
@@ -37,7 +37,7 @@ def _creation(topics: int) -> CreateTopicsRequest:
     return CreateTopicsRequest(topics=named, timeout_ms=10_000, validate_only=True)
 
 
-def test_a_client_with_one_permission_gets_the_metadata_of_20_000_topics() -> None:
+def test_a_client_with_one_permission_can_request_metadata_for_20_000_topics() -> None:
     names = [f"t{number}" for number in range(20_000)]
 
     async def story(members: Members) -> None:
@@ -71,7 +71,7 @@ def test_a_large_request_times_out_without_a_controller() -> None:
     run_secured(story)
 
 
-def test_a_permission_allows_larger_requests() -> None:
+def test_having_a_permission_raises_the_request_size_limit() -> None:
     request = OffsetDeleteRequest(topics=[OffsetDeleteRequestTopic(name="t")] * 1_001)
 
     async def story(members: Members) -> None:
@@ -94,7 +94,7 @@ def test_a_client_is_disconnected_if_its_response_is_too_large(monkeypatch: pyte
     run_secured(story)
 
 
-def test_a_client_gets_only_a_few_responses_before_its_login() -> None:
+def test_a_client_is_served_only_a_few_requests_before_login() -> None:
     async def story(members: Members) -> None:
         stranger = await connect(members, None)
         for _ in range(9):
@@ -126,7 +126,7 @@ def test_a_small_produce_request_does_not_overtake_a_large_one() -> None:
     assert asyncio.run(run()) == [0, 1]
 
 
-def test_a_large_fetch_request_gets_records() -> None:
+def test_a_large_fetch_request_returns_records() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             topic_id = await node.create_topic("topic")
@@ -138,7 +138,7 @@ def test_a_large_fetch_request_gets_records() -> None:
     asyncio.run(run())
 
 
-def test_a_list_of_groups_may_wait_for_a_commit_of_offsets() -> None:
+def test_list_groups_succeeds_during_a_concurrent_offset_commit() -> None:
     async def run() -> None:
         async with (
             a_node(offsets_topic_num_partitions="1") as node,
@@ -159,22 +159,22 @@ def test_a_list_of_groups_may_wait_for_a_commit_of_offsets() -> None:
     asyncio.run(run())
 
 
-def test_an_expression_may_list_as_many_topics_as_fit_into_a_string() -> None:
+def test_a_regex_may_list_as_many_topics_as_fit_in_a_string() -> None:
     names = [f"{number * 7_919:x}.vitals" for number in range(2_300)]
     assert compile_expression("|".join(names)).fullmatch(names[-1])
 
 
-def test_an_expression_with_thousands_of_classes_is_refused_before_it_is_compiled() -> None:
+def test_a_regex_with_thousands_of_character_classes_is_rejected_before_compilation() -> None:
     with pytest.raises(ValueError, match="more than 1000 character classes"):
         compile_expression("(?i)" + r"\W" * 16_000)
 
 
-def test_an_expression_with_many_long_repetitions_is_refused_before_it_is_compiled() -> None:
+def test_a_regex_with_many_long_repetitions_is_rejected_before_compilation() -> None:
     with pytest.raises(ValueError, match="more than 10000 counted repetitions"):
         compile_expression("a{0,1000}b{1000,}c{1000}" * 4)
 
 
-def test_the_code_of_a_character_is_no_repetition() -> None:
+def test_a_hex_escape_is_not_mistaken_for_a_repetition() -> None:
     assert compile_expression(r"\x{1000}" * 11).fullmatch("\u1000" * 11)
 
 
@@ -186,7 +186,7 @@ def _commit(partitions: int, metadata_bytes: int) -> OffsetCommitRequest:
     return OffsetCommitRequest(group_id="g", topics=[OffsetCommitRequestTopic(name="t", partitions=offsets)])
 
 
-def test_a_permitted_client_may_send_the_longest_metadata_for_each_partition_and_no_more() -> None:
+def test_an_authorized_client_may_send_up_to_the_maximum_metadata_per_partition() -> None:
     async def story(members: Members) -> None:
         topic = CreatableTopic(name="t", num_partitions=300, replication_factor=1)
         await (await connect(members, "admin")).request(CreateTopicsRequest(topics=[topic]))

@@ -1,4 +1,5 @@
-"""Clients with odd certificates of a trusted authority are served, with the principal that Java gives."""
+"""Tests that clients with unusual certificates from a trusted CA are served, with the same principal as in
+Java."""
 
 import asyncio
 import json
@@ -82,7 +83,7 @@ def _principals(clients: Sequence[Holder], directory: Path) -> list[str]:
     return [json.loads(line)["principal"] for line in (directory / "audit.log").read_bytes().splitlines()]
 
 
-def test_certificates_that_break_the_rules_of_their_encoding_are_served(tmp_path: Path) -> None:
+def test_certificates_that_violate_their_encoding_rules_are_accepted(tmp_path: Path) -> None:
     clients = [
         Holder(common_name(b"lab_feed", PRINTABLE), AUTHORITY),
         Holder(common_name(b"Jos\xe9", T61), AUTHORITY),
@@ -95,13 +96,13 @@ def test_certificates_that_break_the_rules_of_their_encoding_are_served(tmp_path
     ("string_type", "encoding"),
     [(UTF8, "utf-8"), (PRINTABLE, "latin-1"), (T61, "latin-1"), (IA5, "latin-1"), (BMP, "utf-16-be")],
 )
-def test_each_type_of_string_is_read_in_its_own_encoding(string_type: int, encoding: str) -> None:
+def test_each_string_type_is_decoded_with_its_own_encoding(string_type: int, encoding: str) -> None:
     assert subject_of(Holder(common_name("José".encode(encoding), string_type)).der) == "CN=José"
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("count", [20, pytest.param(300, marks=pytest.mark.slow)])
-def test_generated_certificates_are_served_as_their_subjects(count: int, tmp_path: Path) -> None:
+def test_generated_certificates_authenticate_as_their_subjects(count: int, tmp_path: Path) -> None:
     clients = _generated(count)
     assert _principals(clients, tmp_path) == [shortened(f"User:{subject_of(each.der)}") for each in clients]
 
@@ -114,7 +115,7 @@ def _subjects_in_java(holders: Sequence[Holder]) -> list[str]:
 
 
 @pytest.mark.needs("kafka")
-def test_generated_certificates_have_the_subjects_that_java_reads() -> None:
+def test_generated_certificate_subjects_match_java() -> None:
     """Java 17.0.15 reads all text as UTF-8, so it can't judge the other encodings. Java 17.0.19 can."""
     is_old = _subjects_in_java([Holder(common_name(b"Jos\xe9", T61))]) == ["CN=Jos\ufffd"]
     holders = _generated(500, (UTF8, NUMERIC, UNIVERSAL) if is_old else STRING_TYPES)

@@ -1,4 +1,4 @@
-"""Connections never take the file descriptors that the logs need."""
+"""Tests that connections never use up the file descriptors that the logs need."""
 
 import resource
 import socket
@@ -44,7 +44,7 @@ def _running(node: OttlaNode) -> Iterator[None]:
 
 
 @pytest.mark.integration
-def test_idle_connections_without_a_login_stop_neither_logs_nor_other_clients(tmp_path: Path) -> None:
+def test_idle_unauthenticated_connections_do_not_starve_logs_or_other_clients(tmp_path: Path) -> None:
     ports = choose_ports()
     overrides = [f"{name}={value}" for name, value in listener_settings(ports, tmp_path).items()]
     node = _LimitedNode(tmp_path, port=ports[BROKER], overrides=overrides)
@@ -63,7 +63,7 @@ def test_idle_connections_without_a_login_stop_neither_logs_nor_other_clients(tm
     assert "Too many open files" not in node.output.read_text()
 
 
-def test_clients_that_have_logged_in_leave_sockets_for_the_controller() -> None:
+def test_authenticated_clients_leave_sockets_free_for_the_controller() -> None:
     limit = SocketLimit(16, Clock())
     clients = [limit.add(object(), lambda: False, is_for_controller=False) for _ in range(20)]
     nodes = [limit.add(object(), lambda: False, is_for_controller=True) for _ in range(20)]

@@ -1,4 +1,4 @@
-"""A quota delays only the client that has used it up, and keeps nothing of connections that have ended."""
+"""Tests that a quota delays only the client that exceeded it, and retains no state for closed connections."""
 
 import asyncio
 from functools import partial
@@ -44,7 +44,7 @@ def _is_of_throttler(action: object) -> bool:
     return isinstance(action, partial) and action.func.__qualname__.startswith("Throttler.")
 
 
-def test_a_login_does_not_wait_for_the_quota_of_anonymous_clients() -> None:
+def test_a_login_is_not_delayed_by_the_anonymous_client_quota() -> None:
     async def story(members: Members) -> None:
         await _limit(members, "ANONYMOUS", "request_percentage")
         _use_up_request_time(pipeline_of(members.brokers[0]).services.throttler, "ANONYMOUS")
@@ -67,7 +67,7 @@ def test_a_login_does_not_wait_for_the_quota_of_anonymous_clients() -> None:
     ],
     ids=lambda sent: type(sent).__name__,
 )
-def test_elections_and_changes_of_the_isr_do_not_wait_for_a_quota(sent: Message) -> None:
+def test_elections_and_isr_changes_are_not_throttled(sent: Message) -> None:
     async def story(members: Members) -> None:
         await _limit(members, "ANONYMOUS", "request_percentage")
         peer = Channel(members.controllers[0].host, CONTROLLER_PORT, "peer")
@@ -82,7 +82,7 @@ def test_elections_and_changes_of_the_isr_do_not_wait_for_a_quota(sent: Message)
     run_secured(story)
 
 
-def test_a_throttled_connection_is_freed_when_its_client_leaves() -> None:
+def test_a_throttled_connection_is_freed_when_its_client_disconnects() -> None:
     async def story(members: Members) -> None:
         await _limit(members, "eve", "producer_byte_rate")
         eve = await connect(members, "eve")

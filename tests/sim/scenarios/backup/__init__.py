@@ -1,1 +1,1 @@
-"""Simulation of a backup that follows a failing cluster, and of the restore of each of its points."""
+"""Simulates backing up a failing cluster and restoring each restore point."""

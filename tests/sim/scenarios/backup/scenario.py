@@ -1,4 +1,4 @@
-"""A chain on a failing cluster, with a backup. Each restore point then becomes a new cluster."""
+"""Runs a chain on a failing cluster with a backup, then restores each restore point into a new cluster."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""A standby that is killed at random times, and the comparison of its promotion with a fresh restore."""
+"""A standby that is killed at random times, and a check that promoting it matches a fresh restore."""
 
 import asyncio
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""The topics of a chain, and the check of their records.
+"""The topics in a chain, and a check of their records.
 
 Each topic is one level. The keys are 0, 1, 2 and so on, and key n is in partition n modulo `PARTITIONS`.
 """

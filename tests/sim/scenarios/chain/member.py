@@ -1,4 +1,4 @@
-"""A member of the group that copies each record of a chain to the next level."""
+"""A group member that copies each record in a chain to the next level."""
 
 import asyncio
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""A chain on a single node and on a cluster, each with all its faults."""
+"""Runs a chain on a single node and on a cluster, each with its full set of faults."""
 
 from typing import Any, Final
 

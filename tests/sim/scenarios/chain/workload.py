@@ -1,4 +1,5 @@
-"""The clients of a chain: a producer of keys, the group that copies them, and a consumer of all levels."""
+"""The clients in a chain: a key producer, the group that copies the keys, and a consumer that reads every
+level."""
 
 import asyncio
 from collections.abc import Callable

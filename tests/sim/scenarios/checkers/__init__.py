@@ -1,1 +1,1 @@
-"""The checkers that only the scenarios use."""
+"""Checkers used only by the scenarios."""

@@ -1,7 +1,7 @@
 """Checks that transactions are atomic, and that consumers read their records exactly once.
 
-The producers with one transactional id write the numbers 0, 1, 2 … and commit the next number as an offset in
-the same transaction. The next producer continues from that offset. So a missing or repeated number shows that
+Producers that share a transactional id write the numbers 0, 1, 2 … and commit the next number as an offset in
+the same transaction. Each new producer resumes from that offset, so a missing or repeated number shows that
 records and offsets were not committed together.
 """
 

@@ -1,4 +1,4 @@
-"""Limits for the memory, requests and files of a node."""
+"""Limits on a node's memory, requests and files."""
 
 from collections.abc import Iterator
 from typing import Final, NamedTuple

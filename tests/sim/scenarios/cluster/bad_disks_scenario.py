@@ -1,4 +1,4 @@
-"""Simulation of a cluster whose disks also hang or fill, beside all other faults."""
+"""Simulates a cluster whose disks hang or fill up, in addition to all other faults."""
 
 from ottla.sim.cluster.plan import Fault, Kind, draw_disk_faults
 from tests.sim.scenarios.cluster.scenario import ClusterRun

@@ -1,4 +1,4 @@
-"""Compares the replicas of a compacted partition. The replicas remove old records at different times."""
+"""Compares the replicas of a compacted partition, which remove old records at different times."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""The dead-letter queue of the simulated share group."""
+"""The simulated share group's dead-letter queue."""
 
 from typing import Any, Final
 

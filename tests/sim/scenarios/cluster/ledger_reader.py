@@ -1,4 +1,4 @@
-"""`read_committed` consumers of the transactional topic."""
+"""`read_committed` consumers that read the transactional topic."""
 
 from typing import Any
 

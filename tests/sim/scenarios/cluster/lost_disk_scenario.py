@@ -1,4 +1,4 @@
-"""Simulation of a cluster in which the last replica in sync loses its disk, or its unflushed data."""
+"""Simulates a cluster in which the last in-sync replica loses its disk or its unflushed data."""
 
 from collections.abc import Iterator
 from operator import attrgetter

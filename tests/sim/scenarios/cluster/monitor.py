@@ -1,4 +1,4 @@
-"""Runs all checks of a simulated cluster regularly."""
+"""Periodically runs all checks on a simulated cluster."""
 
 import asyncio
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""A client that checks the committed offsets of the consumer group."""
+"""A client that checks the consumer group's committed offsets."""
 
 import asyncio
 from random import Random

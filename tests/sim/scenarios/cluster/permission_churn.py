@@ -1,4 +1,4 @@
-"""A client that grants and revokes the permission of the limited users."""
+"""A client that grants and revokes the limited users' permission."""
 
 import asyncio
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Draws a simulation as SVG: a lane for each node with its faults and roles, and acknowledged records."""
+"""Draws a simulation as SVG, showing acknowledged records and one lane per node with its faults and roles."""
 
 from collections.abc import Iterator
 from html import escape

@@ -1,4 +1,4 @@
-"""Checks log matching, election safety and leader completeness of partitions."""
+"""Checks log matching, election safety and leader completeness for each partition."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Simulation of a cluster: first with planned faults, then without faults until all nodes agree."""
+"""Simulates a cluster, first with planned faults and then without faults until all nodes converge."""
 
 import asyncio
 from collections import Counter

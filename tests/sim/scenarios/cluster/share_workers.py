@@ -1,4 +1,4 @@
-"""Workers of a share group that crash, freeze and are replaced."""
+"""Share group workers that crash, freeze and are replaced."""
 
 import asyncio
 from collections import Counter

@@ -1,4 +1,4 @@
-"""A client that creates and deletes topics, and checks that all nodes know the result."""
+"""A client that creates and deletes topics, and checks that all nodes see the result."""
 
 import asyncio
 from random import Random

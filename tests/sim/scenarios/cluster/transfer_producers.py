@@ -1,4 +1,4 @@
-"""Producers that share one transactional id. The newest one fences the others, and continues their work."""
+"""Producers that share one transactional id. The newest fences the others and takes over their work."""
 
 import asyncio
 from collections.abc import Callable

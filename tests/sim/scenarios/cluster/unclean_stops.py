@@ -1,4 +1,4 @@
-"""Allows only the unclean shutdowns after which no acknowledged record may be lost (KIP-966)."""
+"""Allows only those unclean shutdowns that must not lose any acknowledged record (KIP-966)."""
 
 import asyncio
 from typing import Final

@@ -1,4 +1,4 @@
-"""Simulation of three Connect workers, under all faults of a cluster and of their processes."""
+"""Simulates three Connect workers under all cluster faults and worker process faults."""
 
 import asyncio
 from collections.abc import Callable, Coroutine

@@ -1,1 +1,1 @@
-"""Random programs over the public API of the client, which are interrupted at each `await`."""
+"""Random programs that exercise the client's public API and are interrupted at each `await`."""

@@ -1,4 +1,4 @@
-"""Interrupts a program once, with a cancellation or with an exception of the application's code."""
+"""Interrupts a program once, with either a cancellation or an exception from application code."""
 
 import asyncio
 import types

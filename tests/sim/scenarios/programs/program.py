@@ -1,4 +1,4 @@
-"""The base of all programs: a topic, random steps, and a reader that shows what was written."""
+"""The base for all programs: a topic, random steps, and a reader that shows what was written."""
 
 import asyncio
 from abc import ABC, abstractmethod

@@ -1,1 +1,1 @@
-"""Simulation of disaster recovery: a tiered cluster with a backup, a mirror and standbys is lost twice."""
+"""Simulates disaster recovery: a tiered cluster with a backup, a mirror and standbys is lost twice."""

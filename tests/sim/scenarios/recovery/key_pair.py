@@ -1,4 +1,4 @@
-"""An encrypted tier without RSA, which would need files, and milliseconds for each segment."""
+"""An encrypted tier that avoids RSA, which would need files and take milliseconds per segment."""
 
 from contextlib import AbstractContextManager
 from types import SimpleNamespace

@@ -1,4 +1,5 @@
-"""Deleted objects, a second backup and a missing key pair, each on a copy of a healthy backup and mirror."""
+"""Applies mishaps to copies of a healthy backup and mirror: deleted objects, a second backup and a missing
+key pair."""
 
 import asyncio
 from collections import defaultdict

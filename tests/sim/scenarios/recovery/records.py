@@ -1,4 +1,4 @@
-"""The topics of a site, and the comparison of a restored cluster with the records that the site had."""
+"""A site's topics, and a check that a restored cluster matches the site's original records."""
 
 import asyncio
 from random import Random

@@ -1,4 +1,5 @@
-"""Loses a site, promotes its standbys, hands the stores over, and does it all again from the new site."""
+"""Loses a site, promotes its standbys and hands over the stores, then repeats the process from the new
+site."""
 
 import asyncio
 from collections import Counter

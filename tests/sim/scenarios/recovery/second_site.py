@@ -1,4 +1,4 @@
-"""The backup, the mirror and the standbys of one cluster, with their faults."""
+"""One cluster's backup, mirror and standbys, and their faults."""
 
 import asyncio
 from collections.abc import AsyncIterator

@@ -1,4 +1,4 @@
-"""One cluster of the simulation, in a world of its own, and the ways in which it comes into being."""
+"""A simulated cluster in its own world, and the ways to create one."""
 
 import asyncio
 from collections.abc import Coroutine

@@ -1,1 +1,1 @@
-"""Every kind of reader, against a dependency that fails in part."""
+"""Simulates every kind of reader against a partially failing dependency."""

@@ -1,4 +1,4 @@
-"""Checks that a reader follows the policy for failures, from what its user could observe."""
+"""Checks that a reader follows the failure policy, using only what its user could observe."""
 
 from collections import Counter
 from collections.abc import Iterable

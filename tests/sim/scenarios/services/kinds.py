@@ -1,4 +1,4 @@
-"""The kinds of reader, and what each of them promises."""
+"""The kinds of reader and the guarantees that each one makes."""
 
 from collections.abc import Callable
 from typing import Final, NamedTuple

@@ -1,4 +1,4 @@
-"""Simulation of one reader that meets keys that keep failing, and weeks without records."""
+"""Simulates a reader that encounters persistently failing keys and weeks without records."""
 
 import asyncio
 from typing import Final

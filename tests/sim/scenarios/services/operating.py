@@ -1,4 +1,4 @@
-"""The operator of a simulated reader, who uses the same functions as the commands and the console."""
+"""A simulated reader's operator, who uses the same functions as the CLI commands and the console."""
 
 import asyncio
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Simulation of two services in a row, with default settings, while topics and a group grow."""
+"""Simulates a two-service pipeline with default settings while topics and a group grow."""
 
 import asyncio
 from collections import Counter

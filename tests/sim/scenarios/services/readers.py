@@ -1,4 +1,5 @@
-"""One process of each kind of reader, written as the documentation shows it, mostly with default settings."""
+"""One process for each kind of reader, written as shown in the documentation and mostly with default
+settings."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence

@@ -1,4 +1,4 @@
-"""The topics and records of the simulation. A record's number decides its partition, offset and key."""
+"""The simulation's topics and records. A record's number determines its partition, offset and key."""
 
 from typing import Final
 

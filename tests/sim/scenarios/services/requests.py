@@ -1,4 +1,4 @@
-"""Simulation of an operator who sends each request at any moment, to a reader that may wait or crash."""
+"""Simulates an operator who sends each request at an arbitrary moment to a reader that may block or crash."""
 
 import asyncio
 from contextlib import suppress

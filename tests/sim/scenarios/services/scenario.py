@@ -1,4 +1,4 @@
-"""Simulation of one reader, its dependency and its operator, in several episodes of failures."""
+"""Simulates one reader, its dependency and its operator through several failure episodes."""
 
 import asyncio
 from collections import Counter

@@ -1,4 +1,4 @@
-"""One task of each kind of sink, and the receiver of the HL7 sink."""
+"""One task for each kind of sink, and a receiver for the HL7 sink."""
 
 import asyncio
 from collections.abc import Sequence

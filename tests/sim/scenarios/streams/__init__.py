@@ -1,1 +1,1 @@
-"""The worlds with a Streams application."""
+"""Simulated worlds that run a Streams application."""

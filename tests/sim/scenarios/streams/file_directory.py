@@ -1,4 +1,4 @@
-"""A state directory with real LMDB files, which the simulator damages."""
+"""A state directory with real LMDB files, which the simulator corrupts."""
 
 import errno
 import os

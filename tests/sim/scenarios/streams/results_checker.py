@@ -1,4 +1,4 @@
-"""Checks the results of an application whose topics lose records on purpose."""
+"""Checks the results of an application whose topics deliberately lose records."""
 
 from collections.abc import Iterable
 

@@ -1,4 +1,4 @@
-"""Simulation of an application that counts records, under all faults of a cluster and of its processes."""
+"""Simulates an application that counts records, under all cluster faults and application process faults."""
 
 import asyncio
 from collections import Counter

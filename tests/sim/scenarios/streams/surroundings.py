@@ -1,4 +1,5 @@
-"""Simulation of an application whose topics are destroyed, and whose state is copied, damaged or full."""
+"""Simulates an application whose topics are destroyed, and whose state is copied, corrupted or runs out of
+space."""
 
 import asyncio
 import sys

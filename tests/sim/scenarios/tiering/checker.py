@@ -1,4 +1,4 @@
-"""Compares the objects in the store with the logs. It does not use the brokers' lists of copies."""
+"""Compares the objects in the store with the logs, without relying on the brokers' remote log metadata."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""Clients that matter only for tiered topics."""
+"""Clients that are relevant only to tiered topics."""
 
 import asyncio
 from collections.abc import Sequence

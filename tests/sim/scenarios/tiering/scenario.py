@@ -1,4 +1,4 @@
-"""The cluster simulations with tiered topics, whose segments leave the disks within seconds."""
+"""Cluster simulations with tiered topics, whose segments are removed from local disk within seconds."""
 
 import asyncio
 from collections.abc import Mapping, Sequence

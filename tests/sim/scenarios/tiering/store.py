@@ -1,4 +1,4 @@
-"""An object store in memory, with delays, failures and outages."""
+"""An in-memory object store with delays, failures and outages."""
 
 import asyncio
 from collections.abc import Sequence

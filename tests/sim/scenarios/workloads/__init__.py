@@ -1,1 +1,1 @@
-"""Clients of the single-node simulation. Each runs until its `stopping` is set."""
+"""Clients for the single-node simulation. Each runs until its `stopping` is set."""

@@ -1,4 +1,4 @@
-"""Checks of fetched records, which all consumers share."""
+"""Checks on fetched records, shared by all consumers."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""A `read_committed` consumer, which must not get records of open or aborted transactions."""
+"""A `read_committed` consumer, which must never receive records from open or aborted transactions."""
 
 import asyncio
 from random import Random

@@ -1,4 +1,4 @@
-"""The states of a login."""
+"""Tests for the SASL authentication state machine."""
 
 import pytest
 
@@ -43,17 +43,17 @@ def test_a_session_opens_when_the_client_has_proved_its_identity() -> None:
     assert login.is_open
 
 
-def test_a_login_without_a_limit_is_not_repeated() -> None:
+def test_a_session_without_a_time_limit_cannot_reauthenticate() -> None:
     login = new_login()
     log_in(login)
     assert not login.may_start(mono_ms=10**9)
 
 
-def test_connections_max_reauth_ms_limits_a_session() -> None:
+def test_connections_max_reauth_ms_limits_the_session_lifetime() -> None:
     assert log_in(new_login(session_max_ms=7_000)) == 7_000
 
 
-def test_a_session_ends_with_its_credentials() -> None:
+def test_a_session_ends_when_its_credentials_expire() -> None:
     assert log_in(new_login(), "EXPIRING") == 4_000
     assert log_in(new_login(session_max_ms=3_000), "EXPIRING") == 3_000
 
@@ -67,7 +67,7 @@ def test_an_expired_session_is_closed_until_the_next_login() -> None:
     assert login.is_open
 
 
-def test_a_login_is_repeated_at_most_once_per_second() -> None:
+def test_reauthentication_is_limited_to_once_per_second() -> None:
     login = new_login(session_max_ms=7_000)
     log_in(login)
     log_in(login, mono_ms=5_000)
@@ -75,7 +75,7 @@ def test_a_login_is_repeated_at_most_once_per_second() -> None:
     assert login.may_start(mono_ms=6_000)
 
 
-def test_another_user_can_not_take_over_a_session() -> None:
+def test_another_user_cannot_take_over_a_session() -> None:
     login = new_login(session_max_ms=7_000)
     log_in(login)
     with pytest.raises(AuthenticationError) as raised:
@@ -84,7 +84,7 @@ def test_another_user_can_not_take_over_a_session() -> None:
     assert not login.is_open
 
 
-def test_a_repeated_login_uses_the_same_mechanism() -> None:
+def test_reauthentication_must_use_the_same_mechanism() -> None:
     login = new_login(session_max_ms=7_000)
     log_in(login)
     with pytest.raises(AuthenticationError) as raised:

@@ -1,4 +1,4 @@
-"""The messages of GSSAPI after the ticket (RFC 4752 §3.2)."""
+"""Tests for the GSSAPI messages that follow the ticket (RFC 4752 §3.2)."""
 
 import pytest
 
@@ -39,7 +39,7 @@ def test_a_client_with_a_ticket_logs_in() -> None:
 
 
 @pytest.mark.parametrize("message", [b"\x01\0\0\0", b"signed:\x04\0\0\0", b"signed:", b""])
-def test_an_unsigned_or_other_choice_is_refused(message: bytes) -> None:
+def test_an_unsigned_or_unsupported_security_layer_choice_is_rejected(message: bytes) -> None:
     server = server_with_ticket()
     with pytest.raises(AuthenticationError):
         server.respond(message)

@@ -1,4 +1,4 @@
-"""The server side of PLAIN."""
+"""Tests for the server side of SASL/PLAIN."""
 
 import pytest
 
@@ -28,7 +28,7 @@ def test_a_user_logs_in_with_the_right_password() -> None:
         ),
     ],
 )
-def test_other_messages_are_refused_with_the_text_of_kafka(message: bytes, reason: str) -> None:
+def test_invalid_messages_are_rejected_with_the_same_error_text_as_kafka(message: bytes, reason: str) -> None:
     server = PlainServer({"ana": "secret"})
     with pytest.raises(AuthenticationError) as raised:
         server.respond(message)
@@ -36,6 +36,6 @@ def test_other_messages_are_refused_with_the_text_of_kafka(message: bytes, reaso
     assert server.identity is None
 
 
-def test_users_are_options_of_the_login_module() -> None:
+def test_users_are_read_from_the_login_module_options() -> None:
     module = parse_jaas('PlainLoginModule required username="node" user_node="a" user_ana="b";')
     assert users_of(module) == {"node": "a", "ana": "b"}

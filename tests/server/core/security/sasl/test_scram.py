@@ -1,4 +1,4 @@
-"""Both sides of SCRAM."""
+"""Tests for the client and server sides of SCRAM."""
 
 import re
 from base64 import b64encode
@@ -54,7 +54,7 @@ def test_a_client_and_a_node_prove_that_they_know_the_password(algorithm: str) -
     assert server.identity == Identity(NAME)
 
 
-def test_a_wrong_password_is_refused_without_a_reason() -> None:
+def test_a_wrong_password_is_rejected_without_revealing_why() -> None:
     server = new_server()
     with pytest.raises(AuthenticationError, match=r"^$"):
         log_in(server, Scram("SCRAM-SHA-256", NAME, "wrong", "nonce"))
@@ -68,13 +68,13 @@ def test_an_unknown_user_gets_the_same_challenge_each_time() -> None:
     assert len(challenges) == 1
 
 
-def test_an_unknown_user_gets_a_salt_like_those_of_all_tools() -> None:
+def test_the_salt_for_an_unknown_user_looks_like_a_real_salt() -> None:
     created = salted_credential("SCRAM-SHA-256", "secret", bytes(range(100, 132)), 4_096).salt
     assert re.fullmatch(rb"[0-9a-z]{24,26}", created)
     assert re.fullmatch(rb"[0-9a-z]{24,26}", users().find("eve", False).credential.salt)
 
 
-def test_an_empty_password_is_refused() -> None:
+def test_an_empty_password_is_rejected() -> None:
     with pytest.raises(ApiError, match="Password must not be empty"):
         salted_credential("SCRAM-SHA-256", "", bytes(32), 4_096)
 
@@ -83,23 +83,23 @@ def test_an_unknown_user_gets_the_same_challenge_from_all_nodes() -> None:
     assert users().find("eve", False) == users().find("eve", False)
 
 
-def test_the_credential_of_a_token_is_computed_once() -> None:
+def test_a_token_credential_is_computed_only_once() -> None:
     shared = users()
     assert shared.find("id", True).credential is shared.find("id", True).credential
 
 
-def test_an_unknown_user_is_refused_like_a_wrong_password() -> None:
+def test_an_unknown_user_fails_the_same_way_as_a_wrong_password() -> None:
     with pytest.raises(AuthenticationError, match=r"^$"):
         log_in(new_server(), Scram("SCRAM-SHA-256", "eve", "secret", "nonce"))
 
 
 @pytest.mark.parametrize("message", [b"", b"n,,n=ana", b"p=tls-unique,,n=ana,r=x", b"n,,n=a,b,r=x", b"\xff"])
-def test_an_invalid_first_message_is_refused(message: bytes) -> None:
+def test_an_invalid_first_message_is_rejected(message: bytes) -> None:
     with pytest.raises(AuthenticationError):
         new_server().respond(message)
 
 
-def test_the_proof_of_another_login_is_refused() -> None:
+def test_a_proof_replayed_from_another_login_is_rejected() -> None:
     client, server = Scram("SCRAM-SHA-256", NAME, "secret", "nonce"), new_server()
     proof = client.respond(server.respond(client.first()))
     assert proof is not None
@@ -109,30 +109,30 @@ def test_the_proof_of_another_login_is_refused() -> None:
         repeated.respond(proof)
 
 
-def test_a_client_may_not_act_for_another_user() -> None:
+def test_a_client_cannot_impersonate_another_user() -> None:
     with pytest.raises(AuthenticationError, match="authorization id that is different from username"):
         new_server().respond(b"n,a=ben,n=ana,r=nonce")
 
 
-def test_the_owner_of_a_delegation_token_logs_in_until_it_expires() -> None:
+def test_a_delegation_token_authenticates_its_owner_until_it_expires() -> None:
     server, password = new_server(), b64encode(SECRET.hmac_of("id")).decode()
     log_in(server, Scram("SCRAM-SHA-256", "id", password, "nonce", is_by_token=True))
     assert server.identity == Identity("ana", expires_ms=5_000, is_by_token=True)
 
 
 @pytest.mark.parametrize("token_id", ["id", "unknown"])
-def test_a_wrong_token_is_refused(token_id: str) -> None:
+def test_an_invalid_token_is_rejected(token_id: str) -> None:
     with pytest.raises(AuthenticationError, match=r"^$"):
         log_in(new_server(), Scram("SCRAM-SHA-256", token_id, "wrong", "nonce", is_by_token=True))
 
 
-def test_a_token_is_not_a_user() -> None:
+def test_a_token_cannot_be_used_as_a_user_name() -> None:
     password = b64encode(SECRET.hmac_of("id")).decode()
     with pytest.raises(AuthenticationError, match=r"^$"):
         log_in(new_server(), Scram("SCRAM-SHA-256", "id", password, "nonce"))
 
 
-def test_the_repeated_nonce_of_an_old_librdkafka_is_refused_with_the_remedy() -> None:
+def test_a_repeated_nonce_from_old_librdkafka_is_rejected_with_an_upgrade_hint() -> None:
     server = new_server()
     server.respond(b"n,,n=ana,r=nonce")
     with pytest.raises(AuthenticationError) as refusal:
