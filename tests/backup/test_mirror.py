@@ -271,7 +271,9 @@ async def test_a_run_without_the_mirror_still_reports_history_missing_from_its_s
 
 
 @with_history
-async def test_late_mirrored_segments_of_any_epoch_count_even_if_the_newest_is_lost(site: TieredSite) -> None:
+async def test_only_the_lost_segment_is_reported_when_several_epochs_are_mirrored_late(
+    site: TieredSite,
+) -> None:
     await site.back_up(mirror=None)
     site.lose_disk()
     site.machine.object_store = site.tier = SimStore()

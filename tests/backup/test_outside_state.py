@@ -125,7 +125,7 @@ async def test_a_producer_that_kept_running_writes_nothing_after_its_lost_record
 
 
 @on_site()
-async def test_a_surviving_transactional_producer_fails_and_resumes_exactly_once_after_a_restart(
+async def test_a_transactional_producer_fails_after_a_restore_and_restarts_without_duplicates(
     site: Site,
 ) -> None:
     async def copy_next(producer: Producer) -> None:

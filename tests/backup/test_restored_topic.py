@@ -100,7 +100,7 @@ async def test_a_restore_warns_if_its_records_will_expire(site: Site) -> None:
 
 
 @on_site()
-async def test_an_active_group_fails_the_restore_before_the_topic_is_created(site: Site) -> None:
+async def test_a_restore_fails_before_creating_the_topic_if_a_group_is_still_active(site: Site) -> None:
     await site.write("a")
     await site.admin.alter_group_offsets("ward", {VITALS: 1})
     await site.back_up()

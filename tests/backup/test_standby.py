@@ -244,7 +244,7 @@ async def test_a_standby_catches_up_on_missed_restore_points(site: Site) -> None
 
 
 @on_site()
-async def test_a_mistake_during_a_long_backup_outage_is_undone_from_the_last_earlier_point(
+async def test_the_last_point_before_a_long_backup_outage_can_undo_a_mistake_made_during_it(
     site: Site,
 ) -> None:
     standby = await follow_after(site, lambda: site.write("a"), lambda: site.write("b"))

@@ -41,6 +41,6 @@ def test_only_problems_in_the_reported_pass_cause_warnings(
     assert [str(warning.message) for warning in warned] == flaws
 
 
-def test_only_compiler_threads_count_toward_compile_time(jvm: int) -> None:
+def test_only_compiler_threads_count_towards_compile_time(jvm: int) -> None:
     assert compiling_s(jvm) > 0
     assert compiling_s(os.getpid()) == 0

@@ -117,7 +117,7 @@ def test_a_missing_topic_is_not_created(ottla: Ottla) -> None:
 
 
 @pytest.mark.parametrize("options", ["", "--registry mock://another"])
-def test_writing_plain_data_after_a_record_with_a_schema_requires_no_schema_flag(
+def test_writing_plain_data_after_a_record_with_a_schema_requires_an_explicit_flag(
     ottla: Ottla, kafka: Kafka, options: str
 ) -> None:
     topic = kafka.topic()

@@ -1,4 +1,4 @@
-"""Tests that `ottla start` keeps its controller with custom listeners and never leaves it unauthenticated."""
+"""Tests that `ottla start` with custom listeners keeps its controller and never exposes it unsecured."""
 
 import shlex
 from pathlib import Path

@@ -23,7 +23,7 @@ ONLY_LINUX = re.compile(
 )
 
 
-def test_a_node_a_client_and_streams_run_without_linux_specific_apis_or_paths(tmp_path: Path) -> None:
+def test_nodes_clients_and_streams_run_without_linux_specific_apis_or_paths(tmp_path: Path) -> None:
     variables = {"PYTHONPATH": f"{LIKE_MACOS}:{ROOT / 'src'}", "OTTLA_CONTAINER": uuid4().hex[:8]}
 
     def python(*arguments: str | Path) -> str:

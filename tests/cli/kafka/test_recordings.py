@@ -1,4 +1,4 @@
-"""Spot checks that the recordings match the current Apache Kafka, kept few because each starts a JVM."""
+"""Checks only a few recordings against the current Apache Kafka, because each check starts a JVM."""
 
 import subprocess
 import sys

@@ -109,7 +109,7 @@ with Producer(bootstrap_servers=servers, transactional_id=topic) as producer:
 """
 
 
-def test_a_transaction_is_finished_when_keyboard_interrupt_leaves_its_block(
+def test_ctrl_c_in_a_transaction_block_never_leaves_the_transaction_open(
     ottla_servers: str, topic: str
 ) -> None:
     states = output_of(INTERRUPTS, ottla_servers, topic).split()

@@ -75,7 +75,9 @@ def test_mixing_settings_from_both_protocols_is_rejected() -> None:
         a_member("localhost:9092", "beds", group_remote_assignor="range", session_timeout_ms=10_000)
 
 
-def test_a_consumer_falls_back_to_the_classic_protocol_on_older_brokers(topic: str) -> None:
+def test_a_consumer_falls_back_to_the_classic_protocol_if_brokers_do_not_offer_the_new_one(
+    topic: str,
+) -> None:
     async def work() -> None:
         assert await joined_type(node.bootstrap, topic) is GroupType.CLASSIC
 

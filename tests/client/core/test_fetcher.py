@@ -216,7 +216,7 @@ def test_a_fetch_can_start_within_a_batch() -> None:
     assert [record.value for record in fetched.next_records()] == [b"b", b"c"]
 
 
-def test_a_reassigned_partition_starts_a_new_session() -> None:
+def test_assigning_a_partition_again_starts_a_new_fetch_session() -> None:
     """In the old session, the node would not send the end of the partition until it changes."""
     fetcher = AFetcher().reading(t0=9)
     fetcher.respond(fetcher.fetch(), session_id=7)

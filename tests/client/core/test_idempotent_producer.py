@@ -76,7 +76,7 @@ def test_an_unknown_producer_error_bumps_the_epoch(code: ErrorCode) -> None:
 
 
 def test_a_failed_batch_bumps_the_epoch_so_that_brokers_reject_it_if_it_arrives_late() -> None:
-    """They do if the newer records have a higher epoch."""
+    """Brokers reject the late batch once they have seen newer records with a higher epoch."""
     producer = identified(retries=1)
     producer.append()
     assert producer.disconnect(producer.sent()) == []

@@ -224,7 +224,9 @@ def test_process_accepts_handled_records_and_rejects_dead_letters(share_servers:
     run(work)
 
 
-def test_blocking_process_releases_the_failed_record_when_it_raises(ottla_servers: str, topic: str) -> None:
+def test_the_blocking_process_method_releases_the_failed_record_when_it_raises(
+    ottla_servers: str, topic: str
+) -> None:
     def handle(record: ConsumerRecord[Any, int]) -> None:
         if not record.value:
             raise ZeroDivisionError

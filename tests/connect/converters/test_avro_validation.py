@@ -128,7 +128,7 @@ def test_a_struct_default_may_rely_on_its_field_defaults() -> None:
     assert round_trip(struct(place=inner), {}) == {"place": {"bed": 7}}
 
 
-def test_a_missing_field_can_use_the_latest_version_default_while_another_uses_its_own() -> None:
+def test_one_field_can_use_its_own_default_while_another_uses_the_registered_default() -> None:
     url = f"mock://{uuid4()}"
     round_trip(struct(bed=SEVEN, ward=Schema(Type.STRING, default="north")), {}, url=url)
 

@@ -62,7 +62,7 @@ def test_late_fencing_by_a_former_leader_does_not_let_later_tasks_start() -> Non
     assert not state_of(CONNECTOR, *TASKS, *TASKS, fencing).is_fenced("lab-1")
 
 
-def test_a_fencing_record_from_a_java_worker_is_honored() -> None:
+def test_a_fencing_record_from_a_java_worker_is_honoured() -> None:
     assert state_of(CONNECTOR, *TASKS, (b"tasks-fencing-lab-1", b'{"task-count":2}')).is_fenced("lab-1")
 
 

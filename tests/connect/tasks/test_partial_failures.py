@@ -71,7 +71,9 @@ async def skip(task: Runner) -> None:
 
 
 @in_loop
-async def test_a_rate_limit_repeats_each_record_at_most_once(kafka: Kafka, kafka_topic: str) -> None:
+async def test_each_record_is_repeated_at_most_once_under_a_rate_limit(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     calls = Counter[str]()
 
     class Limited(Sink):
@@ -285,7 +287,7 @@ async def test_a_waiting_replay_blocks_no_other_record_and_can_be_skipped(
 
 @pytest.mark.parametrize("status", [302, 403, 415, 422, 429, 502])
 @in_loop
-async def test_no_http_status_for_a_single_record_fails_a_sink_with_dead_letters(
+async def test_a_sink_with_dead_letters_survives_any_http_status_for_a_single_record(
     kafka: Kafka, kafka_topic: str, status: int
 ) -> None:
     kafka.produce(kafka_topic, b"bad", key=b"a")

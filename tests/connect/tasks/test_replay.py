@@ -142,7 +142,7 @@ async def test_a_value_that_is_only_described_in_its_dead_letter_is_not_replayed
 
 @pytest.mark.parametrize(("timeout_ms", "attempts"), [("0", 1), ("1", 2), ("-1", 4)])
 @in_loop
-async def test_a_record_is_retried_until_the_timeout_excluding_outages(
+async def test_a_record_is_retried_until_a_timeout_that_excludes_outages(
     kafka: Kafka, kafka_topic: str, timeout_ms: str, attempts: int
 ) -> None:
     kafka.produce(kafka_topic, b"bed 1")

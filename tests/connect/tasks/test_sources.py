@@ -360,7 +360,7 @@ async def test_a_replaced_task_commits_nothing(kafka: Kafka, kafka_topic: str, e
 
 @pytest.mark.parametrize("is_block", [False, True])
 @in_loop
-async def test_many_bytes_end_a_transaction_early_but_do_not_split_a_block(
+async def test_the_size_limit_ends_a_transaction_early_but_does_not_split_a_block(
     kafka: Kafka, kafka_topic: str, exact: Delivery, *, is_block: bool
 ) -> None:
     class Large(Source):

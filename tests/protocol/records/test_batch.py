@@ -94,7 +94,7 @@ def test_a_batch_smaller_than_its_header_is_corrupt() -> None:
         list(batches(batch))
 
 
-def test_an_unknown_magic_or_a_falsely_legacy_magic_marks_a_batch_as_corrupt() -> None:
+def test_a_batch_with_an_unknown_or_spurious_legacy_magic_byte_is_corrupt() -> None:
     batch = a_batch()
     batch[16] = 3
     with pytest.raises(CorruptBatch, match="Invalid magic found in record: 3"):

@@ -85,7 +85,9 @@ def test_a_receiver_may_close_after_each_message() -> None:
 
 
 @pytest.mark.parametrize(("acks", "end"), [("NE|NE", b"\n"), ("SU|NE", b"\r")])
-def test_segments_end_with_cr_and_each_message_sets_both_acknowledgement_types(acks: str, end: bytes) -> None:
+def test_segments_end_with_cr_and_every_message_requests_an_ack_whether_accepted_or_not(
+    acks: str, end: bytes
+) -> None:
     received, _ = deliver([admission(acks=acks).strip().replace(b"\r", end)], accept)
     assert received == [admission(acks="AL|NE")]
 

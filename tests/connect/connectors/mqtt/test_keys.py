@@ -36,7 +36,7 @@ def test_an_invalid_uri_is_rejected_without_being_quoted(uri: str) -> None:
         pytest.param("mqtt.password", "p" * 65_536, "not be longer than 65535 bytes", id="long password"),
     ],
 )
-def test_an_unsupported_setting_value_is_rejected(key: str, value: str, reason: str) -> None:
+def test_an_invalid_setting_value_is_rejected(key: str, value: str, reason: str) -> None:
     with pytest.raises(ConfigException, match=reason):
         MqttSourceConnector.from_properties(LEAST | {key: value})
 

@@ -246,7 +246,7 @@ def test_a_type_that_parquet_does_not_support_affects_only_its_record(tmp_path: 
         ({"s3.sse.kms.key.id": "a"}, "aws:kms"),
     ],
 )
-def test_an_unsupported_setting_value_is_rejected(keys: dict[str, str], reason: str) -> None:
+def test_an_invalid_setting_value_is_rejected(keys: dict[str, str], reason: str) -> None:
     with pytest.raises(ConfigException, match=reason) as caught:
         S3SinkConnector.from_properties({"s3.bucket.name": "archive"} | keys)
     assert "private" not in str(caught.value)

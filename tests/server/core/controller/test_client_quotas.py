@@ -51,7 +51,7 @@ def test_an_unchanged_quota_is_not_written_again() -> None:
     assert len(cluster.log) == end
 
 
-def test_validate_only_changes_nothing() -> None:
+def test_a_validate_only_request_changes_nothing() -> None:
     cluster = Cluster()
     assert alter(cluster, change(ALICE, producer_byte_rate=1.0), validate_only=True) == [OK]
     assert quotas(cluster) == {}

@@ -107,7 +107,7 @@ def test_an_unchanged_value_is_written_only_for_brokers(cluster: Cluster) -> Non
     assert len(cluster.log) == records + 1
 
 
-def test_validate_only_changes_nothing(cluster: Cluster) -> None:
+def test_a_validate_only_request_changes_nothing(cluster: Cluster) -> None:
     assert alter(cluster, TOPIC, "foo", ("retention.ms", SET, "9"), validate_only=True) == OK
     assert overrides(cluster) == {"retention.ms": "1"}
 
@@ -148,7 +148,7 @@ def test_invalid_resources_are_rejected(
     assert replace(cluster, type_, name, retention_ms="1") == (code, message)
 
 
-def test_one_invalid_value_rejects_all_changes_to_the_resource(cluster: Cluster) -> None:
+def test_all_changes_to_a_resource_are_rejected_if_one_value_is_invalid(cluster: Cluster) -> None:
     assert alter(cluster, TOPIC, "foo", ("retention.ms", SET, "2"), ("wrong", SET, "1")) == (
         ErrorCode.INVALID_CONFIG,
         "Unknown topic config name: wrong",

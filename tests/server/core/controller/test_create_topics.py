@@ -114,7 +114,7 @@ def test_the_response_includes_configs_only_for_authorized_topics() -> None:
     assert (hidden.configs, hidden.num_partitions) == ([], -1)
 
 
-def test_validate_only_writes_nothing_and_returns_the_same_response() -> None:
+def test_a_validate_only_request_writes_nothing_and_returns_the_same_response() -> None:
     cluster = Cluster().start_brokers(1)
     records = len(cluster.log)
     (result,) = create(cluster, topic("foo", 3), validate_only=True)

@@ -99,7 +99,7 @@ def test_an_unclean_election_prefers_in_sync_replicas() -> None:
     assert changed(partition, isr=(3,), alive={2, 3}, election=Election.UNCLEAN) == {"leader": 3, "isr": [3]}
 
 
-def test_shrinking_the_isr_does_not_bump_the_leader_epoch_since_metadata_version_12() -> None:
+def test_shrinking_the_isr_keeps_the_leader_epoch_from_metadata_version_12_onwards() -> None:
     assert changed(a_partition(), isr=(1, 2)) == {"isr": [1, 2]}
     assert changed(a_partition(), isr=(1, 2), level=12) == {"isr": [1, 2]}
     assert changed(a_partition(), isr=(1, 2), level=11) == {"isr": [1, 2], "leader": 1}
@@ -114,7 +114,7 @@ def test_removing_a_replica_bumps_the_leader_epoch() -> None:
     assert (fields["leader"], fields["replicas"]) == (1, [1, 2])
 
 
-def test_directories_are_written_with_replicas_only_since_metadata_version_17() -> None:
+def test_directories_are_written_with_replicas_only_from_metadata_version_17_onwards() -> None:
     assert changed(a_partition(), replicas=(1, 2, 3, 4))["directories"] == [
         numbered(0, 101),
         numbered(0, 102),

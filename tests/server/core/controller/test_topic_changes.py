@@ -128,7 +128,7 @@ def test_new_partitions_can_have_a_manual_assignment(cluster: Cluster) -> None:
     assert replicas(cluster) == [(1, 2), (2, 1), (2, 1)]
 
 
-def test_validate_only_adds_no_partitions(cluster: Cluster) -> None:
+def test_a_validate_only_request_adds_no_partitions(cluster: Cluster) -> None:
     assert extend(cluster, "foo", 3, validate_only=True) == ("foo", ErrorCode.NONE, None)
     assert len(replicas(cluster)) == 2
 

@@ -57,7 +57,7 @@ def test_old_request_versions_receive_a_result_per_feature() -> None:
     assert [(each.feature, each.error_code) for each in response.results] == [("metadata.version", 0)]
 
 
-def test_validate_only_changes_nothing() -> None:
+def test_a_validate_only_request_changes_nothing() -> None:
     cluster = Cluster(25)
     assert update(cluster, ("metadata.version", 30), validate_only=True).error_code == 0
     assert cluster.image.metadata_version == 25

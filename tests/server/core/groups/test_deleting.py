@@ -99,7 +99,7 @@ def test_a_pending_member_id_is_invalid_after_the_group_is_deleted() -> None:
     [(TOPIC_ID, TOPIC_ID, -1), (TOPIC_ID, OTHER_ID, 1), (ZERO, OTHER_ID, -1)],
     ids=["same", "recreated", "unknown"],
 )
-def test_deleting_a_topic_keeps_the_offsets_of_a_recreated_topic(
+def test_offsets_are_removed_for_a_deleted_topic_but_kept_for_a_recreated_one(
     committed_for: bytes, deleted: bytes, left: int
 ) -> None:
     coordinator = Coordinator()

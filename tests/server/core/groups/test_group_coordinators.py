@@ -288,7 +288,7 @@ def test_a_new_leader_below_min_isr_lists_groups_but_does_not_serve_stale_offset
     in_virtual_time(story)
 
 
-def test_a_new_leader_at_min_isr_does_not_serve_stale_offsets() -> None:
+def test_a_new_leader_with_enough_in_sync_replicas_does_not_serve_stale_offsets() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await host.ask(commits(5))

@@ -60,7 +60,7 @@ def test_a_loaded_group_above_the_limit_rebalances_and_evicts_the_last_member() 
     assert [member.id for member in other.group().all_members()] == ["a", "b"]
 
 
-def test_rejected_members_do_not_count_toward_the_limit() -> None:
+def test_rejected_members_do_not_count_towards_the_limit() -> None:
     coordinator = of_two()
     a_member(coordinator, "a")
     a_member(coordinator, "b")

@@ -94,7 +94,7 @@ def test_offsets_superseded_by_a_later_committed_transaction_are_not_replayed() 
     assert [offset for offset in kept_offsets(log, len(log)) if log[offset] is pending] == [4, 6]
 
 
-def test_overwritten_records_do_not_count_toward_the_queue_limit() -> None:
+def test_overwritten_records_do_not_count_towards_the_queue_limit() -> None:
     large = CommittedOffset(0, -1, "x" * 30_000, 0, -1, ZERO, 0)
     different: list[LogEntry] = [offset_commit("g", TopicPartition("t", at), large) for at in range(200)]
 

@@ -1,4 +1,4 @@
-"""Random histories of one log on the simulated disk, with shutdowns, crashes and corrupt files.
+"""Random histories of one log on the simulated disk, with shutdowns, crashes at any write and corruption.
 
 The model is the list of all batches, including those that retention and compaction have removed. A crash
 decides which batches are left above the recovery point. Everything else must follow from that list.

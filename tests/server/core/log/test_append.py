@@ -111,7 +111,7 @@ def test_with_create_time_the_timestamp_type_of_a_batch_is_reset() -> None:
     assert (header.timestamp_type, header.max_timestamp) == (CREATE_TIME, START_MS + 5)
 
 
-def test_each_timestamp_too_far_in_the_future_produces_a_record_error() -> None:
+def test_each_record_dated_too_far_in_the_future_produces_its_own_error() -> None:
     log = a_log(message_timestamp_after_max_ms=HOUR_MS)
     content = [Record(0, START_MS, None, b"a"), Record(1, START_MS + HOUR_MS + 1, None, b"b")]
     refusal = refused(log, build_batch(content))

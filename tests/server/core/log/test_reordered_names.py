@@ -1,4 +1,4 @@
-"""A power cut, even during startup, may keep any renames and removals since the last directory sync."""
+"""A power cut, even during startup, may keep any subset of the unsynced renames and removals."""
 
 from collections.abc import Iterator
 from contextlib import suppress

@@ -88,7 +88,7 @@ def test_a_feature_change_includes_the_old_and_new_level() -> None:
     assert delta.features() == [ValueChange(level, 25, 30)]
 
 
-def test_local_changes_list_led_followed_and_removed_partitions() -> None:
+def test_local_changes_list_the_partitions_that_a_broker_leads_follows_or_loses() -> None:
     delta = delta_of([], [*a_topic(), *a_topic("bar", BAR, leader=2)])
     changes = local_changes(delta, 1)
     assert [change.topic.name for change in changes.leading] == ["foo"]

@@ -193,7 +193,7 @@ def test_waiting_fetches_are_rejected_when_the_leader_resigns_or_leaves() -> Non
         ]
 
 
-def test_responses_include_endpoints_since_version_17() -> None:
+def test_responses_include_endpoints_from_version_17_onwards() -> None:
     for version in range(13, 19):
         response = a_leader().response_to(fetch_request(9, 0), version)
         assert [node.node_id for node in response.node_endpoints] == ([1] if version >= 17 else [])

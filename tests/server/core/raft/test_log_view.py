@@ -92,7 +92,7 @@ def test_cleaning_advances_the_log_start_and_removes_older_snapshots() -> None:
     assert log.end == EpochAndOffset(4, 60)
 
 
-def test_a_fully_cleaned_log_keeps_the_snapshot_epoch() -> None:
+def test_a_log_keeps_the_snapshot_epoch_after_all_its_records_are_deleted() -> None:
     end = EpochAndOffset(4, 60)
     log = a_log(snapshot_sizes={end: 1})
     log.delete_before(end)

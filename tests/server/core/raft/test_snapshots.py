@@ -87,7 +87,7 @@ def test_snapshot_batches_are_limited_in_size() -> None:
     assert max(len(batch) for batch in batches) <= 300
 
 
-def test_a_snapshot_starts_with_the_voters_since_kraft_version_1() -> None:
+def test_a_snapshot_starts_with_the_voters_from_kraft_version_1_onwards() -> None:
     reader, _ = read(content(1, kraft_version=1, voters=VoterSet.of(voter(1))), 100)
     assert [type(record) for record in reader.control_records[1:]] == [KRaftVersionRecord, VotersRecord]
 

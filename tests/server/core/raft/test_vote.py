@@ -209,7 +209,7 @@ def test_requests_without_voter_id_and_cluster_id_are_valid() -> None:
     assert granted(unattached(), vote_request(5, voter_id=-1, voter_directory=bytes(16), cluster=None))
 
 
-def test_vote_responses_include_the_leader_and_its_address_since_version_1() -> None:
+def test_vote_responses_name_the_leader_and_version_1_adds_its_address() -> None:
     replica = fresh_follower()
     for version in (0, 1, 2):
         response: Any = replica.response_to(vote_request(1, pre_vote=version == 2), version)
