@@ -58,7 +58,7 @@ def test_an_option_with_a_different_address_is_rejected(
 ) -> None:
     assert run(line.split()) == 1
     error = capsys.readouterr().err
-    assert "doesn't contain that address. Choose the file for it with --command-config" in error
+    assert "doesn't contain that address. Pass the matching file with --command-config" in error
     assert "tiger" not in error
 
 
@@ -67,7 +67,7 @@ def test_a_variable_with_a_different_address_is_rejected(
     variable: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(variable, "test:1")
-    with pytest.raises(click.ClickException, match=f"{variable} names test:1"):
+    with pytest.raises(click.ClickException, match=f"{variable} specifies test:1"):
         resolve_target({})
 
 

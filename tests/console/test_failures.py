@@ -73,7 +73,7 @@ def test_a_transaction_whose_coordinator_has_lost_its_disk_is_still_shown(tmp_pa
         wait_until(lambda: f"Unknown {kept}-0" in visitor.get("/transactions").text)
         text = visitor.get("/transactions").text
     assert "A transaction coordinator is not responding" in text
-    assert "Nothing will end them" not in text
+    assert "They will never complete" not in text
 
 
 @pytest.mark.slow

@@ -67,7 +67,7 @@ def test_a_retention_preview_counts_the_messages_that_would_be_deleted(
     topic = kafka.topic()
     kafka.produce(topic, b"1", b"2")
     shown = visitor.get(f"/topics/{topic}/settings/preview", key="retention.bytes", value="1 B")
-    assert "deletes about 2 of 2 records" in shown.text
+    assert "will delete about 2 of 2 records" in shown.text
 
 
 def test_a_deletion_preview_counts_the_messages_that_would_be_deleted(visitor: Visitor, kafka: Kafka) -> None:

@@ -96,7 +96,7 @@ def test_a_leaderless_partition_is_listed_first_with_the_brokers_to_restart() ->
     [
         ((2,), "Start broker 2, which has all records"),
         ((2, 1), "Start broker 1 or 2, which has all records"),
-        ((), "Start the fenced brokers, but stop any with a new disk. None is known"),
+        ((), "Start the fenced brokers, but stop any with a new disk. No broker is known"),
     ],
 )
 def test_the_advice_for_an_empty_isr_names_only_eligible_leader_replicas(

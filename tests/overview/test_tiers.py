@@ -45,6 +45,6 @@ def test_the_forecast_names_the_disk_that_fills_first() -> None:
         Disk(3, "/full", False, None, 1, {}),
     ]
     assert forecast(disks, {first: 1, second: 1}) == [
-        "Without uploads, they fill the disk of /two on broker 2 in about 5 h."
+        "Without uploads, they will fill the disk for /two on broker 2 in about 5 h."
     ]
     assert forecast(disks, {}) == []

@@ -66,7 +66,8 @@ OBSTACLES: Final = {
         "For a connector, its producer needs Read on that topic."
     ),
     ReplayObstacle.OTHER_TOPIC: Text(
-        "It names a topic other than the source's. It is forged, or the source's settings have changed."
+        "It refers to a topic that the source doesn't use. Either it was forged, or the source's settings "
+        "have changed."
     ),
 }
 _ALREADY_WAITING: Final = Text("A replay has already been requested.")

@@ -79,7 +79,7 @@ async def late_uploads(
 
 def _unknown_uploads(partitions: Sequence[TopicPartition]) -> Finding:
     what = Text(
-        "It is unknown whether tiered storage keeps up with {partitions}.",
+        "Can't tell whether tiered storage is keeping up with {partitions}.",
         partitions=join_truncated(partitions),
     )
     advice = Text("The topic __remote_log_metadata must be available, and you need permission to read it.")
@@ -98,7 +98,7 @@ def forecast(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]
 
     left_ms, broker, path = min(lifetimes)
     text = Text(
-        "Without uploads, they fill the disk of {path} on broker {id} in about {time}.",
+        "Without uploads, they will fill the disk for {path} on broker {id} in about {time}.",
         path=path,
         id=broker,
         time=duration_text(int(left_ms)),

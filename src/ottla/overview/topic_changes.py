@@ -74,10 +74,10 @@ class TopicPlanner:
             return change._replace(records_deleted=None if warnings else 0)
 
         if (count := await self._count_expired(after)) is None:
-            effect = Text("It is unknown how many records are beyond the retention.")
+            effect = Text("Can't determine how many records exceed the retention limits.")
         else:
             effect = Text(
-                "Retention deletes about {count} of {total} records.", count=count, total=self._records
+                "Retention will delete about {count} of {total} records.", count=count, total=self._records
             )
         return change._replace(effects=[*effects, effect], records_deleted=count)
 
@@ -176,7 +176,7 @@ def losses(key: str, old: str, new: str | None) -> Iterator[Text]:
     if key in _RETENTION_KEYS and new is None:
         yield Text("Loses data if the brokers' default retains less than {key}={old}.", key=key, old=old)
     elif key in _LIMITS and _limit(new) < _limit(old):
-        yield Text("Loses data: the records beyond the lower {key} are deleted.", key=key)
+        yield Text("Loses data: records that exceed the new, lower {key} are deleted.", key=key)
     elif key == "remote.storage.enable" and old == "true" and (new or "false").lower() != old:
         yield Text("Loses data: the history in tiered storage is deleted. Only the local records stay.")
     elif key == "cleanup.policy" and new:

@@ -97,7 +97,10 @@ def findings(state: TransactionsState) -> list[Finding]:
     In the second case, the finding suggests aborting the oldest one.
     """
     if not state.is_complete:
-        gap = Text("A transaction coordinator is not responding. Its transactions have no id or are missing.")
+        gap = Text(
+            "A transaction coordinator is not responding, so its transactions are missing or are shown "
+            "without an id."
+        )
         look = Suggestion(Text("To see what is wrong:"), ("status", "--bootstrap-server", state.address))
         return [Finding(Severity.WARNING, gap, look)]
 
@@ -116,8 +119,8 @@ def findings(state: TransactionsState) -> list[Finding]:
         *("--partition", str(partition), "--start-offset", str(start_offset)),
     )
     what = Text(
-        "No coordinator lists the transactions without an id. Nothing will end them, unless their ids are "
-        "just hidden from you."
+        "The transactions without an id are not listed by any coordinator. They will never complete, "
+        "unless their ids are just hidden from you."
     )
     abort = Suggestion(Text("If you have permission to describe all transactional ids, abort one:"), command)
     return [Finding(Severity.CRITICAL, what, abort)]

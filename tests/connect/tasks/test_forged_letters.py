@@ -50,7 +50,7 @@ async def test_a_dead_letter_for_another_topic_is_rejected_and_kept(
 ) -> None:
     kept = await replay(kafka, mllp("lab"), {"topic": kafka_topic, **form})
     assert await values(kafka, kafka_topic) == []
-    assert "a topic other than the source's" in str(kept[0].obstacle)
+    assert "a topic that the source doesn't use" in str(kept[0].obstacle)
 
 
 @in_loop

@@ -118,7 +118,7 @@ def test_a_container_remains_a_standby_until_it_is_given_a_restore_point(
         node.kill()
         node.start("OTTLA_RESTORE_FOLLOW=true", "OTTLA_RESTORE_AT=")
         wait_until(node.problem, equals=None)
-        node.expect("The standby has the state as of")
+        node.expect("The standby is up to date as of")
         node.kill()
         node.start()
         wait_until(node.problem, equals=None)

@@ -61,7 +61,7 @@ def test_files_are_registered_compared_and_checked_against_the_code(
     Path("stay.avsc").write_text(stay)
     assert schemas("register", "stays-value", "stay.avsc", "--reference", "Bed") == (
         0,
-        "stay.avsc is version 1 of stays-value, with the id 3.\n",
+        "Registered stay.avsc as version 1 of stays-value, with id 3.\n",
     )
     assert '-      "type": "int"\n+      "type": "long"' in schemas("diff", "Bed")[1]
     assert json.loads(schemas("show", "Bed", "1", "--json")[1])["id"] == 1

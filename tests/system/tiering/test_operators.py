@@ -91,7 +91,7 @@ def test_unread_remote_log_metadata_is_reported(tiered: TieredCluster) -> None:
 
     finding = with_cluster(tiered.cluster.bootstrap, find)
     assert finding is not None
-    assert "unknown whether tiered storage keeps up" in finding.what
+    assert "Can't tell whether tiered storage is keeping up" in finding.what
 
 
 def test_the_late_upload_finding_predicts_when_the_disk_will_be_full(tiered: TieredCluster) -> None:

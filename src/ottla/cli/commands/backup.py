@@ -140,7 +140,7 @@ def run(
         if is_new and as_json:
             print(json.dumps(_point_json(manifest)), flush=True)
         elif is_new and (last is None or manifest.point_count == 1):
-            print(_point_line(manifest) + (" Following. Ctrl+C stops." if follow else ""), flush=True)
+            print(_point_line(manifest) + (" Following. Press Ctrl+C to stop." if follow else ""), flush=True)
 
         last = manifest
         await reporter.report(manifest)
@@ -408,7 +408,9 @@ def hand_over(
             await handover.check(erases=erase)
         except IncompleteBackup as problem:  # this can be permanent, for example after a segment is lost
             if yes:
-                raise BackupError(f"{problem} To erase anyway, confirm it without --yes.") from None
+                raise BackupError(
+                    f"{problem} To erase anyway, run the command without --yes and confirm when prompted."
+                ) from None
             print(f"Warning: {problem}")
 
         warnings = await store_warnings(cluster, mirror) if mirror else []

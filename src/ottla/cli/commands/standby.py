@@ -103,7 +103,7 @@ def list_points(new: NewNodes, limit: int, at_ms: int | None, as_json: bool) -> 
             "Every restore point depends on a damaged log. Check the standby's log output."
         )
 
-    lines = [f"The standby holds restore points since {oldest}. The latest:", *newest]
+    lines = [f"The standby has restore points going back to {oldest}. The most recent are:", *newest]
     print(
         json.dumps({"oldest": oldest, "restorePoints": newest}, indent=2) if as_json else "\n  ".join(lines)
     )

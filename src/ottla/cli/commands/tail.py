@@ -130,7 +130,7 @@ def command(target: TargetCluster, topics: str, from_beginning: bool, **flags: A
             "--json prints whole records, so it can't be used with --fields or --values-only."
         )
     if from_beginning + sum(flags[start] is not None for start in ("last", "offset", "since")) > 1:
-        raise click.UsageError("Give only one of --last, --from-beginning, --offset and --since.")
+        raise click.UsageError("Specify only one of --last, --from-beginning, --offset and --since.")
     if flags["word"] is not None and not flags["word"].strip():
         raise click.UsageError("--word is empty. Pass the id to search for, such as --word P-42.")
 
@@ -234,7 +234,7 @@ class _Tail:
             except NotFound:
                 self._report(["The topic was deleted. Waiting for it to be recreated. Press Ctrl+C to stop."])
             except CallTimedOut:
-                self._report([f"No broker is responding at {self._cluster.address}. Trying again."])
+                self._report([f"No broker is responding at {self._cluster.address}. Retrying."])
         return EXIT_PROBLEMS if self._has_gaps else 0
 
     async def _resolve_topics(self) -> ResolvedTopics:

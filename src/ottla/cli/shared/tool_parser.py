@@ -58,5 +58,5 @@ def int64(text: str) -> int:
 
 def _integer(text: str, bits: int) -> int:
     if not is_number(text, bits):
-        raise ArgumentTypeError(f"{text!r} is not an integer of {bits} bits")
+        raise ArgumentTypeError(f"{text!r} is not a {bits}-bit integer")
     return int(text)

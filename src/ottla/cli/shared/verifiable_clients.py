@@ -60,7 +60,7 @@ def client_parser(program: str, description: str) -> ToolParser:
     parser = ToolParser(program, description=description)
     add = parser.add_argument
     add("--bootstrap-server", required=True, help="A list of host:port pairs of brokers.")
-    add("--topic", required=True, help="The topic of the messages.")
+    add("--topic", required=True, help="The topic to use.")
     add("--max-messages", type=int32, default=-1, help="Stop after this many messages. Default: -1, never.")
     add("--command-config", metavar="FILE", help="Config properties file for the client.")
     return parser

@@ -220,8 +220,8 @@ def _read_default_file(path: str) -> dict[str, str]:
 
     if not _addresses_in(properties.get(BROKERS.key, "")):
         raise click.ClickException(
-            f"{_DEFAULT_FILE} names {path}, which doesn't contain {BROKERS.key}. Add that setting, or pass "
-            "the file with --command-config."
+            f"{_DEFAULT_FILE} points to {path}, which doesn't contain {BROKERS.key}. Add that setting, or "
+            "pass the file with --command-config."
         )
     return properties
 
@@ -237,9 +237,8 @@ def _check_addresses_are_in_file(
             source = service.variable if option is None else "The command"
             shown = _without_logins(given) if "@" in given else min(others)
             raise click.ClickException(
-                f"{source} names {shown}, but {service.key} in {path} ({_DEFAULT_FILE}) doesn't "
-                f"contain that address. Choose the file for it with --command-config, or unset "
-                f"{_DEFAULT_FILE}."
+                f"{source} specifies {shown}, but {service.key} in {path} ({_DEFAULT_FILE}) doesn't contain "
+                f"that address. Pass the matching file with --command-config, or unset {_DEFAULT_FILE}."
             )
 
 

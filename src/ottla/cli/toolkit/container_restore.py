@@ -102,7 +102,10 @@ class ContainerRestore:
 
         if times := stage.held.times():
             window = f"{time_text(times[0])} to {time_text(times[-1])}"
-            click.echo(f"OTTLA_RESTORE_AT is not one of the standby's intact points, from {window}.")
+            click.echo(
+                "OTTLA_RESTORE_AT is not one of the standby's intact restore points, which range from "
+                f"{window}."
+            )
         if not self._url:
             raise BackupError("This node must be restored. Set OTTLA_RESTORE_URL.")
 

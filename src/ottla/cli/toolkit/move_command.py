@@ -143,7 +143,10 @@ async def reach_goal(cluster: Cluster, goal: Goal, moves: Sequence[Move], bytes_
         try:
             await mover.cancel(mover.unfinished)
         except KafkaError as error:
-            display.notify(f"Moves or their throttle may remain: {error} Run again, or with --cancel.")
+            display.notify(
+                f"Some moves or their throttle may still be active: {error} Run the command again to "
+                "continue, or add --cancel."
+            )
         else:
             display.notify(
                 "Unfinished moves were cancelled, and their throttle was removed. Run again to continue."

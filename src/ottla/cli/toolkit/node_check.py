@@ -28,7 +28,7 @@ def check_node(node: str, command_config: str | None) -> int:
         took_ms = asyncio.run(_measure_first_response_ms(host, port, securities))
     except (ConfigException, UnreadableFile) as error:
         by_address = ottla_command("health", "HOST:PORT")
-        sys.stderr.write(f"unhealthy: {error.sentence}\nTo name a node by its address: {by_address}\n")
+        sys.stderr.write(f"unhealthy: {error.sentence}\nTo check a node by its address: {by_address}\n")
         return 1
     except (Disconnected, AuthenticationFailed) as error:
         sys.stderr.write(f"unhealthy: {error}\n")

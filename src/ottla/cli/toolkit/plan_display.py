@@ -54,9 +54,9 @@ def plan_screen(layout: Layout, moves: Sequence[Move], bytes_per_s: int) -> Scre
         *moves_screen(moves),
         table(("BROKER", "STATE", "RACK", "REPLICAS", "LEADS", "SIZE"), rows),
         "",
-        f"Replicas to copy: {sum(len(move.added) for move in moves)}, with "
-        f"{size_text(sum(move.bytes_to_copy for move in moves))}, "
-        f"at up to {size_text(bytes_per_s)}/s per broker.",
+        f"Replicas to copy: {sum(len(move.added) for move in moves)}, totalling "
+        f"{size_text(sum(move.bytes_to_copy for move in moves))}, at up to {size_text(bytes_per_s)}/s per "
+        "broker.",
     ]
 
 
@@ -79,7 +79,7 @@ def moves_screen(moves: Sequence[Move]) -> Screen:
     ]
 
     hidden = len(moves) - len(largest)
-    more = [f"and {hidden} more. --dry-run --json lists all."] if hidden else []
+    more = [f"and {hidden} more. Use --dry-run --json to list them all."] if hidden else []
     return [table(("PARTITION", "FROM", "TO", "COPY", ""), rows), *more, ""]
 
 

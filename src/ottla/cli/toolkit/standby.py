@@ -57,8 +57,16 @@ class _Status:
         return metrics_response(
             [
                 gauge("ottla_standby_ready", "1 while the standby can be promoted.", is_ready),
-                gauge("ottla_standby_age_seconds", "The age of its restore point.", self._age_ms() / 1000),
-                gauge("ottla_standby_age_max_seconds", "The age at which it is behind.", age_max_s),
+                gauge(
+                    "ottla_standby_age_seconds",
+                    "The age of the standby's restore point.",
+                    self._age_ms() / 1000,
+                ),
+                gauge(
+                    "ottla_standby_age_max_seconds",
+                    "The age at which the standby is considered behind.",
+                    age_max_s,
+                ),
             ]
         )
 
@@ -94,7 +102,9 @@ async def follow(standby: Standby, node: NodeToRestore, metrics: Listener | None
                 has_point = True
                 until_first_point.close()
                 time = time_text(standby.point.point_ms)
-                click.echo(f"The standby has the state as of {time}. Following. Ctrl+C stops.")
+                click.echo(
+                    f"The standby is up to date as of {time}. Following the backup. Press Ctrl+C to stop."
+                )
             if os.path.exists(f"{directory}/{_PROMOTION}") and not running.cancelling():
                 click.echo("The standby is stopping for promotion.")
                 running.cancel()

@@ -41,4 +41,4 @@ async def _first_fresh_response(cluster: Cluster, call: Call[Result]) -> tuple[N
             if (broker := brokers.get(replica.replica_id)) and replica.log_end_offset >= committed >= 0:
                 with suppress(CallTimedOut):
                     return broker, await call_once(cluster, replace(call, to=Node(broker.id)))
-    raise CallTimedOut(f"No broker with current metadata responds. Call: {call.name}")
+    raise CallTimedOut(f"No broker with current metadata responded. Call: {call.name}")

@@ -59,12 +59,12 @@ def _recovery(state: ClusterState, names: Sequence[TopicPartition], holders: Seq
     fenced = state.fenced
     if holders and fenced.isdisjoint(holders):
         return Suggestion(
-            Text("A broker with all records is unfenced, but its disk may have failed. To find out:"),
+            Text("A broker that has all records is not fenced, but its disk may have failed. To find out:"),
             explain_command(state.bootstrap, "topic", names[0].topic),
         )
 
     advice = Text(
-        "Start the fenced brokers, but stop any with a new disk. None is known to have all records."
+        "Start the fenced brokers, but stop any with a new disk. No broker is known to have all records."
     )
     if holders:
         advice = Text("Start broker {ids}, which has all records if its disk is intact.", ids=one_of(holders))

@@ -24,7 +24,7 @@ def explain_undescribed(facts: GroupFacts) -> Explanation:
         facts,
         "not-described",
         Severity.INFO,
-        Text("That is unknown, because its coordinator did not describe the group."),
+        Text("The cause is unknown, because its coordinator did not describe the group."),
         [],
         Suggestion(Text("To see what is wrong:"), command("status", facts.bootstrap)),
     )

@@ -33,8 +33,8 @@ def explain_pace(facts: GroupFacts) -> Explanation:
     ]
     if uncommitted:
         answer = Text(
-            "That is unknown: it hasn't committed an offset for {partitions}. Its members have just "
-            "started, never commit, or began at the end because auto.offset.reset is latest.",
+            "The cause is unknown: it hasn't committed an offset for {partitions}. Its members have just "
+            "started, never commit, or started at the end because auto.offset.reset is latest.",
             partitions=join_truncated(uncommitted),
         )
         return answer_about(
@@ -50,8 +50,8 @@ def explain_pace(facts: GroupFacts) -> Explanation:
 
 def explain_unknown_lag(facts: GroupFacts) -> Explanation:
     answer = Text(
-        "That is unknown: it has no offsets, you lack Describe on its topics, or their leaders are "
-        "unreachable from here."
+        "The cause is unknown: it has no offsets, you don't have Describe permission on its topics, or "
+        "their leaders are unreachable from here."
     )
     explanation = answer_about(facts, "lag-unknown", None, answer, [], watch_lag(facts))
     if facts.group.error is None:

@@ -243,7 +243,7 @@ def _advice(
             return Suggestion(
                 Text(
                     "Compare where the other logs end. An election picks the first one whose broker is "
-                    "running, and loses only the records that this log lacks."
+                    "running, and loses only the records that are missing from that log."
                 )
             )
         case "being-added":

@@ -57,7 +57,7 @@ def explain_gap(gap: Text, bootstrap: str) -> Explanation:
         "groups-missing",
         Severity.UNKNOWN,
         Text("Are all groups included?"),
-        Text("No. A group is missing if its coordinator is not responding here."),
+        Text("No. Groups whose coordinator is not responding are missing from these results."),
         (gap,),
         (Suggestion(Text("To see what is wrong:"), command("status", bootstrap)),),
     )

@@ -56,7 +56,7 @@ def test_the_error_for_a_missing_reset_plan_names_the_file_and_says_what_to_do(
     reset_from(missing, kafka)
     output = capsys.readouterr().out
     assert f"Can't read the file {missing}: No such file or directory." in output
-    assert "--from-file needs a plan that --reset-offsets has printed with --export." in output
+    assert "--from-file needs a plan created by --reset-offsets with --export." in output
 
 
 def test_records_in_valid_topics_are_deleted_despite_an_invalid_topic(

@@ -34,7 +34,8 @@ def command(endpoint: HttpEndpoint, connectors: tuple[str, ...], *, yes: bool, a
     check_json_needs_no_prompt(as_json=as_json, yes=yes)
     if not yes:
         confirm(
-            "The targets keep the records that the cluster has lost, and may receive them again. Continue?"
+            "The target systems still hold the records that the cluster lost, and may receive them again. "
+            "Continue?"
         )
 
     async def confirm_all(worker: WorkerClient) -> int:

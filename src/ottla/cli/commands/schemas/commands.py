@@ -94,7 +94,7 @@ def register(
 
     client.register(subject, schema, normalize=False)
     registered = client.look_up(subject, schema, normalize=False)
-    line = f"{path} is version {registered.version} of {subject}, with the id {registered.id}."
+    line = f"Registered {path} as version {registered.version} of {subject}, with id {registered.id}."
     return Output([line], {"subject": subject, "version": registered.version, "id": registered.id})
 
 

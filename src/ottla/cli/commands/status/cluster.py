@@ -45,7 +45,7 @@ def screen(state: ClusterState, *, has_other_problems: bool = False) -> Screen:
     """Return the cluster overview as lines of text."""
     topics = len({topic_partition.topic for topic_partition in state.partitions})
     lines: Screen = [
-        styled(f"Cluster {state.id}", "bold", f": {len(state.partitions)} partitions of {topics} topics")
+        styled(f"Cluster {state.id}", "bold", f": {len(state.partitions)} partitions in {topics} topics")
     ]
     lines += ["", table(_TITLES, [_row(state, node) for node in state.nodes])]
     lines += ["", _counts(state), *_power_cut(state), *_backup(state), *unchecked_lines(unchecked(state)), ""]

@@ -48,7 +48,9 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
         if options.has(old):
             sys.stdout.write(f"Warning: --{old} is deprecated. Use --{new} instead.\n")
     if options.has("print-metrics"):
-        sys.stderr.write("--print-metrics is not supported: its client sends metrics to brokers only.\n")
+        sys.stderr.write(
+            "--print-metrics is not supported: Ottla's client only sends its metrics to the brokers.\n"
+        )
         raise ToolExit(1)
 
 

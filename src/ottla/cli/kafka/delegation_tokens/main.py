@@ -113,7 +113,7 @@ async def _change_expiry(cluster: Cluster, options: Options) -> None:
     try:
         hmac = b64decode(options.text("hmac") or "", validate=True)
     except Base64Error:
-        raise IllegalArgument("--hmac is not in base64") from None
+        raise IllegalArgument("--hmac is not valid base64") from None
     expiry_ms = await cluster.call(change(hmac, period_ms))
     sys.stdout.write(f"Completed {action} operation. New expiry date : {_date(expiry_ms)}")
 

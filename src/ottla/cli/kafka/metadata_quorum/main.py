@@ -36,8 +36,8 @@ def _parse(arguments: list[str]) -> Namespace:
     bootstrap.add_argument("--bootstrap-controller", help="A list of host:port pairs of controllers.")
     parser.add_argument(
         "--command-config",
-        help="Config properties file for the Admin client. For add-controller, it also has the properties "
-        "of the controller.",
+        help="Config properties file for the Admin client. For add-controller, it must also contain the "
+        "controller's properties.",
     )
     commands = parser.add_subparsers(dest="command", required=True)
 

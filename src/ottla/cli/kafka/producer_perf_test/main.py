@@ -58,7 +58,9 @@ def _parser() -> ToolParser:
     add("--bootstrap-server", help="The brokers to connect to. Overrides bootstrap.servers.")
     add("--topic", required=True, help="Produce records to this topic.")
     add("--num-records", type=int64, required=True, help="Number of records to produce.")
-    add("--throughput", type=float, required=True, help="At most so many records/sec, or -1 for no limit.")
+    add(
+        "--throughput", type=float, required=True, help="The maximum rate in records/sec, or -1 for no limit."
+    )
     add(
         "--command-property",
         action="extend",
@@ -85,12 +87,12 @@ def _parser() -> ToolParser:
         help="Null keys (the default), round-robin keys, or random keys.",
     )
     add("--record-key-range", type=int32, help="Keys are integers from 0 up to this number (exclusive).")
-    add("--random-seed", type=int64, default=0, help="The seed of random keys and payloads. Default: 0.")
-    add("--payload-delimiter", help="The delimiter of the payloads in --payload-file. Default: a newline.")
+    add("--random-seed", type=int64, default=0, help="The seed for random keys and payloads. Default: 0.")
+    add("--payload-delimiter", help="The delimiter between payloads in --payload-file. Default: a newline.")
 
     add = parser.add_mutually_exclusive_group(required=True).add_argument
     add("--record-size", type=int32, help="Record size in bytes.")
-    add("--payload-file", help="A UTF-8 file with payloads, of which each record gets a random one.")
+    add("--payload-file", help="A UTF-8 file of payloads. One is chosen at random for each record.")
     add("--payload-monotonic", action="store_true", help="The payload is an increasing integer.")
     return parser
 
@@ -116,7 +118,7 @@ def _check(parser: ToolParser, given: Namespace) -> None:
     _check_positive(parser, given, "reporting-interval")
     _check_keys(parser, given)
     if given.print_metrics:
-        _unsupported("--print-metrics", "its client sends metrics to brokers only")
+        _unsupported("--print-metrics", "Ottla's client only sends its metrics to the brokers")
 
 
 def _check_keys(parser: ToolParser, given: Namespace) -> None:

@@ -47,7 +47,7 @@ def _overrides(words: list[str]) -> list[str]:
     for word in rest:
         name, equals, value = word.partition("=")
         if name != "--override":
-            problem = "is not an option" if word.startswith("-") else "is one argument too many"
+            problem = "is not an option" if word.startswith("-") else "is an unexpected argument"
             raise ConfigException(f"{name} {problem}. {USAGE.strip()}")
         overrides.append(value if equals else next(rest, ""))
     return overrides

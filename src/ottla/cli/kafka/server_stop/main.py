@@ -52,7 +52,9 @@ def run(arguments: list[str]) -> int:
     try:
         nodes = running_nodes(_processes())
     except FileNotFoundError:
-        sys.stderr.write("Can't find the nodes without the program ps. Install the package procps.\n")
+        sys.stderr.write(
+            "Can't find the running nodes because the ps command is missing. Install the procps package.\n"
+        )
         return 1
     if not nodes:
         sys.stdout.write("No kafka server to stop\n")

@@ -47,7 +47,9 @@ def _parse(arguments: list[str]) -> Namespace:
 
     mapping = commands.add_parser("version-mapping", help="Show the levels of all features in a release.")
     mapping.add_argument("--release-version", "-r", help="The release, or its metadata.version.")
-    depends = commands.add_parser("feature-dependencies", help="Show what levels of features depend on.")
+    depends = commands.add_parser(
+        "feature-dependencies", help="Show the dependencies of the given feature levels."
+    )
     depends.add_argument(
         "--feature", "-f", action="append", required=True, help="A feature and its level: feature=level."
     )
@@ -58,9 +60,9 @@ def _parse(arguments: list[str]) -> Namespace:
 
 def _add_format_options(command: ToolParser) -> None:
     add = command.add_argument
-    add("--cluster-id", "-t", required=True, help="The id of the cluster, as random-uuid prints one.")
+    add("--cluster-id", "-t", required=True, help="The cluster id. Use random-uuid to generate one.")
     add("--add-scram", "-S", action="append", default=[], help="Credentials of an initial user.")
-    add("--ignore-formatted", "-g", action="store_true", help="Skip directories that are formatted.")
+    add("--ignore-formatted", "-g", action="store_true", help="Skip directories that are already formatted.")
     add("--release-version", "-r", help="The release whose metadata.version the cluster starts with.")
     add("--feature", "-f", action="append", default=[], help="The level of one feature: feature=level.")
 

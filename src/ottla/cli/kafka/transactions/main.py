@@ -62,7 +62,11 @@ def _parser() -> ToolParser:
     commands = {name: subparsers.add_parser(name, help=about) for name, about in _COMMANDS.items()}
 
     add = commands["list"].add_argument
-    add("--duration-filter", type=int64, help="only transactions that run longer (in ms); all if negative")
+    add(
+        "--duration-filter",
+        type=int64,
+        help="list only transactions running longer than this (in ms), or all if negative",
+    )
     add("--transactional-id-pattern", help="only transactional ids that match this regular expression")
 
     commands["describe"].add_argument("--transactional-id", required=True, help="transactional id")
@@ -77,7 +81,11 @@ def _parser() -> ToolParser:
 
     add = commands["abort"].add_argument_group("For brokers on versions 3.0 and above").add_argument
     add("--start-offset", type=int64, help="start offset of the transaction to abort")
-    add = commands["abort"].add_argument_group("For older brokers, all of these").add_argument
+    add = (
+        commands["abort"]
+        .add_argument_group("For older brokers, you must provide all of these arguments")
+        .add_argument
+    )
     add("--producer-id", type=int64, help="producer id")
     add("--producer-epoch", type=int32, help="producer epoch")
     add("--coordinator-epoch", type=int32, help="coordinator epoch")

@@ -46,7 +46,12 @@ def _parser() -> ToolParser:
         "acknowledged and which have not.",
     )
     add = parser.add_argument
-    add("--throughput", type=int32, default=-1, help="At most so many messages/sec. Default: -1, no limit.")
+    add(
+        "--throughput",
+        type=int32,
+        default=-1,
+        help="The maximum rate in messages/sec. Default: -1, no limit.",
+    )
     add("--acks", choices=("0", "1", "-1"), default="-1", help="Acks required on each message. Default: -1.")
     add("--producer.config", metavar="FILE", help="(DEPRECATED) Use --command-config instead.")
     add("--message-create-time", type=int64, default=-1, help="The first timestamp, in ms since the epoch.")

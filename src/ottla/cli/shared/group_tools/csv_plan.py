@@ -31,7 +31,7 @@ def read_plan(path: str, group: str | None) -> Plan:
     try:
         text = read_text(path)
     except UnreadableFile as error:
-        advice = "--from-file needs a plan that --reset-offsets has printed with --export."
+        advice = "--from-file needs a plan created by --reset-offsets with --export."
         raise JavaException(f"{thrown_text(error)}. {error.sentence} {advice}") from error
 
     plan: Plan = {}
