@@ -131,7 +131,7 @@ usage: $(VENV)/test $(KAFKA)/complete
 record: record-responses record-tools record-streams
 
 record-responses: $(VENV)/integration oracle
-	OTTLA_RECORD=1 $(RUN) $(PYTEST) --slow -k 'test_the_recorded and responses_are_those_of_kafka' $(ARGS)
+	OTTLA_RECORD=1 $(RUN) $(PYTEST) --slow -k 'test_the_recorded and responses_match_kafka' $(ARGS)
 
 # The first command writes the log files that kafka-dump-log reads.
 record-tools: $(VENV)/test oracle

@@ -160,7 +160,7 @@ def test_an_upgrade_refreshes_secrets_on_all_nodes_before_logging_in_to_each(tmp
     ]
 
 
-def test_an_upgrade_runs_may_stop_before_restarting_a_broker_with_a_broken_sidecar(tmp_path: Path) -> None:
+def test_an_upgrade_checks_that_a_broker_with_a_broken_sidecar_is_safe_to_restart(tmp_path: Path) -> None:
     assert restart_nodes(tmp_path)[6:-1] == [
         line
         for index in range(3)

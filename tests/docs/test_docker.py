@@ -209,7 +209,7 @@ def test_properties_at_an_old_path_are_neither_ignored_nor_overwritten(
 
 
 @pytest.mark.usefixtures("image")
-def test_a_node_with_roles_warns_about_a_mounted_properties_copy_and_leaves_it_intact(tmp_path: Path) -> None:
+def test_a_node_with_roles_warns_about_a_mounted_properties_file_and_leaves_it_intact(tmp_path: Path) -> None:
     (file := tmp_path / "server.properties").write_bytes(content := GENERATED + b"num.partitions=3")
     file.chmod(0o666)
     with_roles = f"--volume={ROOT}/deploy/docker/server.properties:/mnt/shared/config/server.properties:ro"

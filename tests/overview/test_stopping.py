@@ -92,5 +92,7 @@ def test_a_broker_must_not_stop_while_another_is_low_on_space(brokers: tuple[int
         ),
     ],
 )
-def test_a_full_disk_does_not_block_a_shutdown_that_affects_no_more_producers(state: ClusterState) -> None:
+def test_a_full_disk_does_not_block_a_shutdown_unless_more_writes_would_be_rejected(
+    state: ClusterState,
+) -> None:
     assert not causes(state)

@@ -43,7 +43,7 @@ def test_a_package_starts_a_node_and_runs_the_readme_examples(package: Path, tmp
 
 
 @for_each("archive", "image/*.tar")
-def test_the_image_runs_the_walkthrough(archive: Path, composed: Path) -> None:
+def test_the_image_runs_the_walk_through(archive: Path, composed: Path) -> None:
     image = shell(f"docker load --quiet --input '{archive}'", composed).split()[-1]
     compose = composed / "compose.yaml"
     compose.write_text(re.sub(r"build: .*", f"image: {image}", compose.read_text()))

@@ -160,7 +160,7 @@ def test_a_sink_that_saves_only_on_close_is_detected() -> None:
 
 
 @pytest.mark.parametrize("field", [float("nan"), "x" * 2**20], ids=["nan", "long"])
-def test_an_unstorable_offset_is_rejected_along_with_its_record(field: Any) -> None:
+def test_an_offset_that_cannot_be_stored_is_rejected_when_its_record_is_read(field: Any) -> None:
     class Odd(Source):
         def poll(self) -> list[SourceRecord]:
             return [SourceRecord(topic="t", value=1, source_partition={}, source_offset={"at": field})]

@@ -136,7 +136,7 @@ def test_after_an_event_loop_stall_received_data_is_handled_before_deadlines() -
     assert ran == ["somebody speaks", "who is silent for a second has gone"]
 
 
-def test_overload_does_not_delay_many_deadlines_longer_than_a_few() -> None:
+def test_deadline_delays_under_overload_do_not_grow_with_the_number_of_deadlines() -> None:
     loop, ran = SimLoop(), list[float]()
     deadlines = Deadlines(Clock(loop.time, loop.time))
 

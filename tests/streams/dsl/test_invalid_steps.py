@@ -102,7 +102,7 @@ def test_the_error_for_a_mistyped_result_names_the_topic() -> None:
         TopologyTestDriver(app).send(WORDS, "a", key="k")
 
 
-def test_a_windowed_table_specifies_how_its_keys_are_serialized() -> None:
+def test_querying_a_windowed_table_with_a_plain_key_suggests_a_windowed_key() -> None:
     app = App("words")
     counts = app.stream(WORDS).group_by_key().windowed_by(TimeWindows(MINUTE)).count("counts")
     driver = TopologyTestDriver(app)

@@ -93,7 +93,7 @@ def refuse_minute_2(minute: int) -> int:
 
 
 @pytest.mark.integration
-def test_a_blocked_task_names_the_waiting_record_but_only_its_writer_lists_it() -> None:
+def test_a_held_task_names_the_blocking_record_but_only_the_upstream_task_lists_it() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, partitions=2)
         app = counting(refuse_minute_2, stall_timeout_ms=5_000)
@@ -200,7 +200,9 @@ def test_no_task_waits_for_a_result_once_a_new_version_removes_the_idle_setting(
 
 @pytest.mark.integration
 @pytest.mark.parametrize("suppresses", [False, True])
-def test_idle_does_not_close_a_window_while_an_earlier_step_holds_back_its_result(suppresses: bool) -> None:
+def test_the_idle_timeout_does_not_close_a_window_while_an_earlier_step_holds_back_a_result(
+    suppresses: bool,
+) -> None:
     app = App("ward", bootstrap_servers=SERVERS, state_store="memory")
     windows, idle = TimeWindows(MINUTE / 3), MINUTE / 30
     counts = app.stream(DOSES).group_by_key().windowed_by(windows, emit="close", idle=idle).count("own")
@@ -221,7 +223,7 @@ def test_idle_does_not_close_a_window_while_an_earlier_step_holds_back_its_resul
     with_a_node(check, KEPT)
 
 
-def test_idle_also_waits_for_a_held_back_result_in_the_test_driver() -> None:
+def test_the_idle_timeout_also_waits_for_a_held_back_result_in_the_test_driver() -> None:
     app = App("ward")
     halves = app.stream(DOSES).group_by_key().windowed_by(TimeWindows(MINUTE / 2), emit="close", idle=MINUTE)
     everywhere = halves.count("halves").to_stream().group_by(lambda _: "all", key=str)

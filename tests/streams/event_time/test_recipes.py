@@ -56,7 +56,7 @@ def test_an_upstream_service_backlog_is_counted_only_if_a_recipe_is_applied(
         ({"history": timedelta(days=1)}, []),
     ],
 )
-def test_with_a_recipe_a_record_older_than_its_row_joins_the_same_live_and_in_a_backlog(
+def test_a_recipe_gives_a_record_older_than_its_row_the_same_result_live_and_in_a_backlog(
     recipe: dict[str, Any], joined: list[str]
 ) -> None:
     async def admit(node: SimulatedNode, key: str) -> None:

@@ -28,7 +28,7 @@ def test_inputs_that_serve_as_tables_for_each_other_keep_their_order() -> None:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_global", [False, True])
-def test_a_record_whose_row_is_deleted_at_the_same_timestamp_warns_but_does_not_alert(
+def test_a_record_is_dropped_with_only_a_warning_if_its_row_is_deleted_at_the_same_time(
     caplog: pytest.LogCaptureFixture, *, is_global: bool
 ) -> None:
     async def check(node: SimulatedNode) -> None:

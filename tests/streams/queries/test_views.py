@@ -32,7 +32,7 @@ def test_a_range_includes_both_bounds(kind: dict[str, Any]) -> None:
         view.range("b", "a")
 
 
-def test_a_range_query_can_return_earlier_values() -> None:
+def test_a_range_query_can_return_values_as_of_an_earlier_time() -> None:
     app = App("ranges")
     table = app.table(PULSES, name="latest", history=HOUR)
     view = driven(app).query(table, as_of_ms=10)

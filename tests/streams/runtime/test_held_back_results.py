@@ -120,7 +120,7 @@ async def results(node: SimulatedNode) -> list[int]:
         (partial(timed, clock="stream"), {}),
     ],
 )
-def test_results_released_together_get_through_a_rate_limit(
+def test_results_released_together_all_complete_despite_a_rate_limit(
     build: Build, settings: Any, is_async: bool
 ) -> None:
     service = RateLimit()
@@ -138,7 +138,7 @@ def test_results_released_together_get_through_a_rate_limit(
     with_a_node(check)
 
 
-def test_calls_for_a_split_record_get_through_a_rate_limit() -> None:
+def test_calls_for_a_split_record_all_complete_despite_a_rate_limit() -> None:
     service = RateLimit()
     app = new_app()
     calling(app, service.call, True, app.stream(PULSES).flat_map_values(lambda _: [1, 2] * 20)).to(OUT)

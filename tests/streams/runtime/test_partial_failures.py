@@ -608,7 +608,7 @@ def test_a_record_whose_step_is_cancelled_or_panics_becomes_a_dead_letter(
 
 
 @with_each_kind_of_step
-def test_an_exhausted_record_goes_to_a_new_topic_with_30_day_retention(is_async: bool) -> None:
+def test_a_record_that_exhausts_its_retries_goes_to_a_new_topic_with_30_day_retention(is_async: bool) -> None:
     calls: list[int] = []
 
     def service(pulse: int) -> int:

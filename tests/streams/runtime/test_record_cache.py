@@ -73,7 +73,7 @@ def test_a_session_that_is_merged_before_the_commit_is_never_forwarded() -> None
     assert [(window.key, count) for window, count in results_of(app, out)[0]] == [("ben", 1), ("ana", 3)]
 
 
-def test_a_record_with_the_same_timestamp_as_its_session_replaces_it_in_the_group() -> None:
+def test_a_session_is_counted_once_when_a_second_record_has_the_same_timestamp() -> None:
     app = App("ward")
     sessions = (
         app.stream(PULSES).group_by_key().windowed_by(SessionWindows(timedelta(minutes=1))).count("all")

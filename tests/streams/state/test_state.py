@@ -115,7 +115,7 @@ def test_store_names_are_not_reserved(open_state: OpenState, name: str) -> None:
     assert reopened.offsets == offsets
 
 
-def test_state_from_different_stores_is_discarded(open_state: OpenState) -> None:
+def test_state_is_discarded_if_it_was_written_for_different_stores(open_state: OpenState) -> None:
     """A renamed table can have the same changelog, whose offset would hide that the new store is empty."""
     state = open_state(COUNTS)
     state.commit({TopicPartition("patients", 3): 7})

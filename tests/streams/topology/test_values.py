@@ -153,7 +153,7 @@ def _append_to_all(store: MutableMapping[Any, list[int]], key: Any, pulse: int) 
         (SessionStateStore("lists", key=str, value=list[int], retention=MINUTE), Windowed("ana", 0, 5)),
     ],
 )
-def test_mutating_a_stored_value_is_saved(store: Any, key: Any, change: Any) -> None:
+def test_in_place_changes_to_a_stored_value_are_saved(store: Any, key: Any, change: Any) -> None:
     assert stored_after(store, lambda context, pulse: change(context.store(store), key, pulse)) == [[1, 2]]
 
 
@@ -316,7 +316,7 @@ def test_a_change_from_none_to_nan_fails_its_record() -> None:
     assert finished == [1]
 
 
-def test_reordering_a_dictionary_is_saved() -> None:
+def test_a_reordered_dictionary_is_saved() -> None:
     recent = StateStore("recent", key=str, value=dict[int, int])
 
     def move_to_end(context: Context[Any, Any], pulse: int) -> None:

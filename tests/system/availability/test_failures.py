@@ -101,7 +101,7 @@ def test_clients_leave_a_broker_that_is_cut_off_from_the_controllers(
         assert first_leader(deployment, traffic[OTTLA]) != VICTIM
 
 
-def test_clients_continue_while_the_disk_hangs_on_a_leader(
+def test_clients_continue_while_a_leader_has_a_hung_disk(
     deployment: Deployment, traffic: dict[str, Traffic]
 ) -> None:
     since_s = time.monotonic()

@@ -208,9 +208,7 @@ def test_the_worker_describes_a_plugin_without_importing_it(create: Create, tmp_
     assert (tmp_path / "importers").read_text().split().count(str(worker.process.pid)) == 0
 
 
-def test_a_connector_offsets_topic_is_recreated_after_deletion(
-    create: Create, kafka: Kafka, group: str
-) -> None:
+def test_a_deleted_per_connector_offsets_topic_is_recreated(create: Create, kafka: Kafka, group: str) -> None:
     worker = create().start()
     worker.put("in", "GeneratorSource", **IDLE, offsets_storage_topic=f"{group}-own")
     expect_running(worker, "in")
@@ -243,7 +241,7 @@ def test_a_worker_says_why_its_group_may_have_no_coordinator(tmp_path: Path, gro
         worker.expect(lambda: "offsets.topic.replication.factor" in worker.log)
 
 
-def test_an_offset_for_a_sink_that_never_ran_can_be_deleted_but_needs_a_topic(
+def test_deleting_an_offset_for_a_sink_that_never_ran_works_if_a_topic_is_given(
     create: Create, kafka: Kafka, group: str
 ) -> None:
     worker = create().start()

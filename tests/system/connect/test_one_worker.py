@@ -86,7 +86,7 @@ def test_a_failed_task_reports_the_cause_and_restarts(
     assert "the pulse of ana" not in worker.log
 
 
-def test_a_blocked_task_is_shown_as_stuck_is_isolated_and_can_be_deleted(
+def test_a_stuck_task_is_reported_and_can_be_deleted_without_affecting_other_tasks(
     worker: WorkerProcess, files: Path, kafka: Kafka
 ) -> None:
     before = set(worker.descendants())

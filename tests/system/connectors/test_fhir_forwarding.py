@@ -156,7 +156,9 @@ def test_a_result_that_precedes_its_patient_does_not_overwrite_its_correction(
 
 
 @pytest.mark.parametrize("size", [1_200_000, 9_000_000])
-def test_an_oversized_bundle_returns_413_and_lists_each_limit(deployment: Deployment, size: int) -> None:
+def test_an_oversized_bundle_gets_a_413_response_that_lists_each_limit(
+    deployment: Deployment, size: int
+) -> None:
     with WebServer() as server, forwarding(deployment, server.url) as (port, _):
         status, text = send(port, "POST", "/Bundle", transaction(1, "x" * size) | {"type": "document"})
     assert status == 413

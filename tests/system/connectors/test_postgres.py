@@ -349,7 +349,9 @@ def test_a_failover_slot_needs_version_17(database: Database) -> None:
             assert database.execute(slots) == []
 
 
-def test_a_heartbeat_does_not_replace_the_first_record_that_a_task_is_waiting_for(database: Database) -> None:
+def test_a_heartbeat_is_not_mistaken_for_the_first_record_that_a_task_is_waiting_for(
+    database: Database,
+) -> None:
     database.execute(BEDS)
     with capture(database, heartbeat_interval_ms=600_000) as source:
         assert source.read() == []
@@ -377,7 +379,9 @@ def test_a_delete_lost_in_a_kafka_restore_is_read_again(database: Database) -> N
         assert summary(source.read(2)) == lost
 
 
-def test_restoring_to_mid_snapshot_does_not_lose_deletes_for_already_copied_rows(database: Database) -> None:
+def test_restoring_to_a_point_mid_snapshot_does_not_lose_deletes_for_already_copied_rows(
+    database: Database,
+) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0), (3, 0)")
     with capture(database) as source:
         restored, *_ = source.read(3)
@@ -398,7 +402,7 @@ def test_capture_resumes_after_a_database_crash(database: Database, postgres: Po
         assert summary(source.read(1)) == [("c", 2, 0)]
 
 
-def test_capture_does_not_delay_shutdown_while_offsets_are_unstored(
+def test_capture_does_not_delay_shutdown_when_offsets_have_not_been_stored_yet(
     database: Database, postgres: Postgres
 ) -> None:
     database.execute(BEDS)

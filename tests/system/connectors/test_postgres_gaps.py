@@ -178,7 +178,7 @@ def test_a_warning_for_a_table_removed_from_the_list_can_be_dismissed(database: 
         assert source.warning is None
 
 
-def test_readding_a_table_to_the_list_triggers_a_snapshot_and_a_warning(database: Database) -> None:
+def test_adding_a_table_back_to_the_list_triggers_a_snapshot_and_a_warning(database: Database) -> None:
     database.execute(TABLES)
     with capture(database, publication_name="everything", table_include_list="public.(t|marks)") as source:
         source.read(2)

@@ -206,7 +206,7 @@ def test_no_value_in_any_column_fails_the_task(database: Database) -> None:
     assert database.execute("select count(*) from test where c0 = 7") == [(1,)]
 
 
-def test_the_password_of_the_worker_os_user_is_not_used(
+def test_the_password_of_the_os_user_running_the_worker_is_not_used(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PGPASSWORD", PASSWORD)
@@ -214,7 +214,7 @@ def test_the_password_of_the_worker_os_user_is_not_used(
         sink_of(database, connection_password="")
 
 
-def test_a_too_many_connections_error_is_retried(database: Database) -> None:
+def test_connecting_is_retried_while_the_server_has_too_many_connections(database: Database) -> None:
     database.execute("create user limited password 'p' connection limit 0")
     with pytest.raises(psycopg.OperationalError) as caught:
         database.connect(user="limited", password="p")

@@ -83,7 +83,7 @@ async def test_only_the_child_row_waits_even_across_a_restart(
 
 
 @in_loop
-async def test_a_row_finds_its_parent_in_another_batch(kafka: Kafka, database: Database) -> None:
+async def test_a_row_finds_its_parent_in_a_later_batch(kafka: Kafka, database: Database) -> None:
     database.execute(STAFF)
     topic = kafka.topic()
     produce(kafka, topic, {"id": 0, "boss": 600}, *({"id": at} for at in range(1, 601)))
@@ -117,7 +117,7 @@ def add_topics(kafka: Kafka, database: Database) -> tuple[str, str]:
 
 @pytest.mark.parametrize("more", [{}, UPSERT], ids=["insert", "upsert"])
 @in_loop
-async def test_a_child_keeps_waiting_while_orphans_block_its_parent(
+async def test_a_child_row_keeps_waiting_while_orphans_block_its_parent(
     kafka: Kafka, database: Database, monkeypatch: pytest.MonkeyPatch, more: dict[str, str]
 ) -> None:
     monkeypatch.setattr(sink_backlog, "_BYTES_MAX", 1)  # each queue is full
@@ -132,7 +132,7 @@ async def test_a_child_keeps_waiting_while_orphans_block_its_parent(
 
 
 @in_loop
-async def test_a_child_keeps_waiting_while_an_invalid_row_blocks_its_parent(
+async def test_a_child_row_keeps_waiting_while_an_invalid_row_blocks_its_parent(
     kafka: Kafka, database: Database
 ) -> None:
     patient, visit = add_topics(kafka, database)

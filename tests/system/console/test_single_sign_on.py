@@ -177,9 +177,7 @@ def expect_topics(page: Page, names: list[str]) -> None:
     expect(page.get_by_role("link", name=re.compile("^(salaries|vitals)$"))).to_have_text(names)
 
 
-def test_a_user_logs_in_stays_logged_in_past_token_expiry_and_logs_out(
-    hospital: Hospital, page: Page
-) -> None:
+def test_a_user_stays_logged_in_past_token_expiry_and_can_log_out(hospital: Hospital, page: Page) -> None:
     with deployed(hospital):
         log_in(page, f"{hospital.url}/topics", "ana")
         expect_topics(page, ["vitals"])

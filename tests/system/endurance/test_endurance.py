@@ -33,5 +33,5 @@ def test_growth_in_the_first_half_and_single_peaks_count_as_flat() -> None:
 
 
 @pytest.mark.parametrize("leak", [Usage(0.006, 0), Usage(0, 0.03)])
-def test_an_hour_detects_a_leak_of_6_kb_per_round_or_one_file_per_30_rounds(leak: Usage) -> None:
+def test_a_one_hour_run_detects_a_leak_of_6_kb_per_round_or_one_file_per_30_rounds(leak: Usage) -> None:
     assert not is_flat([Usage(number * leak.memory_mb, number * leak.open_files) for number in range(720)])

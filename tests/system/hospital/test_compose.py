@@ -60,7 +60,7 @@ def wait_until_whole(hospital: ComposedCluster) -> None:
 
 @pytest.mark.slow
 @pytest.mark.needs("postgres", "mosquitto", "curl")
-def test_the_check_stays_green_after_a_broker_and_connect_are_killed(tmp_path: Path) -> None:
+def test_the_check_is_green_again_after_a_broker_and_connect_are_killed(tmp_path: Path) -> None:
     with composed(tmp_path, first="examples/hospital/compose.yaml") as hospital:
         wait_until_whole(hospital)
         assert "outbox" in Visitor(url(hospital, 8401)).get("/connectors").text

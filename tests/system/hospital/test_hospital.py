@@ -155,7 +155,7 @@ def test_the_services_run_unchanged_on_apache_kafka(tmp_path: Path) -> None:
         hospital.wait_until_whole()
 
 
-def test_an_erased_patient_name_is_absent_from_all_files_on_the_running_site(tmp_path: Path) -> None:
+def test_the_name_of_an_erased_patient_is_absent_from_all_files_on_the_running_site(tmp_path: Path) -> None:
     """The standby keeps the name until the next full copy, as the page on privacy says."""
     name = "Zacarias Quixote"
 

@@ -44,7 +44,9 @@ def longest_request_ms(connection: Connection, address: str, node_pid: int) -> f
 
 @pytest.mark.parametrize("topics", [10, PARTITIONS])
 @pytest.mark.alone
-def test_scraping_10_000_partitions_delays_requests_by_at_most_20_ms(tmp_path: Path, topics: int) -> None:
+def test_a_typical_scrape_of_10_000_partitions_delays_requests_by_at_most_20_ms(
+    tmp_path: Path, topics: int
+) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     with serving(tmp_path, f"ottla.metrics.listener={address}") as node:
         new = [

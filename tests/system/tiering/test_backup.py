@@ -37,7 +37,7 @@ def test_a_restored_cluster_serves_the_history_and_replaces_its_original(tiered:
     assert "This cluster has been replaced" in ottla("status", tiered.cluster.bootstrap, code=3)
 
 
-def test_handover_reports_the_setting_of_a_broker_that_still_uses_the_old_store(
+def test_a_handover_reports_the_setting_to_change_if_a_broker_still_uses_the_old_store(
     tiered: TieredCluster,
 ) -> None:
     backup, mirror = back_up(tiered)
@@ -79,7 +79,7 @@ def test_a_topic_is_restored_with_its_history_into_a_cluster_without_tiered_stor
         assert committed(node.bootstrap, TOPIC) == tiered.committed
 
 
-def test_a_new_backup_url_must_take_over_the_mirror_and_warns_if_it_is_unencrypted(
+def test_a_second_backup_must_take_over_the_mirror_and_warns_that_it_is_unencrypted(
     tiered: TieredCluster,
 ) -> None:
     backup, mirror = back_up(tiered)

@@ -146,7 +146,7 @@ def test_fetches_from_stale_broker_epochs_and_non_replicas_are_rejected() -> Non
     assert leader.follower_error(4, EPOCH, -1) is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-def test_an_idle_follower_counts_as_caught_up_until_its_last_fetch() -> None:
+def test_a_follower_of_an_idle_partition_counts_as_caught_up_until_its_last_fetch() -> None:
     last_fetch_ms = {2: 0, 3: 0}
     leader = a_leader(last_fetch_ms=last_fetch_ms)
     fetch(leader, 2, 0)

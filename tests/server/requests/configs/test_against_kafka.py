@@ -12,7 +12,7 @@ from tests.support.oracle.apache_kafka import apache_kafka
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
-def test_recorded_responses_match_kafka(tmp_path: Path) -> None:
+def test_the_recorded_responses_match_kafka(tmp_path: Path) -> None:
     with apache_kafka(tmp_path / "kafka") as node:
         responses = responses_of(node, 0.4)
     if os.environ.get("OTTLA_RECORD"):

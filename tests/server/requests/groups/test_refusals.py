@@ -97,7 +97,7 @@ def test_a_rejected_protocol_change_is_explained_in_the_log(
     assert "because online upgrade is disabled" in caplog.text
 
 
-def test_a_streams_member_needs_permission_for_a_write_only_repartition_topic() -> None:
+def test_a_streams_member_needs_permission_for_a_repartition_topic_that_it_only_writes_to() -> None:
     acls = {
         "authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow_everyone_if_no_acl_found": "true",
