@@ -160,7 +160,7 @@ async def test_an_interrupted_restore_can_be_repeated_but_not_formatted(site: Si
     damage_last(site, "data")
     with pytest.raises(DamagedObject):
         await site.lose_and_restore()
-    with pytest.raises(StorageError, match="is not complete"):
+    with pytest.raises(StorageError, match="is incomplete"):
         site.machine.format("other", standalone=True)
     await site.restore(site.point_times[0])
     assert await site.values() == {0: "a"}

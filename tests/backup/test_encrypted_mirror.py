@@ -24,8 +24,8 @@ from tests.backup.test_standby import clock_off_by
 pytestmark = pytest.mark.integration
 
 _MISTAKES = {
-    "no key pair": "lacks its key pair 'k1'",
-    "another key pair": "does not decrypt it",
+    "no key pair": "its key pair 'k1' is missing",
+    "another key pair": "can't decrypt it",
     "another store": "can't read the history",
     "the old tier": f"Set {URL} to",
 }
@@ -177,7 +177,7 @@ def test_without_a_key_pair_restore_points_continue_but_full_copies_wait(
         with suppress(TimeoutError):
             await asyncio.wait_for(site.back_up(follows=True, needs_new_base=True, mirror=outdated), 12)
         point = await find_point(await site.repository())
-        assert "lacks its key pair 'k1'" in point.restore_point.omissions[0]
+        assert "its key pair 'k1' is missing" in point.restore_point.omissions[0]
         if is_added_later:
             point = await site.back_up()
         assert point.series == 1 + is_added_later

@@ -158,7 +158,7 @@ async def test_a_standby_writes_no_marker_for_a_transaction_whose_records_are_de
 @on_site()
 async def test_a_node_cannot_start_from_a_standby_directory(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
-    with pytest.raises(StorageError, match="is not complete"):
+    with pytest.raises(StorageError, match="is incomplete"):
         standby.machine.format("other", standalone=True)
 
 

@@ -246,7 +246,7 @@ class App:
         """
         if not running.cancelled() and (error := running.exception()) is not None:
             _log.error(
-                "%s has failed and has stopped processing records: %s",
+                "%s failed and stopped processing records: %s",
                 self.topology.application_id,
                 loggable_traceback(error),
             )

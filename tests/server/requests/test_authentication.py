@@ -182,7 +182,7 @@ def test_a_session_expires_even_while_a_large_request_is_in_flight(api: str) -> 
 @pytest.mark.parametrize(
     ("name", "value", "reason"),
     [
-        ("sasl.enabled.mechanisms", "", "so authentication fails on listener LOGIN"),
+        ("sasl.enabled.mechanisms", "", "so clients can't authenticate on listener LOGIN"),
         ("sasl.enabled.mechanisms", "OAUTHBEARER", "accepts no unsigned tokens"),
         ("plain.connections.max.reauth.ms", "an hour", "Not a number of type LONG"),
     ],

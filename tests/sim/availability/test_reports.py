@@ -46,7 +46,12 @@ def test_a_hung_disk_is_reported_until_it_recovers(caplog: pytest.LogCaptureFixt
         assert not _raised_gauges(cluster)
 
     Case(1, story).judge(seed=1)
-    for text in ("The disk hangs", "Closing all client", "asks to be unfenced", "accepts clients again"):
+    for text in (
+        "The disk is hanging",
+        "Closing all client",
+        "Asking to be unfenced",
+        "accepting clients again",
+    ):
         assert caplog.text.count(text) == 1
 
 
@@ -63,4 +68,4 @@ def test_full_disks_are_reported_by_each_broker_and_to_producers(caplog: pytest.
                 await producer.send("triple", b"refused")
 
     Case(9, story, volume_bytes=full_disks.VOLUME_BYTES).judge(seed=1)
-    assert caplog.text.count("of broker 1 is short of space") == 3
+    assert caplog.text.count("on broker 1 is low on space") == 3

@@ -46,7 +46,7 @@ def test_a_record_is_dropped_with_only_a_warning_if_its_row_is_deleted_at_the_sa
         assert (metrics["dropped-records-total"], metrics["late-records-lost-total"]) == (1, 0)
 
     with_a_node(check)
-    assert "found no row" in caplog.text
+    assert "no matching table row" in caplog.text
 
 
 @pytest.mark.integration

@@ -94,7 +94,7 @@ def test_a_new_version_is_not_ready_without_its_output_topic() -> None:
         await node.start(counting("counts"))
         new = counting("counts", "more")
         new.stream(PULSES).to(BEDS)
-        assert "starting: Output topics that were not found" in str((await node.start(new)).runner.health)
+        assert "starting: Output topics not found" in str((await node.start(new)).runner.health)
 
     with_a_node(check, {"auto.create.topics.enable": "false"})
 
@@ -119,7 +119,7 @@ def test_a_new_version_missing_a_permission_exits_before_it_is_ready(operation: 
         await allow_only(Operation.DESCRIBE, topic)
         new = counting("counts")
         new.stream(BEDS).to(OUT)
-        with pytest.raises(TopologyError, match=f"permission {operation} for {topic}") as raised:
+        with pytest.raises(TopologyError, match=f"{operation} permission for {topic}") as raised:
             await node.start(new)
         assert f"acls allow User:NAME {operation.lower()} --topic {topic} " in str(raised.value)
 
@@ -134,7 +134,7 @@ def test_a_compatible_version_still_checks_its_output_and_dead_letter_topics(top
         await node.start(counting("counts"))
         new = counting("counts", dead_letter_topic="failed", retry_delays_ms=[])
         new.stream(PULSES).to(BEDS)
-        with pytest.raises(TopologyError, match=f"permission WRITE for {topic}"):
+        with pytest.raises(TopologyError, match=f"WRITE permission for {topic}"):
             await node.start(new)
 
     with_a_node(check, WITH_ACLS)

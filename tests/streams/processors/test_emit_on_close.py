@@ -200,7 +200,7 @@ def test_a_standby_replica_drops_expired_windows_from_its_index() -> None:
     ("options", "message"),
     [
         ({"emit": "final"}, "must be one of"),
-        ({"idle": MINUTE}, "idle needs emit='close'"),
+        ({"idle": MINUTE}, "idle requires emit='close'"),
         ({"emit": "close", "idle": timedelta(0)}, "at least a millisecond"),
     ],
 )
@@ -261,7 +261,7 @@ def test_a_window_closed_by_the_clock_stays_closed_after_a_restart(
         assert monitor.closed == ["ana", "luis"]
 
     run(work)
-    assert "Records that task 0_0 has dropped: 1." in caplog.text
+    assert "Task 0_0 has dropped 1 record(s)" in caplog.text
 
 
 def test_the_clock_closes_windows_even_if_all_records_in_a_partition_have_expired(

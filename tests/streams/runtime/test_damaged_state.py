@@ -176,7 +176,7 @@ def test_an_application_restores_a_truncated_file_from_its_changelog(
         os.truncate(next(tmp_path.rglob("data.mdb")), 8192)
         async with app:
             assert app.query(counts) == {"a": 2, "b": 1}
-        assert "is damaged, so it is restored again" in caplog.text
+        assert "is corrupt and will be restored" in caplog.text
 
     run(work)
 

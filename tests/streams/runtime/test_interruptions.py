@@ -201,7 +201,7 @@ def test_a_topic_that_is_not_auto_created_is_not_treated_as_an_outage(
         app.stream(words.lines).to(Topic("missing", value=str))
         with pytest.raises(RequestTimedOut, match="Topic missing not present"):
             async with app:
-                await wait_until_async(lambda: "has failed" in caplog.text)
+                await wait_until_async(lambda: "failed and stopped" in caplog.text)
 
     with broker(**SETTINGS, auto_create_topics_enable="false") as kafka:
         run(work)

@@ -20,7 +20,7 @@ def test_an_application_waits_for_a_missing_output_topic() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create("pulses")
         runner = (await node.start(copying())).runner
-        assert "waiting: Output topics that were not found yet: [alerts]" in str(runner.health)
+        assert "waiting: Output topics not found yet: [alerts]" in str(runner.health)
         await node.create("alerts")
         await node.settle()
         assert runner.health

@@ -152,7 +152,7 @@ def test_an_application_logs_that_it_is_waiting_for_its_coordinator(caplog: pyte
                 # A new task commits its offsets. Without a broker, that transaction would delay the shutdown.
                 await wait_until_async(lambda: app._runner and app._runner.tasks and app._runner.is_idle)
                 await asyncio.to_thread(stack.close)
-                await wait_until_async(lambda: "is not available. Trying again." in caplog.text)
+                await wait_until_async(lambda: "is not available. Retrying." in caplog.text)
 
     run(work)
 

@@ -139,7 +139,7 @@ def test_a_step_that_never_finishes_times_out() -> None:
 
     app = App("ward")
     app.stream(PULSES).map_values_async(wait).to(RESULTS)
-    with pytest.raises(TimeoutError, match="ward has not"):
+    with pytest.raises(TimeoutError, match="ward did not"):
         results(app, 1)
 
 

@@ -96,7 +96,7 @@ def test_a_deleted_changelog_is_logged_by_a_process_without_state(caplog: pytest
         await (await node.start(create(count))).stop()
         await node.delete("ward-beats-changelog")
         await node.start(create(count))
-        assert "has lost the state in ward-beats-changelog-0" in warnings(caplog)
+        assert "lost the state in ward-beats-changelog-0" in warnings(caplog)
 
     with_a_node(check)
 
@@ -112,7 +112,7 @@ def test_restoring_a_table_from_a_topic_with_expired_records_is_logged(
         await (await node.start(app)).stop()
         await node.expire(BEDS.name, before=1)
         await node.start(app)
-        assert "Offsets 0 to 0 of beds-0 were deleted, so the state" in warnings(caplog)
+        assert "Offsets 0 to 0 of beds-0 were deleted, so state restored" in warnings(caplog)
 
     with_a_node(check)
 

@@ -36,6 +36,6 @@ def test_joining_topics_with_different_partitioners_logs_the_setting_to_change(
                 await node.producer.enqueue(topic, 1, key=key, partition=_HASHES[client](key.encode()) % 3)
         await node.start(app)
         assert caplog.text.count("set partitioner=murmur2_random") == warnings
-        assert caplog.text.count("keys of beds are") == warnings
+        assert caplog.text.count("keys in beds are") == warnings
 
     with_a_node(check)

@@ -61,7 +61,7 @@ async def run_version(node: SimulatedNode, steps: Steps) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [
-        (table(DAY), table(MINUTE), "beats has a history of 86400000 ms"),
+        (table(DAY), table(MINUTE), "beats previously had a history of 86400000 ms"),
         (windows(), windows(advance=MINUTE), "beats is incompatible with its stored state"),
         (windows("close"), windows("update"), "beats is holding back the results"),
         (table(), grouped("wards"), "wards would subtract values of beats"),

@@ -78,7 +78,7 @@ def test_a_truncated_log_raises_an_alert(tmp_path: Path) -> None:
         segment.write_bytes(segment.read_bytes()[:-1])
         node.start()
         prometheus.expect("OttlaReplicaShortened")
-        assert b"it ends at offset 0, but was on disk up to offset 1" in node.output_since_start
+        assert b"it ends at offset 0, but had been flushed up to offset 1" in node.output_since_start
 
 
 def test_a_certificate_raises_an_alert_from_a_month_before_expiry_until_it_is_renewed(

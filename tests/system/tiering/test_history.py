@@ -58,7 +58,7 @@ def test_local_segments_are_kept_and_readers_wait_while_the_store_is_unavailable
     wait_until(
         lambda: consumer.poll(0.1) is None and b"tiered records are waiting" in node.output_since_start
     )
-    wait_until(lambda: b"Segments are not copied" in node.output_since_start)
+    wait_until(lambda: b"Segments are not being copied" in node.output_since_start)
     assert tiered.local_segments(1)[0] == local
     hidden.rename(tiered.store)
     message = consumer.poll(60)
@@ -125,5 +125,5 @@ def test_a_broker_that_starts_before_its_share_is_mounted_keeps_its_segments(tie
     assert not tiered.store.exists()
     [local] = tiered.local_segments(1)
     tiered.write(3)
-    wait_until(lambda: b"Segments are not copied" in node.output_since_start)
+    wait_until(lambda: b"Segments are not being copied" in node.output_since_start)
     assert tiered.local_segments(1)[0] == local

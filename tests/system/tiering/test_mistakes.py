@@ -18,8 +18,10 @@ def test_no_request_can_delete_remote_log_metadata_records(tiered: TieredCluster
         "retention.ms=1",
         "retention.bytes=1",
     ):
-        assert "lists the history" in ottla("configs", *target, "--alter", "--add-config", setting, code=1)
-    assert "lists the history" in ottla("topics", *target, "--delete", code=1)
+        assert "tracks the remote segments" in ottla(
+            "configs", *target, "--alter", "--add-config", setting, code=1
+        )
+    assert "tracks the remote segments" in ottla("topics", *target, "--delete", code=1)
     file = tmp_path / "offsets.json"
     file.write_text(
         json.dumps({"partitions": [{"topic": REMOTE_LOG_METADATA_TOPIC, "partition": 0, "offset": -1}]})

@@ -21,7 +21,7 @@ def meanings() -> Mapping[str, Mapping[str, str]]:
     """
     sections = tomllib.loads(files(__package__).joinpath("meanings.toml").read_text(encoding="utf-8"))
     defaults = {
-        broker: f"`{topic}` of topics that don't set it{_UNITS[factor]}"
+        broker: f"`{topic}` for topics that don't set it{_UNITS[factor]}"
         for topic, synonyms in TOPIC_SYNONYMS.items()
         if topic in sections["topic"]
         for broker, factor in synonyms

@@ -311,10 +311,9 @@ BROKER_UNSUPPORTED: Final[Reasons] = {
         "security.providers",
         "ssl.engine.factory.class",
     ),
-    "only that class can find the remote records, and turning tiering off deletes them. While any topic is "
-    "tiered, keep the setting and stay on Apache Kafka. Otherwise, the setting is not needed": (
-        "remote.log.metadata.manager.class.name",
-    ),
+    "only that class can find the remote records, and turning tiering off deletes them. As long as any "
+    "topic is tiered, keep the setting and stay on Apache Kafka. If no topic is tiered, you don't need the "
+    "setting": ("remote.log.metadata.manager.class.name",),
     "tiered storage settings always use the prefixes `rsm.config.` and `rlmm.config.`": (
         "remote.log.metadata.manager.impl.prefix",
         "remote.log.storage.manager.impl.prefix",
@@ -339,7 +338,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "num.replica.alter.log.dirs.threads",
         "share.coordinator.threads",
     ),
-    "buffers have no fixed size": (
+    "buffers don't have a fixed size": (
         "group.coordinator.cached.buffer.max.bytes",
         "log.cleaner.io.buffer.load.factor",
         "log.cleaner.io.buffer.size",
@@ -361,7 +360,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
     ),
-    "the scope of an access token has no effect": ("sasl.oauthbearer.scope.claim.name",),
+    "an access token's scope has no effect": ("sasl.oauthbearer.scope.claim.name",),
     "the system's Kerberos library renews tickets": (
         "sasl.kerberos.kinit.cmd",
         "sasl.kerberos.min.time.before.relogin",
@@ -390,7 +389,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "share.coordinator.append.linger.ms",
         "internal.metadata.max.batch.size.in.bytes",
     ),
-    "metrics are read over HTTP, see ottla.metrics.listener": (
+    "metrics are served over HTTP; see ottla.metrics.listener": (
         "controller.performance.always.log.threshold.ms",
         "controller.performance.sample.period.ms",
         "kafka.metrics.polling.interval.secs",
@@ -429,7 +428,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "transaction.abort.timed.out.transaction.cleanup.interval.ms",
         "transaction.remove.expired.transaction.cleanup.interval.ms",
     ),
-    "assignments are computed immediately, which takes linear time": (
+    "assignments are computed immediately, in linear time": (
         "group.consumer.assignor.offload.enable",
         "group.share.assignor.offload.enable",
         "group.streams.assignor.offload.enable",
@@ -515,7 +514,7 @@ GROUP_SUPPORTED: Final = (
     "streams.task.offset.interval.ms",
 )
 GROUP_IGNORED: Final[Reasons] = {
-    "assignments are computed immediately, which takes linear time": (
+    "assignments are computed immediately, in linear time": (
         "consumer.assignor.offload.enable",
         "share.assignor.offload.enable",
         "streams.assignor.offload.enable",

@@ -126,7 +126,7 @@ def _store_url(values: BrokerValues) -> str:
     if plugin not in (None, f"{_PLUGIN}.RemoteStorageManager"):
         raise ConfigException(
             f"remote.log.storage.manager.class.name can't be {plugin}: Ottla supports only the layout of "
-            f"{_PLUGIN}.RemoteStorageManager, and can't read the history that another plug-in has stored."
+            f"{_PLUGIN}.RemoteStorageManager, and can't read history stored by another plug-in."
         )
 
     url = values.text(URL)

@@ -55,7 +55,9 @@ def check_remote_log_metadata(configs: Mapping[str, str], existing: Mapping[str,
         value = configs.get(name, safe)
         if value != existing.get(name) and TOPIC[name].parse(value) != TOPIC[name].parse(safe):
             raise invalid(
-                name, value, f"It must be {safe}, because this topic lists the history of all tiered topics"
+                name,
+                value,
+                f"It must be {safe}, because this topic tracks the remote segments of all tiered topics",
             )
 
 

@@ -32,7 +32,7 @@ class SocketLimit:
         if len(self._owners) >= self._sockets_max - reserve and not self._evict_one():
             self._refusals.info(
                 self._clock.now(),
-                "Rejected a connection, because %d are open. Raise the open file limit (ulimit -n).",
+                "Rejected a connection, because %d are already open. Raise the open file limit (ulimit -n).",
                 len(self._owners),
             )
             return False

@@ -34,7 +34,7 @@ class MetricsListener:
             )
         except OSError as error:
             code = error.errno or 0
-            reason = os.strerror(code) if code > 0 else f"the host {host} is not known"
+            reason = os.strerror(code) if code > 0 else f"unknown host {host}"
             raise PortTaken(
                 f"Can't serve metrics at {host or '0.0.0.0'}:{port}: {reason}. Change ottla.metrics.listener."
             ) from error

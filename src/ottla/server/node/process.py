@@ -81,7 +81,7 @@ def run_node(
     except (PortTaken, StorageError, RegistrationFailed) as refusal:
         raise CannotStart(f"{refusal}{_formatting_advice(config, refusal, properties_file)}") from refusal
     except (CheckpointDamaged, SegmentOverflow, *UNREADABLE) as damage:
-        raise CannotStart(f"{damage}. Restore the file, or the whole directory that it is in") from damage
+        raise CannotStart(f"{damage}. Restore the file, or the whole directory that contains it") from damage
     except OSError as error:
         raise CannotStart(_describe_os_error(config, error)) from error
 
@@ -218,7 +218,7 @@ def _formatting_advice(config: NodeConfig, refusal: Exception, properties_file: 
     founds_quorum = "controller" in config.roles and not config.voters
     arguments = ["--config", properties_file, "--cluster-id", uuid_text(SystemEntropy().uuid())]
     command = ottla_command("storage", "format", *arguments, *(["--standalone"] if founds_quorum else []))
-    joins = "use its id" + (", and --no-initial-controllers for --standalone" if founds_quorum else "")
+    joins = "use its id" + (", and --no-initial-controllers instead of --standalone" if founds_quorum else "")
     return f" Format log.dirs={','.join(config.log_dirs)} (if the cluster exists, {joins}): {command}"
 
 

@@ -185,7 +185,7 @@ def _count_early_request(sasl: SaslServerAuthenticator) -> None:
     if sasl.identity is None:
         sasl.early_requests += 1
         if sasl.early_requests > _EARLY_REQUESTS_MAX:
-            raise ProtocolError(f"no authentication within {_EARLY_REQUESTS_MAX} requests")
+            raise ProtocolError(f"the client did not authenticate within {_EARLY_REQUESTS_MAX} requests")
 
 
 def _expire(sasl: SaslServerAuthenticator, connection: Connection) -> None:

@@ -73,7 +73,7 @@ class RequestPipeline:
         self.authenticator = ListenerAuthenticator(listener.name, security, services)
         self._clock = services.clock
         self._large = LargeRequests(services.tasks)
-        self._errors = LimitedLog(_log, "Closed %s more connections that broke the protocol")
+        self._errors = LimitedLog(_log, "Closed %s more connections that violated the protocol")
         self._faults = LimitedLog(_log, "%s more requests failed", lines_max=20, period_ms=60_000)
 
     def open_session(self, connection: Connection) -> None:
@@ -129,7 +129,7 @@ class RequestPipeline:
 
         lowest, highest = api.entry.versions
         if not lowest <= header.version <= highest:
-            raise UnsupportedVersion(f"{api.name} has no version {header.version}")
+            raise UnsupportedVersion(f"{api.name} does not support version {header.version}")
 
         context = RequestContext(self, connection, header, session, started_s, is_forwarded=True)
         return self._handle(api, memoryview(frame), context)

@@ -162,7 +162,7 @@ class Deployment:
         await asyncio.wait([working], timeout=self._timeout_s)
         if not working.done():
             raise TimeoutError(
-                f"{self._topology.application_id} has not processed its records in {self._timeout_s} "
+                f"{self._topology.application_id} did not process its records within {self._timeout_s} "
                 "simulated seconds. Does a step take longer than transaction_timeout_ms, or are results "
                 "fed back as input in an endless loop?"
             )

@@ -31,7 +31,7 @@ _OTHER_TOPOLOGY = (
     "session times out, after 45 seconds by default."
 )
 _OTHER_INSTANCE = (
-    "Another process of %s has the same group_instance_id. This process starts when the other one has "
+    "Another process of %s has the same group_instance_id. This process will start once the other one has "
     "stopped. A process that was killed counts as running until its session times out, after 45 seconds by "
     "default."
 )
@@ -179,9 +179,7 @@ class Membership:
                     await self._describe_topology()
             except (Disconnected, RetriableError):
                 if self.is_connected:
-                    _log.warning(
-                        "The coordinator of %s is not available. Trying again.", self._coordinator.key
-                    )
+                    _log.warning("The coordinator for %s is not available. Retrying.", self._coordinator.key)
                 self.is_connected = False
                 self._member.handle_disconnect()
                 self._cluster.forget_coordinator(self._coordinator)
@@ -189,7 +187,7 @@ class Membership:
                 continue
 
             if not self.is_connected:
-                _log.info("The coordinator of %s is available again.", self._coordinator.key)
+                _log.info("The coordinator for %s is available again.", self._coordinator.key)
             self.is_connected = True
 
             with suppress(TimeoutError):
@@ -281,7 +279,7 @@ class Membership:
         code = error_code(response.error_code)
         if code is not ErrorCode.NONE:
             _log.warning(
-                "The coordinator of %s has not stored the description of its topology: %s",
+                "The coordinator for %s did not store the topology description: %s",
                 self._coordinator.key,
                 response.error_message or code.name,
             )

@@ -30,7 +30,9 @@ def checked_emit(emit: EmitOn, idle: timedelta | None) -> Emit:
     if idle is None:
         return Emit(emit == "close")
     if emit != "close":
-        raise ValueError("idle needs emit='close'. Otherwise, results do not wait for their window to close.")
+        raise ValueError(
+            "idle requires emit='close'. Otherwise, results do not wait for their window to close."
+        )
     check_positive(idle, "idle")
     return Emit(on_close=True, idle_ms=milliseconds(idle))
 

@@ -75,7 +75,7 @@ def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str
     if not has_windows and numbers.keys() <= {"as_of_ms"}:
         return query._replace(as_of_ms=numbers.get("as_of_ms"))
     if not numbers.keys() <= {"from_ms", "to_ms"}:
-        single = "start and end of one window" if has_windows else "as_of_ms"
+        single = "the start and end of one window" if has_windows else "as_of_ms"
         raise ValueError(f"Pass either {single}, or a time range with from_ms and to_ms.")
 
     from_ms = numbers.get("from_ms", 0)

@@ -56,4 +56,4 @@ def read_position(text: str) -> Position:
     try:
         return [RecordMetadata(topic, int(partition), int(offset)) for topic, partition, offset in records]
     except ValueError:
-        raise ValueError(f"after={text} does not have the form topic:partition:offset.") from None
+        raise ValueError(f"after={text} is not in the format topic:partition:offset.") from None

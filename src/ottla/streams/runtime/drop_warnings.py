@@ -8,8 +8,8 @@ from ottla.streams.tasks.task import StreamTask
 
 _CAUSE_INTERVAL_S: Final = 60
 _DROPPED: Final = (
-    "Records that task %s has dropped: %d. They were too late for their window, lacked a key or value, "
-    "found no row in the table of an inner join, or failed."
+    "Task %s has dropped %d record(s) so far. Records are dropped if they are too late for their window, "
+    "are missing a key or value, have no matching table row in an inner join, or fail to be processed."
 )
 _log = logging.getLogger("ottla.streams")
 
@@ -30,5 +30,5 @@ class DropWarnings:
             _log.warning(_DROPPED, self._task.id, runner.dropped_records)
         if runner.late_cause and now_s >= self._next_cause_s:
             self._next_cause_s = now_s + _CAUSE_INTERVAL_S
-            _log.warning("Records are late in task %s. %s", self._task.id, runner.late_cause)
+            _log.warning("Task %s is receiving late records. %s", self._task.id, runner.late_cause)
         runner.late_cause = ""

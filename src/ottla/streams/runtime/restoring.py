@@ -45,9 +45,9 @@ from ottla.streams.topology.stored_formats import check_formats
 _POLL_MS: Final = 20
 _LIMITS_INTERVAL_S: Final = 1.0
 _NO_OFFSETS: Final = (
-    "Task %s has state, but no committed offsets. It processes all records of its inputs again, and adds "
-    "them to this state. If the offsets of %s have expired, or its input was deleted, stop all its processes "
-    f"and run `reset`. {RESET_WARNING}"
+    "Task %s has state, but no committed offsets. It will reprocess all its input records and add them to "
+    "this state. If the offsets of %s expired, or its input was deleted, stop all its processes and run "
+    f"`reset`. {RESET_WARNING}"
 )
 _STALE: Final = (
     "The state of task %s doesn't match its changelogs, so it will be restored again. This happens if a "
@@ -430,7 +430,9 @@ class Restorer:
             except RegistryError as error:
                 if not error.is_temporary:
                     raise
-                _log.warning("The table of %s waits for the schema registry. %s", changelog.topic, error)
+                _log.warning(
+                    "The table for %s is waiting for the schema registry. %s", changelog.topic, error
+                )
                 count = index
                 break
 

@@ -118,12 +118,12 @@ _UNUSABLE_TOPIC: Final = (
     ErrorCode.INVALID_TOPIC_EXCEPTION,
 )
 _SAME_ID: Final = (
-    "Another process of %s has the same id as this one, for example on a clone of this machine. This process "
-    "continues with a new id."
+    "Another process of %s has the same id as this one, for example on a clone of this machine. This "
+    "process will continue with a new id."
 )
 _NOT_WAITING: Final = (
-    "With max_task_idle_ms=-1, no task waits for older records. Whenever the application is behind, windows "
-    "drop records as late, and joins miss matches."
+    "With max_task_idle_ms=-1, tasks don't wait for older records. Whenever the application falls behind, "
+    "windows will drop records as late, and joins will miss matches."
 )
 _OLD_VERSION: Final = (
     "Processes running another version own the tasks. This process will take over once they stop."

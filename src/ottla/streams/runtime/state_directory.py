@@ -95,8 +95,8 @@ def _default_root() -> Path:
 
     root = _temporary_root()
     _log.warning(
-        "The home directory can't be written, so the state is in %s. If this state is lost, the next start "
-        "takes longer. Set state_dir to a durable directory.",
+        "The home directory is not writable, so the state is stored in %s. If this state is lost, the next "
+        "startup will take longer. Set state_dir to a durable directory.",
         root,
     )
     return root
@@ -128,5 +128,5 @@ def _open_id_file(directory: Path) -> BinaryIO:
 
 def _unwritable(directory: Path, error: OSError) -> UnusableSetting:
     return UnusableSetting(
-        f"The state directory {directory} can't be written: {error.strerror}. Choose another state_dir."
+        f"Can't write to the state directory {directory}: {error.strerror}. Choose another state_dir."
     )

@@ -76,7 +76,9 @@ class TableEnds:
                 ends = found.complete()
                 break
             except KafkaError as error:
-                _log.warning("Can't find the ends of %s. Trying again: %s", ", ".join(map(str, waits)), error)
+                _log.warning(
+                    "Can't look up the end offsets of %s. Retrying: %s", ", ".join(map(str, waits)), error
+                )
                 await asyncio.sleep(_RETRY_S)
 
         for table, wait in waits.items():

@@ -130,7 +130,7 @@ class TaskManager:
             except RegistryError as error:
                 if not error.is_temporary:
                     raise
-                _log.warning("Task %s waits for the schema registry. %s", copy.id, error)
+                _log.warning("Task %s is waiting for the schema registry. %s", copy.id, error)
                 self._start_at_ms = self._now_ms() + OUTAGE_BACKOFF.max_ms
                 del self._states[copy.id]
                 self._restorer.add(copy, becomes_active=True)

@@ -103,6 +103,6 @@ async def repeat_until_checked(check: Callable[[], Awaitable[Result]]) -> Result
             return await check()
         except KafkaError as error:
             _log.warning(
-                "Can't find out how far the application has processed its inputs. Trying again: %s", error
+                "Can't determine how far the application has processed its inputs. Retrying: %s", error
             )
             await asyncio.sleep(_DELAY_S_MAX)

@@ -66,7 +66,11 @@ class TaskDirectory:
                     damage = self._try_open(open_database)
                     if damage is None:
                         return
-                    _log.warning("The state in %s is damaged, so it is restored again: %s", self.path, damage)
+                    _log.warning(
+                        "The state in %s is corrupt and will be restored from its changelogs: %s",
+                        self.path,
+                        damage,
+                    )
                     close_database()
                 self.clear("")
                 open_database()

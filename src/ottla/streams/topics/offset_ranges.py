@@ -19,8 +19,8 @@ from ottla.protocol.ids import TopicPartition
 
 POSITION_LOST: Final = (OffsetOutOfRange, NoOffsetForPartition)
 _INCOMPLETE: Final = (
-    "Offsets %d to %d of %s were deleted, so the state that is restored from this topic can lack keys. Give "
-    "the topic cleanup.policy=compact."
+    "Offsets %d to %d of %s were deleted, so state restored from this topic may be missing keys. Set "
+    "cleanup.policy=compact on the topic."
 )
 _log = logging.getLogger("ottla.streams")
 
@@ -59,7 +59,7 @@ async def wait_for_offsets(
             found = (await find_offsets(cluster, timestamps, read_committed=read_committed)).complete()
         except CallTimedOut as error:
             _log.warning(
-                "Can't find the offsets of %s. Trying again: %s", ", ".join(map(str, timestamps)), error
+                "Can't look up the offsets of %s. Retrying: %s", ", ".join(map(str, timestamps)), error
             )
             continue
         return {partition: result.offset for partition, result in found.items()}

@@ -28,7 +28,7 @@ class OutputTopics:
     def obstacle(self) -> str:
         """A message listing the topics that haven't been found yet, or "" if there are none."""
         missing = ", ".join(self._missing)
-        return missing and f"Output topics that were not found yet: [{missing}]. Check their names and ACLs."
+        return missing and f"Output topics not found yet: [{missing}]. Check their names and ACLs."
 
     async def find(self, cluster: Cluster) -> None:
         """Poll for the topics until all of them are writable, without creating any."""

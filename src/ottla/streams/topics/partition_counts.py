@@ -68,4 +68,4 @@ async def refresh_regularly(cluster: Cluster, topics: Callable[[], Collection[st
             if watched := topics():
                 await cluster.refresh(watched)
         except KafkaError as error:
-            _log.warning("Can't find out whether topics have new partitions. Trying again: %s", error)
+            _log.warning("Can't check whether topics have new partitions. Retrying: %s", error)

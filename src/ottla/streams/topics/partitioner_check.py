@@ -17,9 +17,10 @@ _FIRST_SAMPLES: Final = 64
 """How many records to check in each of the first polls. Later polls check just one, because hashing is
 slow."""
 _MISPLACED: Final = (
-    "The keys of %s are not in the partitions that Kafka's default partitioner chooses, so the join of %s "
-    "misses records, unless all these topics have the same partitioner. In producers that use librdkafka, "
-    "such as confluent-kafka, set partitioner=murmur2_random. Or call `repartition` before the join."
+    "The keys in %s are not in the partitions that Kafka's default partitioner would choose, so the join "
+    "of %s will miss records unless all these topics use the same partitioner. In producers that use "
+    "librdkafka, such as confluent-kafka, set partitioner=murmur2_random. Alternatively, call "
+    "`repartition` before the join."
 )
 _log = logging.getLogger("ottla.streams")
 

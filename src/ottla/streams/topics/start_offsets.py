@@ -25,9 +25,9 @@ from ottla.streams.topology.ordering import ordered_topics
 from ottla.streams.topology.reset_advice import RESET_WARNING
 
 _RECREATED: Final = (
-    "The topic for %s was deleted and recreated, so task %s will read it from the start. Its unread records "
-    "are lost, and stores keep the effects of the others. To begin without state, stop all processes and "
-    f"run `reset`. {RESET_WARNING}"
+    "The topic for %s was deleted and recreated, so task %s will read it from the start. Its unread "
+    "records are lost, and the stores still reflect the records that were already read. To start without "
+    f"state, stop all processes and run `reset`. {RESET_WARNING}"
 )
 _CANT_SUBTRACT: Final = (
     "The topic {} was deleted and recreated. With a topology_optimization, its table has no changelog, so "
@@ -50,13 +50,15 @@ _EXPIRED: Final = (
     "Increase the topic's retention."
 )
 _ADDED_INPUT: Final = (
-    "Task %s has no committed offset for %s, and reads it from its start. For a new input, this is expected. "
-    "After a rollback, its offsets have expired, and its records are processed again."
+    "Task %s has no committed offset for %s, so it will read from the start. This is expected for a new "
+    "input. After a rollback, it means that the offsets expired, and the records will be processed again."
 )
-_TRUNCATED: Final = "%s ends at offset %d, but task %s had read up to %d. It continues at the end."
+_TRUNCATED: Final = (
+    "%s ends at offset %d, but task %s had read up to %d. The task will continue from the end."
+)
 _STATE_LOST: Final = (
-    "Task %s has lost the state in %s, because this topic was deleted. It continues without this state. To "
-    f"process all records again, stop all processes and run `reset`. {RESET_WARNING}"
+    "Task %s lost the state in %s, because this topic was deleted. The task will continue without this "
+    f"state. To reprocess all records, stop all processes and run `reset`. {RESET_WARNING}"
 )
 _log = logging.getLogger("ottla.streams")
 

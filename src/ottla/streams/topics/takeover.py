@@ -87,5 +87,5 @@ async def _check_permission(cluster: Cluster, operation: Operation, topics: set[
         options = [word for topic in denied for word in ("--topic", topic)]
         advice = with_runnable_commands(permission_advice(cluster, [operation], *options))
         raise TopologyError(
-            f"The application needs the permission {operation.name} for {', '.join(denied)}. {advice}"
+            f"The application needs the {operation.name} permission for {', '.join(denied)}. {advice}"
         )

@@ -29,8 +29,8 @@ _UNPROCESSED: Final = (
     "without new input until it has processed them. To discard these records, delete the topic."
 )
 _NOT_EXTENDED: Final = (
-    "The step %s keeps its state longer now, but its changelog could not be changed: %s Set %s=%s for the "
-    "topic %s. Otherwise, state is lost when a task moves."
+    "The step %s now keeps its state longer, but its changelog could not be updated: %s Set %s=%s for the "
+    "topic %s. Otherwise, state will be lost when a task moves."
 )
 _log = logging.getLogger("ottla.streams")
 

@@ -44,7 +44,7 @@ class ChangeSerde:
         if kind == _OLD:
             return None, self._value.deserialize(content)
         if kind != _BOTH:
-            raise ValueError(f"a table change has the unknown kind {kind}")
+            raise ValueError(f"a table change has an unknown kind, {kind}")
 
         length, start = read_varint(content, 0)
         new = self._value.deserialize(content[start : start + length])

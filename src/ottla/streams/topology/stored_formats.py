@@ -98,8 +98,8 @@ def _check_times(store: Store, metadata: OffsetMetadata, advice: str) -> None:
     history_ms = metadata.times.get(f"{store.name}/kept", 0)
     if store.history_ms is not None and store.history_ms < history_ms:
         raise TopologyError(
-            f"The step {name} has a history of {history_ms} ms. With a shorter one, it would lose values "
-            f"that arrived late. {advice}"
+            f"The step {name} previously had a history of {history_ms} ms. With a shorter one, it would "
+            f"lose values that arrived late. {advice}"
         )
 
     delay_ms = metadata.times.get(closing_delay_name(name))

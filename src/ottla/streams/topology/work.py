@@ -83,9 +83,9 @@ def describe_work(work: Work) -> str:
     """Describe work for an error message, without revealing its contents."""
     match work:
         case TimerCall():
-            return f"a timer of {work.step}, partition {work.partition}"
+            return f"a timer in {work.step}, partition {work.partition}"
         case HeldResult() | CacheFlush():
-            return f"a held-back result of {work.step}, partition {work.partition}"
+            return f"a held-back result from {work.step}, partition {work.partition}"
     return f"{work.topic}-{work.partition}, offset {work.offset}"
 
 

@@ -230,7 +230,7 @@ def test_group_metadata_with_a_duplicate_member_cannot_be_loaded(
         Member(id_, instance, "", "", 1, 1, (Protocol("range", b""),))
         for id_, instance in zip(ids, instances, strict=True)
     )
-    with pytest.raises(IllegalReplay, match="Group g has a member twice"):
+    with pytest.raises(IllegalReplay, match="Group g has a duplicate member"):
         replayed(group_metadata("g", GroupMetadata("consumer", "range", 1, "m", None, members)))
 
 

@@ -143,7 +143,7 @@ def test_records_for_another_broker_incarnation_stop_replay(epoch: int) -> None:
         FenceBrokerRecord(id=1, epoch=epoch),
         UnfenceBrokerRecord(id=1, epoch=epoch),
     ):
-        with pytest.raises(ReplayError, match=f"broker 1 has the epoch 5, not {epoch}"):
+        with pytest.raises(ReplayError, match=f"broker 1 has epoch 5, not {epoch}"):
             replayed(a_broker(), record)
 
 
@@ -215,14 +215,14 @@ def test_topics_are_listed_by_name() -> None:
 @pytest.mark.parametrize(
     ("record", "rule"),
     [
-        (TopicRecord(name="foo", topic_id=BAR), "topic foo exists with the id"),
-        (TopicRecord(name="foo", topic_id=FOO), "topic foo exists with the id"),
-        (TopicRecord(name="bar", topic_id=FOO), "is taken by foo"),
-        (RemoveTopicRecord(topic_id=BAR), "no topic has the id"),
-        (PartitionRecord(topic_id=BAR), "no topic has the id"),
-        (PartitionChangeRecord(topic_id=BAR), "no topic has the id"),
+        (TopicRecord(name="foo", topic_id=BAR), "topic foo already exists with id"),
+        (TopicRecord(name="foo", topic_id=FOO), "topic foo already exists with id"),
+        (TopicRecord(name="bar", topic_id=FOO), "is already used by foo"),
+        (RemoveTopicRecord(topic_id=BAR), "there is no topic with id"),
+        (PartitionRecord(topic_id=BAR), "there is no topic with id"),
+        (PartitionChangeRecord(topic_id=BAR), "there is no topic with id"),
         (PartitionChangeRecord(topic_id=FOO, partition_id=1), "topic foo has no partition 1"),
-        (ClearElrRecord(topic_name="bar"), "no topic is named bar"),
+        (ClearElrRecord(topic_name="bar"), "there is no topic named bar"),
     ],
 )
 def test_a_record_that_conflicts_with_existing_topics_stops_replay(record: Message, rule: str) -> None:
@@ -295,7 +295,7 @@ def test_an_acl_is_removed_by_its_id_and_an_unknown_one_stops_replay() -> None:
     acl = AccessControlEntryRecord(id=FOO, principal="User:alice", operation=3)
     assert replayed(acl).acls[Uuid(FOO)].principal == "User:alice"
     assert replayed(acl, RemoveAccessControlEntryRecord(id=FOO)) == EMPTY
-    with pytest.raises(ReplayError, match="no acl has the id"):
+    with pytest.raises(ReplayError, match="there is no ACL with id"):
         replayed(acl, RemoveAccessControlEntryRecord(id=BAR))
 
 

@@ -116,5 +116,5 @@ def test_a_client_cannot_impersonate_another_user() -> None:
 
 def test_a_huge_token_is_rejected_before_it_is_parsed() -> None:
     assert tokens().validate(PROVIDER.new_token(groups="g" * 70_000))
-    with pytest.raises(InvalidToken, match="more than 100000 characters"):
+    with pytest.raises(InvalidToken, match="longer than 100000 characters"):
         tokens().validate(PROVIDER.new_token(groups="g" * 80_000))

@@ -80,7 +80,7 @@ def test_offsets_with_no_remote_copy_cause_an_error_instead_of_being_skipped() -
     store.serve(log)
     del store.copies[1]
     store.serve(log)
-    with pytest.raises(CorruptRemoteSegment, match="no copy of the offsets 2 to 3 of orders-0"):
+    with pytest.raises(CorruptRemoteSegment, match="does not list a copy of offsets 2 to 3 of orders-0"):
         read_all(log)
 
 

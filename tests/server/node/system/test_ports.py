@@ -25,9 +25,7 @@ def test_a_port_with_a_listener_is_not_free() -> None:
 
 def test_an_unknown_host_is_named_in_the_error() -> None:
     listener = Listener("PLAINTEXT", "broker", "nowhere.invalid", 9092, SecurityProtocol.PLAINTEXT)
-    with pytest.raises(
-        PortTaken, match=r"bind to nowhere\.invalid:9092: the host nowhere\.invalid is not known"
-    ):
+    with pytest.raises(PortTaken, match=r"bind to nowhere\.invalid:9092: unknown host nowhere\.invalid"):
         check_ports((listener,))
 
 

@@ -59,7 +59,7 @@ def test_a_broker_with_a_duplicate_id_waits_until_the_first_has_stopped(
 ) -> None:
     cluster.format(copied)
     copied.launch()
-    wait_for_log(copied, "error DUPLICATE_BROKER_REGISTRATION. Another broker with this node.id is alive")
+    wait_for_log(copied, "error DUPLICATE_BROKER_REGISTRATION. Another broker with this node.id is running")
     cluster.nodes[2].stop()
     copied.wait_until_started()
 
@@ -85,9 +85,7 @@ def test_a_controller_from_another_cluster_does_not_disturb_the_quorum(cluster: 
     (other.directory / "data").rename(kept)
     cluster.format(other, "AAAAAAAAQACAAAAAAAAAAA")
     other.launch()
-    wait_for_log(
-        other, "error INCONSISTENT_CLUSTER_ID in VOTE response. The log directories of this node belong"
-    )
+    wait_for_log(other, "error INCONSISTENT_CLUSTER_ID in VOTE response. This node's log directories belong")
     create(cluster, "undisturbed")
     assert cluster.active_controller() == (epoch, active)
     other.kill()
@@ -110,7 +108,7 @@ def test_a_controller_with_an_old_copy_of_its_directory_catches_up_with_a_warnin
     copy.rename(data)
     restored.start()
     wait_for_log(
-        cluster.nodes[active], "lost its disk or was started on an old copy of it. It now copies the log"
+        cluster.nodes[active], "lost its disk or was started on an old copy of it. It will now copy the log"
     )
     wait_until(
         lambda: log_of(restored).startswith(log_of(cluster.nodes[active])[:-500]), "equal logs", timeout_s=30
@@ -121,9 +119,7 @@ def test_a_controller_with_an_old_copy_of_its_directory_catches_up_with_a_warnin
 def test_an_unregistered_broker_registers_again_after_a_restart(cluster: OurCluster) -> None:
     unregister = ["unregister", "--bootstrap-server", cluster.nodes[1].bootstrap, "--id", "2"]
     assert cluster_tool.run(unregister) == 0
-    wait_for_log(
-        cluster.nodes[2], "error STALE_BROKER_EPOCH. The controller does not know this broker any more"
-    )
+    wait_for_log(cluster.nodes[2], "error STALE_BROKER_EPOCH. The controller no longer knows this broker")
     cluster.nodes[2].kill()
     cluster.start_stopped()
     wait_until(lambda: alive(cluster), "both brokers to register", equals={1, 2}, timeout_s=10)

@@ -46,5 +46,5 @@ def test_a_node_stops_at_a_metadata_record_of_an_unknown_type(tmp_path: Path) ->
     end = last.last_offset + 1
     unknown = Record(end, 1_700_000_000_000, None, METADATA_OF_TYPE_99)
     log.write_bytes(stored + build_batch([unknown], base_offset=end, leader_epoch=last.leader_epoch))
-    error = "__cluster_metadata-0 holds records that this version does not know. .* record type 99"
+    error = "__cluster_metadata-0 contains records that this version does not support. .* record type 99"
     assert re.search(error, error_of_start(tmp_path))

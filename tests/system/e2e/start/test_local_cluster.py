@@ -56,13 +56,13 @@ def test_a_cluster_restarts_only_with_the_same_number_of_nodes(tmp_path: Path) -
 def test_a_single_node_rejects_a_cluster_directory(tmp_path: Path) -> None:
     (tmp_path / "data/node-1").mkdir(parents=True)
     (tmp_path / "data/node-1/server.properties").touch()
-    assert "data holds a cluster. Start it with --nodes" in refused(["--port", "0"], tmp_path)
+    assert "data contains a cluster. Start it with --nodes" in refused(["--port", "0"], tmp_path)
 
 
 def test_a_cluster_rejects_a_single_node_directory(tmp_path: Path) -> None:
     (tmp_path / "data").mkdir()
     (tmp_path / "data/meta.properties").touch()
-    assert "data holds the data of a single node." in refused(["--nodes", "3", "--port", "0"], tmp_path)
+    assert "data contains a single node's data." in refused(["--nodes", "3", "--port", "0"], tmp_path)
 
 
 def test_three_nodes_accept_a_write_only_with_two_replicas_in_sync(tmp_path: Path) -> None:
@@ -106,5 +106,5 @@ def test_a_static_quorum_picks_new_ports_if_one_is_taken(tmp_path: Path) -> None
 
 def test_a_dynamic_quorum_does_not_start_if_one_of_its_ports_is_taken(tmp_path: Path) -> None:
     address = _controller_address(_stopped_cluster(tmp_path, 1)[0])
-    with socket.create_server(address), pytest.raises(ConfigException, match=f"Port {address[1]} is taken"):
+    with socket.create_server(address), pytest.raises(ConfigException, match=f"Port {address[1]} is in use"):
         local_nodes(tmp_path, 3, 0, [])

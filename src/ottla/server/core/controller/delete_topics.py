@@ -39,7 +39,8 @@ class DeleteTopics(NamedTuple):
                     _invalid_result(
                         topic.name,
                         topic.id,
-                        "This topic lists the history of the tiered topics. Delete those first.",
+                        "This topic tracks the remote segments of the tiered topics. Delete those topics "
+                        "first.",
                     )
                 )
                 continue

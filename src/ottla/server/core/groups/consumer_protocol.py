@@ -101,5 +101,5 @@ def member_elements_max(topics: TopicsImage) -> int:
 def _version(source: Reader) -> int:
     version = source.int16()
     if version < 0:
-        raise ProtocolError("not the metadata of a consumer")
+        raise ProtocolError("not valid consumer metadata")
     return min(version, _LATEST)

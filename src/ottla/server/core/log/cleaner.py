@@ -309,8 +309,8 @@ class _Round:
                 validate(data, 0, header)
                 if not next_offset <= header.base_offset <= header.last_offset < end:
                     raise CorruptBatch(  # the checksum does not cover the base offset
-                        f"The batch at position {position + start} of {segment.file.path} has the invalid "
-                        f"offset {header.base_offset}"
+                        f"The batch at position {position + start} of {segment.file.path} has an invalid "
+                        f"offset, {header.base_offset}"
                     )
 
                 if header.last_offset >= aborts_end:

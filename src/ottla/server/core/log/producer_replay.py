@@ -126,7 +126,7 @@ class SegmentReplay:
         expected = self._expected_offsets
         if header.base_offset not in expected or header.last_offset not in expected:
             raise CorruptBatch(
-                f"The batch at position {position} has the unexpected offset {header.base_offset}"
+                f"The batch at position {position} has an unexpected offset, {header.base_offset}"
             )
         self._expected_offsets = range(header.last_offset + 1, expected.stop)
 

@@ -128,7 +128,7 @@ class _BatchReader:
     def _read(self, position: int, size: int) -> memoryview:
         """Return at least `size` bytes. Raises CorruptBatch."""
         if position + size > self._end:
-            raise CorruptBatch("The file ends before the batch")
+            raise CorruptBatch("The file ends before the batch is complete")
         if position + size > self._block_start + len(self._block):
             self._block = memoryview(self._file.read(position, max(size, _BLOCK_BYTES)))
             self._block_start = position

@@ -109,7 +109,7 @@ def find_position(file: File, size: int, offset: int) -> int:
 def read_aborted(file: File, start: int, size: int) -> Iterator[AbortedTransaction]:
     """Yield the entries starting at position `start`, in an index of `size` bytes. Raises IndexDamaged."""
     if size % ENTRY_SIZE:
-        raise IndexDamaged(f"{file.path} has {size} bytes, which is not a multiple of {ENTRY_SIZE}")
+        raise IndexDamaged(f"{file.path} is {size} bytes long, which is not a multiple of {ENTRY_SIZE}")
 
     for position in range(start, size, _READ_BYTES):
         block = _read_exactly(file, position, min(_READ_BYTES, size - position))

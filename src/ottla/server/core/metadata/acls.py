@@ -33,5 +33,5 @@ def add_acl(image: AclsImage, record: AccessControlEntryRecord) -> AclsImage:
 def remove_acl(image: AclsImage, record: RemoveAccessControlEntryRecord) -> AclsImage:
     acl_id = Uuid(record.id)
     if acl_id not in image:
-        raise ReplayError(record, f"no acl has the id {uuid_text(acl_id)}")
+        raise ReplayError(record, f"there is no ACL with id {uuid_text(acl_id)}")
     return image.remove(acl_id)

@@ -182,7 +182,7 @@ def _registered(image: BrokersImage, record: Message, broker_id: int, epoch: int
     if broker is None:
         raise ReplayError(record, f"broker {broker_id} is not registered")
     if broker.epoch != epoch:
-        raise ReplayError(record, f"broker {broker_id} has the epoch {broker.epoch}, not {epoch}")
+        raise ReplayError(record, f"broker {broker_id} has epoch {broker.epoch}, not {epoch}")
     return broker
 
 

@@ -58,11 +58,13 @@ class TopicsImage(NamedTuple):
 def add_topic(image: TopicsImage, record: TopicRecord) -> TopicsImage:
     existing_id = image.ids.get(record.name)
     if existing_id is not None:
-        raise ReplayError(record, f"topic {record.name} exists with the id {uuid_text(existing_id)}")
+        raise ReplayError(record, f"topic {record.name} already exists with id {uuid_text(existing_id)}")
 
     topic_id = Uuid(record.topic_id)
     if topic_id in image.topics:
-        raise ReplayError(record, f"the id {uuid_text(topic_id)} is taken by {image.topics[topic_id].name}")
+        raise ReplayError(
+            record, f"id {uuid_text(topic_id)} is already used by {image.topics[topic_id].name}"
+        )
 
     topic = Topic(record.name, topic_id)
     return TopicsImage(image.topics.set(topic_id, topic), image.ids.set(record.name, topic_id))
@@ -94,7 +96,7 @@ def clear_elr(image: TopicsImage, record: ClearElrRecord) -> TopicsImage:
     topics = [image.by_name(record.topic_name)] if record.topic_name else image.sorted_by_name()
     for topic in topics:
         if topic is None:
-            raise ReplayError(record, f"no topic is named {record.topic_name}")
+            raise ReplayError(record, f"there is no topic named {record.topic_name}")
         for index, partition in topic.sorted_partitions():
             cleared = without_elr(partition)
             if cleared is not partition:
@@ -106,7 +108,7 @@ def topic_named(image: TopicsImage, record: Message, topic_id: bytes) -> Topic:
     """Return the topic with this id. Raises ReplayError if it does not exist."""
     topic = image.topics.get(Uuid(topic_id))
     if topic is None:
-        raise ReplayError(record, f"no topic has the id {uuid_text(topic_id)}")
+        raise ReplayError(record, f"there is no topic with id {uuid_text(topic_id)}")
     return topic
 
 

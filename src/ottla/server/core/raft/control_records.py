@@ -115,7 +115,7 @@ def _encode(record: Message) -> tuple[bytes, bytes]:
 
 def _decode(key: bytes | None, value: bytes) -> Message:
     if key is None or len(key) < _KEY.size:
-        raise InvalidBatch("A control record has no key that names its type")
+        raise InvalidBatch("A control record's key is missing or too short to identify its type")
     return control_record_class(_KEY.unpack_from(key)[1]).read(Reader(value), _VERSION)
 
 

@@ -34,9 +34,9 @@ class LostMetadata(Exception):
 
     def __init__(self, batch: CommittedBatch) -> None:
         super().__init__(
-            f"The controllers lack metadata that was committed at offset {batch.offset} in epoch "
+            f"The controllers are missing metadata that was committed at offset {batch.offset} in epoch "
             f"{batch.epoch}. Were they started without their volumes, or from an older backup? This broker "
-            "has not changed its logs. Start the controllers with their data, and then this broker. To "
-            "accept the loss instead, remove __cluster_metadata-0 of this broker: it then renames the "
-            "partitions that the controllers don't know to -stray."
+            "has not changed its logs. Start the controllers with their data, and then start this broker. "
+            "To accept the loss instead, remove this broker's __cluster_metadata-0 directory. The broker "
+            "will then rename any partitions that the controllers don't know about to -stray."
         )

@@ -53,8 +53,8 @@ class MissedRestore(InconsistentQuorum):
 
     def __init__(self) -> None:
         super().__init__(
-            "The cluster was restored from a backup, but this controller has no metadata, and cannot lead. "
-            "Restore it to the same point, or start it when a restored controller runs."
+            "The cluster was restored from a backup, but this controller has no metadata, so it cannot "
+            "lead. Restore it to the same point, or start it once a restored controller is running."
         )
 
 

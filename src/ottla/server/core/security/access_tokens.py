@@ -60,7 +60,7 @@ class AccessTokens:
     def validate(self, token: str) -> Identity:
         """Validate a token and return the identity that it carries. Raises InvalidToken."""
         if len(token) > _CHARACTERS_MAX:
-            raise InvalidToken(f"The token has more than {_CHARACTERS_MAX} characters")
+            raise InvalidToken(f"The token is longer than {_CHARACTERS_MAX} characters")
 
         rules = self._rules
         try:

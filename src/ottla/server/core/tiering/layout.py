@@ -158,7 +158,7 @@ def decode_manifest(content: bytes, copy: RemoteSegmentMetadata) -> Manifest:
         raise ValueError(str(error)) from None
 
     if manifest.chunk_index.original_file_size != copy.size:
-        raise ValueError(f"its segment should have {copy.size} bytes")
+        raise ValueError(f"its segment should be {copy.size} bytes long")
     return manifest
 
 

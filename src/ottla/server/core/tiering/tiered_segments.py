@@ -100,6 +100,6 @@ class TieredSegments:
 
 def describe_gap(gap: Span, partition: TopicPartition) -> str:
     return (
-        f"__remote_log_metadata lists no copy of the offsets {gap.start} to {gap.end - 1} of {partition}. "
-        f"To give them up, delete the records before {gap.end}."
+        f"__remote_log_metadata does not list a copy of offsets {gap.start} to {gap.end - 1} of "
+        f"{partition}. To accept their loss, delete the records before {gap.end}."
     )

@@ -48,7 +48,9 @@ def alone_properties(directory: str, ports: Ports) -> dict[str, str]:
     subdirectory node-1 for a partition.
     """
     if os.path.exists(f"{directory}/node-1/server.properties"):
-        raise ConfigException(f"{directory} holds a cluster. Start it with --nodes, or choose another --dir.")
+        raise ConfigException(
+            f"{directory} contains a cluster. Start it with --nodes, or choose another --dir."
+        )
     return {
         "node.id": "1",
         "process.roles": "broker,controller",
@@ -69,7 +71,9 @@ def choose_ports(port: int) -> Ports:
     for controller in range(port + 1, min(port + _PORT_SEARCH_RANGE, 65_536)):
         if is_free(controller):
             return Ports(port, controller)
-    raise ConfigException(f"No port near {port} is free for the controller. Choose another with --port.")
+    raise ConfigException(
+        f"There is no free port near {port} for the controller. Choose another with --port."
+    )
 
 
 def metrics_properties(port: int) -> dict[str, str]:
@@ -80,7 +84,7 @@ def metrics_properties(port: int) -> dict[str, str]:
     if not port:
         return {}
     if port > 65_535 or not is_free(port):
-        _log.warning("Metrics can't be served at port %d. Choose another with --metrics-port.", port)
+        _log.warning("Can't serve metrics on port %d. Choose another with --metrics-port.", port)
         return {}
     return {"ottla.metrics.listener": f"localhost:{port}"}
 

@@ -44,13 +44,13 @@ async def is_founder(config: NodeConfig, print_line: Callable[[str], None]) -> b
                 if await leader_epoch(server, security) > 0:
                     return False
                 if server == first:
-                    unconfirmed.append(f"{server.host} has not founded it yet.")
+                    unconfirmed.append(f"{server.host} has not created it yet.")
             except KafkaError as error:
                 unconfirmed.append(f"{server.host}: {error}")
 
         if not unconfirmed:
             return True
-        print_line(f"Waiting for the controllers to say whether a quorum exists. {' '.join(unconfirmed)}")
+        print_line(f"Waiting for the controllers to confirm whether a quorum exists. {' '.join(unconfirmed)}")
         await asyncio.sleep(_RETRY_S)
 
 

@@ -54,22 +54,22 @@ def local_nodes(
     numbered from `metrics_port`, and 0 disables metrics. Raises ConfigException.
     """
     if (directory / "meta.properties").exists():
-        raise ConfigException(f"{directory} holds the data of a single node. Choose another --dir.")
+        raise ConfigException(f"{directory} contains a single node's data. Choose another --dir.")
 
     previous_ports = _earlier_controller_ports(directory)
     existing = len(previous_ports)
     if existing not in (0, count):
         raise ConfigException(
-            f"{directory} holds a cluster of {existing} nodes. Start it with --nodes {existing}, or choose "
-            "another --dir."
+            f"{directory} contains a cluster of {existing} nodes. Start it with --nodes {existing}, or "
+            "choose another --dir."
         )
 
     clients = _client_ports(count, port)
     taken = [old_port for old_port in previous_ports if old_port in clients or not is_free(old_port)]
     if taken and _has_dynamic_quorum(directory):
         raise ConfigException(
-            f"Port {taken[0]} is taken, but a controller in {directory} needs it, because controller ports "
-            "can't change after kraft.version is upgraded. Free the port, and start again."
+            f"Port {taken[0]} is in use, but a controller in {directory} needs it, because controller ports "
+            "can't change after kraft.version is upgraded. Free the port and try again."
         )
 
     controllers = previous_ports if previous_ports and not taken else _free_ports(count)
@@ -152,7 +152,7 @@ def _client_ports(count: int, port: int) -> list[int]:
     ports = list(range(port, port + count))
     taken = [port for port in ports if not is_free(port)]
     if taken:
-        raise ConfigException(f"Port {taken[0]} is taken. Choose others with --port.")
+        raise ConfigException(f"Port {taken[0]} is in use. Choose different ports with --port.")
     return ports
 
 

@@ -19,7 +19,7 @@ def families(broker: Broker, acceptor: Acceptor) -> list[Family]:
         ),
         gauge(
             "ottla_broker_refusing_clients",
-            "1 if the fenced broker closes all connections.",
+            "1 if the broker is fenced and is closing all connections.",
             acceptor.refuses_clients,
         ),
     ]

@@ -30,5 +30,7 @@ def failures(directories: Sequence[LogDirectory]) -> list[Family]:
     shortened = sum(len(directory.shortened) for directory in directories)
     return [
         gauge("kafka_log_logmanager_offlinelogdirectorycount", "Failed log directories.", offline),
-        gauge("ottla_log_shortened_replicas", "Logs that lacked flushed records at startup.", shortened),
+        gauge(
+            "ottla_log_shortened_replicas", "Logs that were missing flushed records at startup.", shortened
+        ),
     ]

@@ -29,7 +29,7 @@ def replica_families(replica: QuorumReplica, rates: Rates, now_s: float) -> list
     return [
         *_state(replica.driver.core.replica),
         gauge(f"{_RAFT}append_records_rate", "Records per second that the leader writes.", appended),
-        gauge(f"{_RAFT}fetch_records_rate", "Records per second from the leader.", fetched),
+        gauge(f"{_RAFT}fetch_records_rate", "Records per second received from the leader.", fetched),
         gauge(
             f"{_RAFT}commit_latency_avg",
             "Milliseconds from the leader's append to its commit.",
@@ -50,20 +50,22 @@ def _state(replica: Replica) -> list[Family]:
     return [
         gauge(
             f"{_RAFT}current_state",
-            "Always 1. The label is the role.",
+            "Always 1. The label shows the node's role.",
             [({"current_state": _role(replica)}, 1)],
         ),
-        gauge(f"{_RAFT}current_epoch", "The epoch of the quorum.", state.epoch),
-        gauge(f"{_RAFT}current_leader", "The id of the leader, or -1.", _or_unknown(state.leader_id)),
+        gauge(f"{_RAFT}current_epoch", "The current quorum epoch.", state.epoch),
+        gauge(f"{_RAFT}current_leader", "The leader's id, or -1.", _or_unknown(state.leader_id)),
         gauge(
-            f"{_RAFT}current_vote", "The vote of this node, or -1.", -1 if voted is None else voted.node_id
+            f"{_RAFT}current_vote",
+            "The id that this node voted for, or -1.",
+            -1 if voted is None else voted.node_id,
         ),
         gauge(f"{_RAFT}high_watermark", "The committed offset, or -1.", _or_unknown(replica.high_watermark)),
-        gauge(f"{_RAFT}log_end_offset", "The end of the metadata log.", replica.log.end_offset),
+        gauge(f"{_RAFT}log_end_offset", "The end offset of the metadata log.", replica.log.end_offset),
         gauge(f"{_RAFT}number_of_voters", "Voters of the quorum.", len(replica.voter_set.ids)),
         gauge(
             "ottla_node_in_quorum",
-            "1 on a voter that leads, or reaches the leader.",
+            "1 on a voter that is the leader or can reach it.",
             replica.is_voter and _reaches_leader(replica),
         ),
     ]
@@ -120,7 +122,7 @@ async def controller_families(controller: Controller, slices: Slices) -> list[Fa
         gauge(f"{_CONTROLLER}fencedbrokercount", "Brokers that are fenced.", fenced.count(True)),
         counter(
             "kafka_controller_controllerstats_uncleanleaderelections_total",
-            "Elections by this controller of a leader that may lack committed records.",
+            "Elections in which this controller chose a leader that may be missing committed records.",
             active.unclean_elections,
         ),
     ]

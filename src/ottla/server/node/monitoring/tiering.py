@@ -21,21 +21,21 @@ _COUNTERS: Final = (
     ("remotecopyrequests", "copies", "Attempts to copy a segment to the store."),
     ("remotecopybytes", "copy_bytes", "Bytes of the segments that were copied."),
     ("remotecopyerrors", "copy_errors", "Copies that have failed."),
-    ("remotefetchrequests", "fetches", "Attempts to download a part of a copy."),
+    ("remotefetchrequests", "fetches", "Attempts to download part of a remote segment."),
     ("remotefetchbytes", "fetch_bytes", "Bytes that were downloaded."),
     ("remotefetcherrors", "fetch_errors", "Downloads that have failed."),
     ("remotedeleterequests", "deletes", "Attempts to delete a copy."),
     ("remotedeleteerrors", "delete_errors", "Deletions that have failed."),
-    ("buildremotelogauxstaterequests", "joins", "Attempts of followers to skip the remote records."),
+    ("buildremotelogauxstaterequests", "joins", "Attempts by followers to skip the remote records."),
     ("buildremotelogauxstateerrors", "join_errors", "Failed attempts to skip the remote records."),
 )
 _GAUGES: Final = {
-    "remotecopylagbytes": "Bytes of the closed segments that the store lacks.",
-    "remotecopylagsegments": "Closed segments that the store lacks.",
-    "remotedeletelagbytes": "Bytes of the copies that should be deleted.",
-    "remotedeletelagsegments": "Copies that should be deleted.",
-    "remotelogsizebytes": "Bytes of the records in the store.",
-    "remotelogmetadatacount": "Copies that have these records.",
+    "remotecopylagbytes": "Bytes in closed segments that are not in the store yet.",
+    "remotecopylagsegments": "Closed segments that are not in the store yet.",
+    "remotedeletelagbytes": "Bytes in remote segments that are due for deletion.",
+    "remotedeletelagsegments": "Remote segments that are due for deletion.",
+    "remotelogsizebytes": "Size of the records in the store, in bytes.",
+    "remotelogmetadatacount": "Remote segments that hold the records in the store.",
 }
 
 
@@ -75,8 +75,12 @@ async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) ->
         metrics.append(counter(f"{_PREFIX}{name}_total", text, _with_sum(by_topic)))
     return [
         *metrics,
-        gauge("ottla_tiering_due_bytes", "Bytes that should be copied now.", due_bytes),
-        gauge("ottla_tiering_unreadable", "1 if history is unreadable or not listed.", unreadable),
+        gauge("ottla_tiering_due_bytes", "Bytes that are due to be copied.", due_bytes),
+        gauge(
+            "ottla_tiering_unreadable",
+            "1 if tiered data is unreadable or missing from the remote log metadata.",
+            unreadable,
+        ),
     ]
 
 

@@ -11,10 +11,14 @@ from ottla.server.runtime.partitions.partitions import Partitions
 
 _METRICS: Final = (
     ("bytesin", "bytes_in", "Bytes of batches that the broker has appended as leader."),
-    ("bytesout", "bytes_out", "Bytes of batches for consumers, without replication."),
+    ("bytesout", "bytes_out", "Bytes of batches sent to consumers, excluding replication."),
     ("messagesin", "records_in", "Records that the broker has appended as leader."),
     ("totalproducerequests", "produces", "Writes. A request counts once for each partition."),
-    ("totalfetchrequests", "fetches", "Reads of consumers and followers, once for each partition."),
+    (
+        "totalfetchrequests",
+        "fetches",
+        "Reads by consumers and followers. A request counts once for each partition.",
+    ),
     ("failedproducerequests", "failed_produces", "Writes that the leader has rejected."),
     ("failedfetchrequests", "failed_fetches", "Reads that failed because the log is corrupt."),
 )

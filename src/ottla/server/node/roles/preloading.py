@@ -73,7 +73,9 @@ class Preloader:
             try:
                 _import_for(self._config.roles)
             except (ImportError, OSError) as error:
-                _log.error("This node can't import the modules for a cluster. Restart it. %s", error)
+                _log.error(
+                    "This node can't import the modules needed to run in a cluster. Restart it. %s", error
+                )
 
 
 def _has_other_node(image: MetadataImage, node_id: int) -> bool:

@@ -137,7 +137,7 @@ def build_replica(resources: Resources, meta: MetaProperties) -> QuorumReplica:
 
 def _failure_text(error: Exception) -> str:
     if isinstance(error, UnsupportedVersion):
-        return f"{METADATA_TOPIC}-0 holds records that this version does not know. {error}"
+        return f"{METADATA_TOPIC}-0 contains records that this version does not support. {error}"
     if isinstance(error, DivergedHistory):
         return (
             f"{error}. This node and the controllers have different histories. Were only some nodes restored "

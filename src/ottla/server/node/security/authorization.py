@@ -27,7 +27,7 @@ def build_authorizer(config: NodeConfig, metadata: NodeMetadata) -> StandardAuth
     allows = allows_without_acls(config.values.given)
     for user in users:
         if ",User:" in user:
-            _log.warning("super.users has one user named %s. Separate users with semicolons.", user)
+            _log.warning("super.users contains a single user named %s. Separate users with semicolons.", user)
     _log.info(
         "[StandardAuthorizer %d] set super.users=%s, default result=%s",
         config.node_id,

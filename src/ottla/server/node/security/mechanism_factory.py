@@ -33,7 +33,8 @@ class MechanismFactory:
         names = self._values.words("sasl.enabled.mechanisms")
         if not names:
             raise ConfigException(
-                f"sasl.enabled.mechanisms is empty, so authentication fails on listener {self._listener}."
+                "sasl.enabled.mechanisms is empty, so clients can't authenticate on listener "
+                f"{self._listener}."
             )
 
         try:
@@ -70,8 +71,8 @@ class MechanismFactory:
                 return self._gssapi()
             case _:
                 raise ConfigException(
-                    f"SASL mechanism {mechanism} of listener {self._listener} is not supported. Choose "
-                    "others in sasl.enabled.mechanisms."
+                    f"SASL mechanism {mechanism} on listener {self._listener} is not supported. Choose a "
+                    "different one in sasl.enabled.mechanisms."
                 )
 
     def _gssapi(self) -> Callable[[], SaslServer]:

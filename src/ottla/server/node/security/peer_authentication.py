@@ -34,7 +34,7 @@ def sasl_client_factory(
     def start(host: str) -> SaslClient:
         mechanism = password_sasl_client(name, username, password, entropy)
         if mechanism is None:
-            raise ConfigException(f"This node can't authenticate to others with {name}.")
+            raise ConfigException(f"This node can't use {name} to authenticate to other nodes.")
         return mechanism
 
     start("")  # fail at startup if the mechanism is unsupported, not on the first connection

@@ -83,7 +83,7 @@ def _user_of_certificate(values: BrokerValues) -> Callable[[bytes], str]:
         try:
             subject = subject_of(certificate)
         except ValueError as error:
-            raise AuthenticationError(f"The subject of the certificate can't be read: {error}") from None
+            raise AuthenticationError(f"Can't read the certificate's subject: {error}") from None
         return mapping.user(subject)
 
     return user

@@ -113,7 +113,7 @@ def format_storage(
     for directory in directories.empty:
         if not options.restored and disk.exists(f"{directory}/{RESTORING_FILE}"):
             raise StorageError(
-                f"A restore into {directory} is not complete. Repeat it, or promote the standby."
+                f"A restore into {directory} is incomplete. Run it again, or promote the standby."
             )
 
     if not directories.empty:

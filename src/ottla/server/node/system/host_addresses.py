@@ -33,7 +33,9 @@ class HostAddresses:
         try:
             addresses = [java_text(address) for address in await resolve(host)]
         except (OSError, ValueError) as error:
-            _log.warning("The limit for %s has no effect: its address was not found. %s", host, error)
+            _log.warning(
+                "The limit for %s has no effect, because the host name could not be resolved. %s", host, error
+            )
             self._by_host.pop(host, None)  # retry on the next change
             return
 

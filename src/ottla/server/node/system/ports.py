@@ -75,7 +75,7 @@ def _bind_error(host: str | None, port: int) -> OSError | None:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             probe.bind((host or "", port))
     except socket.gaierror as error:
-        return OSError(error.errno, f"the host {host} is not known")
+        return OSError(error.errno, f"unknown host {host}")
     except OSError as error:
         return error
     return None

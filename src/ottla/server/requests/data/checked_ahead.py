@@ -49,7 +49,9 @@ class PrevalidationResults:
         """Return the header of the validated batch in `data`, or raise AppendRefused if it failed."""
         result = self._results.get(id(data))
         if result is None:
-            raise AppendRefused(ErrorCode.NOT_LEADER_OR_FOLLOWER, "The leader changed during the check")
+            raise AppendRefused(
+                ErrorCode.NOT_LEADER_OR_FOLLOWER, "The leader changed while the batch was being validated"
+            )
         if isinstance(result, AppendRefused):
             raise AppendRefused(result.error, result.message, result.record_errors)
         return result

@@ -140,7 +140,8 @@ class Cleaner:
             return False
         except NoRoomToClean:
             _log.warning(
-                "Not compacting %s for now: its copy needs more than %d bytes, half of the free space.",
+                "Not compacting %s for now: the compacted copy would need more than %d bytes, which is "
+                "half of the free space.",
                 log.partition,
                 self._room_bytes,
             )
@@ -162,7 +163,7 @@ class Cleaner:
 
         self._directories.set_cleaned_offset(log.partition, cleaned.end_offset)
         _log.info(
-            "Log cleaner cleaned log %s (dirty section = [%d, %d]): %d bytes became %d, %d records %d",
+            "Log cleaner cleaned log %s (dirty section = [%d, %d]): %d bytes reduced to %d, %d records to %d",
             log.partition,
             cleaned.start_offset,
             cleaned.end_offset,

@@ -123,8 +123,8 @@ class LogDirectories:
                 self.incomplete.add(partition)
                 log, _ = directory.loaded_log(partition)
                 _log.error(
-                    "The log in %s is shortened: it ends at offset %d, but was on disk up to offset %d. "
-                    "Check the disk.",
+                    "The log in %s has lost records: it ends at offset %d, but had been flushed up to "
+                    "offset %d. Check the disk.",
                     log.directory,
                     log.log_end_offset,
                     recovery_point,

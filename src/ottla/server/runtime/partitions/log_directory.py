@@ -57,8 +57,8 @@ _log = logging.getLogger("kafka.log.LogManager")
 _CONSEQUENCES = {
     RECOVERY_POINTS: "resetting the recovery checkpoint to 0",
     LOG_STARTS: "resetting to the base offset of the first segment",
-    HIGH_WATERMARKS: "resetting the high watermarks to the beginnings of the logs",
-    CLEANED_OFFSETS: "compacting from the beginnings of the logs",
+    HIGH_WATERMARKS: "resetting the high watermarks to the start of each log",
+    CLEANED_OFFSETS: "compacting each log from the start",
 }
 """What the node does if it can't read a checkpoint file."""
 

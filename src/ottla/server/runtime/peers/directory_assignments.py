@@ -117,7 +117,11 @@ class DirectoryAssignments:
             self._withheld.remove(replica)
             _log.info("No longer withholding %s, because broker %d leads it.", partition, state.leader)
         elif self._is_first_image and state.directory(self._broker) == LOST_DIRECTORY:
-            reason = "another broker leads" if has_other_leader(self._broker, state) else "no other can lead"
+            reason = (
+                "another broker is the leader"
+                if has_other_leader(self._broker, state)
+                else "no other broker can lead"
+            )
             _log.warning("No longer withholding the replica of %s, because %s.", partition, reason)
 
         directory_id = LOST_DIRECTORY if replica in self._withheld else directory.directory_id

@@ -92,8 +92,8 @@ class DiskSpaceWatch:
         response = await self._channels.probe(broker, request, _TIMEOUT_S)
         if response is not None and response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
             _log.warning(
-                "Broker %d does not report its free space, so producers can fill its disk. Grant the brokers "
-                "the Describe operation on the cluster, or add them to super.users.",
+                "Broker %d is not reporting its free space, so producers can fill its disk. Grant the "
+                "brokers the Describe operation on the cluster, or add them to super.users.",
                 broker,
             )
             self._space.update(broker, [])
@@ -124,9 +124,9 @@ class DiskSpaceWatch:
         for path, free_bytes, _ in directories:
             if path in after and path not in before:
                 _log.error(
-                    "Log directory %s of broker %d is short of space: %d bytes are free, and its reserve is "
-                    "%d. Writes to its partitions are rejected, unless the cluster can spare that broker. "
-                    "Lower the retention of large topics, or enlarge the volume.",
+                    "Log directory %s on broker %d is low on space: %d bytes are free, and its reserve is "
+                    "%d. Writes to its partitions will be rejected, unless the cluster can do without that "
+                    "broker. Lower the retention of large topics, or enlarge the volume.",
                     path,
                     broker,
                     free_bytes,
@@ -134,5 +134,8 @@ class DiskSpaceWatch:
                 )
             elif path in before and path not in after:
                 _log.warning(
-                    "Log directory %s of broker %d has room again: %d bytes.", path, broker, free_bytes
+                    "Log directory %s on broker %d has enough free space again: %d bytes.",
+                    path,
+                    broker,
+                    free_bytes,
                 )

@@ -50,14 +50,14 @@ class FencingWatch:
             witnesses = await self._find_witnesses()
             if witnesses and self._is_in_doubt:
                 _log.error(
-                    "The session of broker %d has ended, and the brokers %s no longer list it. Closing all "
-                    "client connections until a controller unfences it.",
+                    "Broker %d's session has ended, and brokers %s no longer list it. Closing all client "
+                    "connections until a controller unfences it.",
                     lifecycle.broker_id,
                     witnesses,
                 )
                 with self._refuse_clients():
                     await lifecycle.wait_for_session()
-                _log.warning("Broker %d is unfenced, and accepts clients again.", lifecycle.broker_id)
+                _log.warning("Broker %d was unfenced and is accepting clients again.", lifecycle.broker_id)
 
     @property
     def _is_in_doubt(self) -> bool:

@@ -49,8 +49,8 @@ async def _step_down(partition: Partition, lifecycle: BrokerLifecycle) -> None:
     log = partition.log
     directory = log.directory
     _log.error(
-        "The disk hangs: no fsync has completed for %d ms, and the followers already have the records that "
-        "are waiting in %s. Asking to be fenced, so that other brokers can take over.",
+        "The disk is hanging: no fsync has completed for %d ms, and the followers already have the records "
+        "that are waiting in %s. Asking to be fenced, so that other brokers can take over.",
         lifecycle.session_timeout_ms,
         directory,
     )
@@ -62,5 +62,5 @@ async def _step_down(partition: Partition, lifecycle: BrokerLifecycle) -> None:
     log.sync_later(lambda _: log.after_running_sync(has_ended.set))
     await has_ended.wait()
 
-    _log.warning("The fsync in %s has ended. The broker asks to be unfenced.", directory)
+    _log.warning("The fsync in %s finished. Asking to be unfenced.", directory)
     lifecycle.set_disk_hanging(is_hanging=False)

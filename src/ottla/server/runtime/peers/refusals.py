@@ -9,7 +9,8 @@ REGISTRATION: Final = {
         "This broker's user must be in super.users on the controllers. Separate users with semicolons."
     ),
     ErrorCode.DUPLICATE_BROKER_REGISTRATION: (
-        "Another broker with this node.id is alive, or was until less than broker.session.timeout.ms ago."
+        "Another broker with this node.id is running, or was running within the last "
+        "broker.session.timeout.ms."
     ),
     ErrorCode.INCONSISTENT_CLUSTER_ID: (
         "The log directories were formatted for a different cluster than the one that "
@@ -26,8 +27,8 @@ REGISTRATION: Final = {
 }
 HEARTBEAT: Final = {
     ErrorCode.STALE_BROKER_EPOCH: (
-        "The controller does not know this broker any more: it was unregistered, another one took its "
-        "node.id, or the controllers were started without their volumes. Restart it to register it again."
+        "The controller no longer knows this broker: it was unregistered, another broker took its node.id, "
+        "or the controllers were started without their volumes. Restart the broker to register it again."
     ),
 }
 

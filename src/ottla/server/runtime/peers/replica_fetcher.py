@@ -204,7 +204,10 @@ class ReplicaFetcher:
 
     async def _skip(self, partition: Partition, replica: FollowerReplica) -> None:
         if self._skip_remote_prefix is None:
-            _log.error("Partition %s is tiered, but this broker has no store.", partition.topic_partition)
+            _log.error(
+                "Partition %s is tiered, but this broker has no remote store configured.",
+                partition.topic_partition,
+            )
         has_skipped = self._skip_remote_prefix and await self._skip_remote_prefix(partition, replica)
         error = ErrorCode.NONE if has_skipped else ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE
         replica.step(

@@ -81,11 +81,11 @@ class KeyRing:
 
         key_id, _, wrapped = wrapped_key.data_key.rpartition(":")
         if key_id not in self._pairs:
-            raise MissingKeyPair(f"rsm.config.encryption.key.pairs lacks its key pair {key_id!r}")
+            raise MissingKeyPair(f"its key pair {key_id!r} is missing from rsm.config.encryption.key.pairs")
         try:
             return _Gcm(self._pairs[key_id].decrypt(b64decode(wrapped)), wrapped_key)
         except ValueError:
-            raise MissingKeyPair(f"the key pair {key_id!r} does not decrypt it") from None
+            raise MissingKeyPair(f"the key pair {key_id!r} can't decrypt it") from None
 
 
 def _read_pair(files: KeyFiles) -> Any:
@@ -102,10 +102,12 @@ def _read_pair(files: KeyFiles) -> Any:
     except OSError as error:
         raise ConfigException(f"Can't read the key {error.filename}: {error.strerror}.") from None
     except (ValueError, IndexError, TypeError):
-        raise ConfigException(f"{' and '.join(files)} must be RSA keys in PEM, without a password.") from None
+        raise ConfigException(
+            f"{' and '.join(files)} must be RSA keys in PEM format, without a password."
+        ) from None
 
     if not private.has_private() or public.public_key() != private.public_key():
-        raise ConfigException(f"{files.private} is not the private key of {files.public}.")
+        raise ConfigException(f"{files.private} is not the private key for {files.public}.")
     if private.size_in_bits() < _RSA_BITS_MIN:
         raise ConfigException(f"{files.private} must have at least {_RSA_BITS_MIN} bits.")
 

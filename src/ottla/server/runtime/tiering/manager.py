@@ -88,12 +88,14 @@ class RemoteLogManager:
             await complete(partition.restart_after(replica, prefix))
         except (PeerUnavailable, StoreUnavailable, CorruptRemoteSegment) as error:
             counts.join_errors += 1
-            self.tier.problems.report("A follower can't continue after the remote records.", error)
+            self.tier.problems.report(
+                "A follower can't skip the remote records and resume replication.", error
+            )
             return False
         except LogGone:
             return False
 
-        _log.info("Partition %s continues at offset %d, after its remote records", tiered.id, prefix.end)
+        _log.info("Partition %s is resuming at offset %d, after its remote records", tiered.id, prefix.end)
         return True
 
     async def _refresh_history(self, partition: PartitionId) -> bool:

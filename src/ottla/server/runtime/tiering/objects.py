@@ -172,7 +172,7 @@ class Objects:
             for index, chunk in chunks.items():
                 data = content[chunk.start - positions.start : chunk.stop - positions.start]
                 if stored.checksums and stored.checksums[index] != crc32c(data):
-                    raise ValueError(f"the checksum of its chunk {index} is wrong")
+                    raise ValueError(f"its chunk {index} has the wrong checksum")
                 parts.append(stored.cipher.decrypt(data))
             if sum(map(len, parts)) != min(block_bytes, copy.size - number * block_bytes):
                 raise ValueError("it is too short")
@@ -207,7 +207,7 @@ class Objects:
         owner = await self.owner()
         if owner != self._cluster_id and (owner is not None or is_restored(self._cluster_id)):
             raise StoreUnavailable(
-                f"The cluster {self._cluster_id} may only read its store, whose owner is "
+                f"Cluster {self._cluster_id} has read-only access to its store, whose owner is "
                 f"{owner or 'not named'}. If the restore was not a drill, run `ottla backup hand-over`."
             )
 
@@ -223,7 +223,7 @@ class Objects:
         with _counting_fetch(counts):
             content = await self._store.get(key, positions)
             if content is None:
-                raise CorruptRemoteSegment(f"The object {key} is missing in the store.")
+                raise CorruptRemoteSegment(f"The object {key} is missing from the store.")
             counts.fetch_bytes += len(content)
             try:
                 return await asyncio.to_thread(decode, content)

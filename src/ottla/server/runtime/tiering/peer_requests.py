@@ -35,7 +35,7 @@ class LeaderRequests:
         try:
             return await self._channels.request(self._leader, request, TIMEOUT_S)
         except (Disconnected, UnsupportedVersion):
-            raise PeerUnavailable(f"The leader of {self.partition} does not respond.") from None
+            raise PeerUnavailable(f"The leader of {self.partition} is not responding.") from None
 
     def check(self, error_code: int) -> None:
         if error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
@@ -46,7 +46,7 @@ class LeaderRequests:
             raise PeerUnavailable(f"The brokers' user needs the {needed} on the topic {topic}.")
         if error_code:
             raise PeerUnavailable(
-                f"The leader of {self.partition} responds with {ErrorCode(error_code).name}."
+                f"The leader of {self.partition} responded with {ErrorCode(error_code).name}."
             )
 
     async def offset(self, spec: OffsetSpec, replica_id: int = -1, leader_epoch: int = -1) -> int:

@@ -44,7 +44,7 @@ class PrefixSearch:
                     return await self._tier.objects.prefix(copy, start)
                 except CorruptRemoteSegment as error:  # another segment will work just as well
                     damage = error
-        raise damage or PeerUnavailable(f"No copy of {partition} reaches the offset {local_start} yet.")
+        raise damage or PeerUnavailable(f"No remote segment of {partition} reaches offset {local_start} yet.")
 
     async def _belongs_to_leader(self, copy: RemoteSegmentMetadata) -> bool:
         topic, index = self._leader.partition

@@ -80,7 +80,7 @@ class TieredPartition:
         backoff_s = _BACKOFF_S
         while self.is_active or self._uploader.current is not None:
             self._is_failing = False
-            has_more = await self._attempt("Tiered topics stay on the disks.", self._work)
+            has_more = await self._attempt("Tiered topics are staying on the local disks.", self._work)
 
             is_failing = self._is_failing
             self._failing_since_ms = self._failing_since_ms if is_failing else None
@@ -106,7 +106,7 @@ class TieredPartition:
             has_more = await self._lead(catalog)
 
         has_found = await self._attempt(
-            "Segments stay on this disk.", partial(self._found.find_more, history)
+            "Segments are staying on the local disk.", partial(self._found.find_more, history)
         )
         return has_more or has_found
 
@@ -115,7 +115,7 @@ class TieredPartition:
         # uploads.
         has_deleted = await self._attempt("Expired copies remain in the store.", self._expire)
         has_copied = await self._attempt(
-            "Segments are not copied, so the disks will fill up.", partial(self._copy, catalog)
+            "Segments are not being copied, so the disks will fill up.", partial(self._copy, catalog)
         )
         if has_deleted or has_copied:
             return True

@@ -123,7 +123,8 @@ class Uploader:
                 await asyncio.sleep(0)
         except CorruptBatch as error:
             raise CorruptBatch(
-                f"{closed.segment.file.path} is corrupt: {error}. Let another replica lead {self._id}."
+                f"{closed.segment.file.path} is corrupt: {error}. Make another replica the leader of "
+                f"{self._id}."
             ) from None
 
     async def _read(self, log: PartitionLog, closed: ClosedSegment, position: int, size: int) -> bytes:

@@ -73,7 +73,8 @@ class UpdateTopologyDescription(NamedTuple):
         if len(encoded) > _BYTES_MAX:
             raise ApiError(
                 ErrorCode.STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED,
-                f"The topology description has {len(encoded)} bytes. Brokers store at most {_BYTES_MAX}.",
+                f"The topology description is {len(encoded)} bytes long, but brokers store at most "
+                f"{_BYTES_MAX} bytes.",
             )
 
         editor.progress = editor.progress._replace(description=bytes(encoded))

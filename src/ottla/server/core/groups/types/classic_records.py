@@ -40,7 +40,7 @@ def replay(
     if len({member.id for member in metadata.members}) < len(metadata.members) or (
         len(set(instances)) < len(instances)
     ):
-        raise IllegalReplay(f"Group {key.group} has a member twice")
+        raise IllegalReplay(f"Group {key.group} has a duplicate member")
 
     return groups.set(key.group, metadata)
 

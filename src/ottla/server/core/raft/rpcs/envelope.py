@@ -182,9 +182,9 @@ def handle_top_level_error(replica: Replica, error: ErrorCode, response: Message
         text = f"Unexpected error {error.name} in {name} response"
         if error is ErrorCode.INCONSISTENT_CLUSTER_ID:
             text += (
-                f". The log directories of this node belong to cluster {replica.identity.cluster_id}, but "
-                "the node that it asked belongs to another one. Check log.dirs, and controller.quorum.voters "
-                "or controller.quorum.bootstrap.servers"
+                f". This node's log directories belong to cluster {replica.identity.cluster_id}, but the "
+                "node that it contacted belongs to a different cluster. Check log.dirs, and "
+                "controller.quorum.voters or controller.quorum.bootstrap.servers"
             )
         replica.emit(LogMessage(text, is_error=True))
     return False

@@ -149,9 +149,9 @@ def _data_loss_message(progress: ReplicaProgress, offset: int, *, is_voter: bool
     if not is_voter:
         return text
     return (
-        f"{text}. Unless an older request has arrived late, this controller lost its disk or was started "
-        "on an old copy of it. It now copies the log again. Records that a majority of the controllers "
-        "has lost can't be restored"
+        f"{text}. Unless an older request arrived late, this controller lost its disk or was started on an "
+        "old copy of it. It will now copy the log again. Records lost by a majority of the controllers "
+        "can't be restored"
     )
 
 

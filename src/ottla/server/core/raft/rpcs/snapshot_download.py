@@ -119,7 +119,7 @@ def _apply(
 
     if fetching.position >= partition.size:
         if not fetching.first_batch:
-            raise InvalidBatch(f"Snapshot {fetching.snapshot} has no whole batch")
+            raise InvalidBatch(f"Snapshot {fetching.snapshot} does not contain a complete batch")
         follower.fetching_snapshot = None
         _replace_log(replica, fetching)
 

@@ -51,6 +51,6 @@ class GssapiServer:
             return self._ticket.sign(GSSAPI_NO_PROTECTION)
 
         if self._ticket.verify(message)[:1] != GSSAPI_NO_PROTECTION[:1]:
-            raise ValueError("the client requires protection by Kerberos. Use TLS instead.")
+            raise ValueError("the client requires Kerberos message protection. Use TLS instead.")
         self.identity = Identity(self._user_of(self._ticket.client))
         return b""

@@ -22,7 +22,7 @@ _FINAL = re.compile(
     rf"(?P<unproved>c={_BASE64},r=(?P<nonce>{_PRINTABLE}){_EXTENSIONS}),p=(?P<proof>{_BASE64})"
 )
 _REPEATED_NONCE = (
-    "The client has sent its nonce twice, as librdkafka before 2.6.1 does, so its password was not checked. "
+    "The client sent its nonce twice, as librdkafka before 2.6.1 does, so its password was not checked. "
     "Upgrade the client's librdkafka"
 )
 

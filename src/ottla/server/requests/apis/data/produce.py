@@ -313,7 +313,7 @@ def _validate(request: ProduceRequest, context: RequestContext) -> tuple[ErrorCo
     """Return the error code and message if the whole request must be rejected, or None."""
     batches = [data.records for topic in request.topic_data for data in topic.partition_data]
     if len(batches) > 1 and _count_partitions(request) < len(batches):
-        return ErrorCode.INVALID_REQUEST, "The request names a partition twice."
+        return ErrorCode.INVALID_REQUEST, "The request contains a duplicate partition."
 
     try:
         transactional = any(records and is_transactional(records) for records in batches)
