@@ -80,12 +80,15 @@ def is_replay(work: Work) -> bool:
 
 
 def describe_work(work: Work) -> str:
-    """Describe work for an error message, without revealing its contents."""
+    """Describe work for an error message, without revealing its contents.
+
+    The text is also stored as the key of a dead letter that has none, if the topic requires keys.
+    """
     match work:
         case TimerCall():
-            return f"a timer in {work.step}, partition {work.partition}"
+            return f"a timer of {work.step}, partition {work.partition}"
         case HeldResult() | CacheFlush():
-            return f"a held-back result from {work.step}, partition {work.partition}"
+            return f"a held-back result of {work.step}, partition {work.partition}"
     return f"{work.topic}-{work.partition}, offset {work.offset}"
 
 

@@ -123,7 +123,7 @@ class Coordinator(Generic[State, SoftState, Record]):
     def _load(self) -> None:
         """Start replaying the partition in a later event loop iteration."""
         _log.info(
-            "Loading metadata from %s with epoch %d.", self.partition.topic_partition, self.leader_epoch
+            "Loading of metadata from %s with epoch %d.", self.partition.topic_partition, self.leader_epoch
         )
         self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
         self._loader = CoordinatorLoader(self._machine, self.partition, self._type.load_buffer_size)
