@@ -1,4 +1,4 @@
-"""Before an upgrade or a rollback: refuse to remove a controller, or a broker that is in use."""
+"""A pre-upgrade and pre-rollback hook that blocks removing a controller, or a broker that is in use."""
 
 import os
 import sys
@@ -17,10 +17,12 @@ from ottla.client.blocking import Admin
 def main(release: str, controllers: int, brokers: int) -> None:
     old_controllers = _pod_count(f"{release}-controller")
     old_brokers = _pod_count(f"{release}-broker")
+
     if old_brokers and bool(controllers) != bool(old_controllers):
         sys.exit("The value `development` can't change. Install another release.")
     if controllers < old_controllers:
         sys.exit("The number of controllers can't be lowered, because the quorum would still count on them.")
+
     leaving = set(range(brokers, old_brokers))
     if leaving and (occupied := leaving & _brokers_in_use()):
         ids = ",".join(map(str, sorted(occupied)))
@@ -36,7 +38,7 @@ def _pod_count(name: str) -> int:
 
 
 def _brokers_in_use() -> set[int]:
-    """Return the brokers that have replicas, or are registered and so can get some at any moment."""
+    """Return the brokers that host replicas, or are still registered and could be assigned some."""
     try:
         with Admin(
             bootstrap_servers=os.environ["OTTLA_BROKERS"], properties="/etc/kafka/production/admin.properties"
@@ -45,6 +47,7 @@ def _brokers_in_use() -> set[int]:
             topics = admin.describe_topics([topic.name for topic in admin.list_topics()])
     except KafkaError as error:
         sys.exit(f"Nothing was changed, because the brokers that would be removed may have replicas: {error}")
+
     return registered | {
         broker for topic in topics for partition in topic.partitions for broker in partition.replicas
     }

@@ -1,4 +1,4 @@
-"""Before a broker starts: write the zone of its machine to a file, which is empty if there is no zone."""
+"""Write the Kubernetes node's zone to a file before a broker starts. The file is empty if it has none."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Calls the API of Kubernetes with the service account of this pod."""
+"""A minimal Kubernetes API client that authenticates with the pod's service account."""
 
 import json
 import os
@@ -18,7 +18,7 @@ STATEFUL_SETS = f"/apis/apps/v1/namespaces/{_NAMESPACE}/statefulsets"
 
 def call(method: str, path: str, patch: Any = None) -> Any:
     """Return the object at `path`, or None if it does not exist. Exit if the request fails."""
-    # Not the default context, whose strict checks refuse the authorities of older clusters.
+    # Avoid the default context, because its strict checks reject the CA certificates of older clusters.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(_ACCOUNT / "ca.crt")
     connection = HTTPSConnection(
@@ -27,9 +27,11 @@ def call(method: str, path: str, patch: Any = None) -> Any:
         timeout=60,
         context=context,
     )
+
     headers = {"Authorization": f"Bearer {(_ACCOUNT / 'token').read_text()}"}
     if patch:
         headers["Content-Type"] = "application/merge-patch+json"
+
     try:
         connection.request(method, path, body=json.dumps(patch) if patch else None, headers=headers)
         response = connection.getresponse()
@@ -38,6 +40,7 @@ def call(method: str, path: str, patch: Any = None) -> Any:
         sys.exit(f"Kubernetes does not respond to {method} {path}: {error}")
     finally:
         connection.close()
+
     if response.status == HTTPStatus.NOT_FOUND:
         return None
     if response.status >= HTTPStatus.BAD_REQUEST:

@@ -1,4 +1,4 @@
-"""Wait until pods have started, or exit with the reasons that Kubernetes gives."""
+"""Wait for pods to start, or exit with Kubernetes' explanation of why they haven't."""
 
 import sys
 import time
@@ -9,14 +9,15 @@ from kubernetes_api import EVENTS, PODS, call
 
 
 def wait_until_started(selector: str, timeout_s: int) -> None:
-    """Wait until pods with these labels exist, and each has its machine, its volumes and its images."""
+    """Wait until pods matching `selector` exist, and all are scheduled with their volumes and images."""
     for _ in range(timeout_s):
-        found = call("GET", f"{PODS}?{urlencode({'labelSelector': selector})}")["items"]
-        pods = [pod for pod in found if "deletionTimestamp" not in pod["metadata"]]
+        listed = call("GET", f"{PODS}?{urlencode({'labelSelector': selector})}")["items"]
+        pods = [pod for pod in listed if "deletionTimestamp" not in pod["metadata"]]
         pending = [pod for pod in pods if pod["status"]["phase"] == "Pending"]
         if pods and not pending:
             return
         time.sleep(1)
+
     reasons = "\n".join(map(_describe, pending)) or f"No pod has the labels {selector}."
     sys.exit(f"The upgrade has stopped after {timeout_s} seconds (upgrade.pendingSeconds).\n{reasons}")
 

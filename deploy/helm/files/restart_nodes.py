@@ -1,4 +1,7 @@
-"""After an upgrade or a rollback: replace outdated pods one at a time, each when `ottla may-stop` agrees."""
+"""A post-upgrade and post-rollback hook that performs a rolling restart.
+
+Outdated pods are replaced one at a time, each as soon as `ottla may-stop` says that it is safe.
+"""
 
 import os
 import subprocess
@@ -19,7 +22,7 @@ _RESTARTS_MAX = 2
 
 
 class Node(NamedTuple):
-    """A controller or a broker, with the name of its pod and the revision that the pod should have."""
+    """A controller or broker, with its pod name and the revision that the pod should be running."""
 
     id: int
     name: str
@@ -40,28 +43,29 @@ class Node(NamedTuple):
         return self.status().get("started", False) and not is_standby
 
     def refresh_secrets(self) -> None:
-        """Change an annotation, so that Kubernetes updates the pod's files now, and not within a minute."""
-        annotations = {"ottla/refreshed-by": os.environ["POD"]}  # each hook's pod has another name
+        """Touch an annotation, so that Kubernetes updates the pod's files now, not a minute later."""
+        annotations = {"ottla/refreshed-by": os.environ["POD"]}  # unique to each run of the hook
         call("PATCH", f"{PODS}/{self.name}", {"metadata": {"annotations": annotations}})
 
     def has_current_secrets(self, domain: str) -> bool:
-        """Return whether the node accepts this pod's certificate. A node that is not ready is not asked."""
+        """Return whether the node accepts this pod's certificate. Nodes that aren't ready are skipped."""
         status = self.status()
         if not status.get("ready") or not self.serves_clients():
             return True
+
         address = f"{self.name}.{self.name.rpartition('-')[0]}.{domain}:{_PORTS[status['name']]}"
         command = ["ottla", "health", address, "--command-config", _ADMIN_CONFIG]
         return subprocess.call(command) == 0
 
     def status(self) -> dict[str, Any]:
-        """Return the status of the node's container, which is empty before the pod is scheduled."""
+        """Return the status of the node's container, or an empty dict until the pod is scheduled."""
         pod = self.pod() or {"status": {}}
-        statuses = pod["status"].get("containerStatuses", [])  # sorted by name, so a sidecar can be first
+        statuses = pod["status"].get("containerStatuses", [])  # sorted by name, so a sidecar may come first
         return next((status for status in statuses if status["name"] in _FIRST_IDS), {})
 
 
 class Waits(NamedTuple):
-    """The limits of an upgrade's waits, in seconds."""
+    """The upgrade's timeouts, in seconds."""
 
     timeout_s: int
     pending_s: int
@@ -87,14 +91,18 @@ def main(
 ) -> None:
     waits = Waits(timeout_s, pending_s)
     nodes = [node for role in _FIRST_IDS for node in _nodes(release, role, timeout_s)]
-    for node in nodes:  # the next upgrade may remove the authority of their old certificates
+
+    for node in nodes:  # the next upgrade may stop trusting the CA of their old certificates
         node.refresh_secrets()
-    # This upgrade may repair a node that can't start. Promoted standbys must all start together.
+
+    # Restart the nodes that aren't serving clients first, and all at once: this upgrade may be the fix for a
+    # node that can't start, and promoted standbys have to start together.
     _replace([node for node in nodes if node.is_outdated() and not node.serves_clients()], waits)
     for node in nodes:
         _wait(
             partial(node.has_current_secrets, domain), f"{node.name} to accept the administrator", pending_s
         )
+
     for node in sorted(filter(Node.is_outdated, nodes), key=lambda node: node.status().get("ready", False)):
         command = ["ottla-admin", "may-stop", str(node.id), "--wait", f"--timeout={timeout_s}"]
         if subprocess.call(command + ["--accept-outage"] * accept_outage):
@@ -102,11 +110,13 @@ def main(
                 f"{node.name} was not restarted. Fix the cause, and upgrade again. "
                 "The chart's value for --accept-outage is upgrade.acceptOutage."
             )
+
         was_ready = node.status().get("ready", False)
         _replace([node], waits)
-        if was_ready:  # after the repair of one node, others may still be broken
+        if was_ready:  # if this restart repaired a node, others may still be broken
             _check_writes()
-    _wait_until_ready(nodes, waits)  # also those that this upgrade has added
+
+    _wait_until_ready(nodes, waits)  # including any that this upgrade added
     wait_until_started(selector, pending_s)
     if not is_standby:
         _check_writes()
@@ -120,12 +130,16 @@ def _check_writes() -> None:
 
 def _nodes(release: str, role: str, timeout_s: int) -> list[Node]:
     name = f"{release}-{role}"
-    if call("GET", f"{STATEFUL_SETS}/{name}") is None:  # a cluster for development has no controller pods
+    if call("GET", f"{STATEFUL_SETS}/{name}") is None:  # a development cluster has no controller pods
         return []
 
     def read_if_observed() -> Any:
-        found = call("GET", f"{STATEFUL_SETS}/{name}")
-        return found if found["status"].get("observedGeneration") == found["metadata"]["generation"] else None
+        current = call("GET", f"{STATEFUL_SETS}/{name}")
+        return (
+            current
+            if current["status"].get("observedGeneration") == current["metadata"]["generation"]
+            else None
+        )
 
     stateful_set = _wait(read_if_observed, f"the new revision of {name}", timeout_s)
     revision = stateful_set["status"]["updateRevision"]

@@ -1,4 +1,4 @@
-"""Starts the command line. Ctrl-C ends it quietly, also while it still loads."""
+"""The command-line entry point. Ctrl-C exits quietly, even while modules are still being imported."""
 
 import sys
 

@@ -1,4 +1,4 @@
-"""Calls an HTTP service. Only `world` and `demo` use this: the services communicate by events."""
+"""A small HTTP client for `world` and `demo`. The services themselves communicate only through events."""
 
 import asyncio
 import json
@@ -11,7 +11,7 @@ _OPENER = build_opener(ProxyHandler({}))
 
 
 async def call(method: str, url: str, body: object = None) -> Any:
-    """Send and return JSON. Raises OSError."""
+    """Send `body` as JSON and return the decoded response. Raises OSError if the request fails."""
     return await asyncio.to_thread(
         _call, Request(url, json.dumps(body).encode(), {"Content-Type": "application/json"}, method=method)
     )

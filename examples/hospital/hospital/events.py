@@ -1,6 +1,6 @@
-"""All that the services know of each other: the events and their topics.
+"""The events and their topics, which are all that the services know about each other.
 
-Only `Patient` has a name. All other events refer to an id, so erasing a person concerns one topic.
+Only `Patient` contains a name. Every other event refers to an id, so erasing a person affects just one topic.
 """
 
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from hospital.settings import registry
 from ottla.client import Topic, nullable
 from ottla.client.schemas import JsonSchema, OneOf
 
-# Limits are part of the schema. A number beyond them can be neither written nor read.
+# These limits are part of the schema, so out-of-range numbers can't be written or read.
 PerMinute = Annotated[int, Meta(ge=0, le=400)]
 Cents = Annotated[int, Meta(ge=0, le=10**12)]
 
@@ -79,10 +79,10 @@ class Bill:
     cents: Cents
 
 
-# The key is the patient's id. A null value erases the patient.
+# Keyed by patient id. A null value erases the patient.
 patients = Topic("patients", key=str, value=nullable(JsonSchema(registry, Patient)))
 
-# The key is the bed, so that a bed is always freed before it is taken again.
+# Keyed by bed, so that consumers always see a bed being freed before it is taken again.
 admissions = Topic(
     "admissions",
     key=str,
@@ -94,7 +94,7 @@ admissions = Topic(
 pulses = Topic("pulses", key=str, value=JsonSchema(registry, Pulse))
 alerts = Topic("alerts", key=str, value=JsonSchema(registry, Alert))
 
-# The key is the admission's id.
+# The remaining topics are keyed by admission id.
 lab_results = Topic("lab-results", key=str, value=JsonSchema(registry, LabResult))
 prescriptions = Topic("prescriptions", key=str, value=JsonSchema(registry, Prescribed))
 dispensed = Topic("dispensed", key=str, value=JsonSchema(registry, Dispensed))

@@ -1,4 +1,4 @@
-"""The configuration of a console."""
+"""The console's configuration."""
 
 import re
 from collections.abc import Mapping
@@ -16,7 +16,7 @@ _SERVICE_RULES: Final = TLS_RULES | applied(["basic.auth.user.info"]) | ignored(
 
 
 class ConsoleConfig(ServiceConfig):
-    """The settings that docs/operations/console.md describes."""
+    """The console's settings, which are documented in docs/operations/console.md."""
 
     title = "The console"
     client_prefix = "kafka."
@@ -25,7 +25,7 @@ class ConsoleConfig(ServiceConfig):
         | {"mask.*": "List the fields to show instead, as in show.TOPIC=ward,PV1-2."}
         | ignored(["kafka.*", "ssl.*"])
         | prefixed(_SERVICE_RULES, "connect.", "schema.registry.")
-        # Unknown settings are refused: ignoring `hide.patients`, for example, would leave data unmasked.
+        # Reject unknown settings. Silently ignoring `hide.patients`, for example, would leave data unmasked.
         | {"*": "Kafka client settings begin with `kafka.`."}
     )
 
@@ -46,6 +46,7 @@ class ConsoleConfig(ServiceConfig):
         self.base_path = self.base_path.rstrip("/")
         if not re.fullmatch(r"(/[\w~-][\w.~-]*)*", self.base_path, re.ASCII):
             raise invalid("base.path", self.base_path, "A base path has the form /console")
+
         if not re.fullmatch(r"[\w-]*", self.sso_token_header, re.ASCII):
             advice = "Use the name of a header, such as X-Forwarded-Access-Token"
             raise invalid("sso.token.header", self.sso_token_header, advice)
@@ -53,6 +54,7 @@ class ConsoleConfig(ServiceConfig):
             raise invalid(
                 "sso.logout.url", self.sso_logout_url, "Use a URL, or a path such as /oauth2/sign_out"
             )
+
         for key, urls in (
             ("connect.url", self.connect_url),
             ("schema.registry.url", self.schema_registry_url),
@@ -63,9 +65,10 @@ class ConsoleConfig(ServiceConfig):
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
         config = super().from_properties(properties)
-        given = config.properties = {key: value.strip() for key, value in config.properties.items()}
+        stripped = config.properties = {key: value.strip() for key, value in config.properties.items()}
+
         try:
-            config.masks = DisplayMasks(with_prefix(given, "show."))
+            config.masks = DisplayMasks(with_prefix(stripped, "show."))
         except ValueError as error:
             raise ConfigException(f"Invalid masking: {error}.") from None
         return config

@@ -1,4 +1,4 @@
-"""What the handler of a page gets: the request, the user's view of the cluster, and the ways to respond."""
+"""The request object that page handlers receive, with the user's cluster view and response helpers."""
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
@@ -29,25 +29,25 @@ from ottla.web.users import Credentials
 
 @dataclass(frozen=True, kw_only=True)
 class Console:
-    """The state that all requests share."""
+    """The state shared by all requests."""
 
     config: ConsoleConfig
     watchers: Watchers
     audit: AuditTrail
     tickets: Tickets
     templates: Mapping[str, Templates]
-    """The templates by language code."""
+    """The templates for each language, keyed by language code."""
     verifies_names: bool
-    """Whether users log in with a password or a token, and not with a certificate or not at all."""
+    """Whether users log in with a password or token, as opposed to a certificate or no authentication."""
 
     def browser_credentials(self, headers: Mapping[str, str]) -> Credentials | None:
-        """Return the token that the proxy has forwarded, or the credentials from the login form."""
+        """Return the token forwarded by the proxy, or the credentials entered in the login form."""
         if header := self.config.sso_token_header:
             return forwarded_credentials(header, headers)
         return self.tickets.credentials(headers)
 
     def log_out(self, headers: Mapping[str, str]) -> None:
-        """Revoke a browser's ticket. After a user's last ticket, stop polling on behalf of that user."""
+        """Revoke a browser's ticket, and stop polling for the user if it was their last one."""
         credentials = self.tickets.credentials(headers)
         self.tickets.revoke(headers)
         if credentials and not self.tickets.is_held(credentials):
@@ -65,7 +65,10 @@ class Console:
         status: int,
         values: Mapping[str, object],
     ) -> Response:
-        """Render a page with the values that `layout.html` needs. `address` is its path and query."""
+        """Render a page, adding the values that `layout.html` needs.
+
+        `address` is the page's path and query.
+        """
         is_update = "X-Ottla-Script" in headers
         notice = "" if is_update else read_cookie(headers, "notice")
         shared = {
@@ -80,12 +83,13 @@ class Console:
             "now_ms": wall_ms(),
             "request": None,
         }
+
         cookie = set_cookie("notice", "", base_path=self.config.base_path) if notice else {}
         return self.templates_for(headers).render(template, shared | dict(values), status, cookie)
 
 
 class ConsoleRequest:
-    """One request, with its user and the language of the response."""
+    """A request to the console, along with the user who made it and their language."""
 
     def __init__(self, console: Console, http: Request) -> None:
         self.console = console
@@ -94,14 +98,15 @@ class ConsoleRequest:
         self.parts = {key: name_in_path(part) for key, part in http.parts.items()}
         self.query = dict(http.parameters)
         self.credentials = http.credentials
-        """The verified credentials. The login and logout pages set them, because those pages are public."""
+        """The user's verified credentials. The login and logout pages are public, so they set this
+        themselves."""
         self.templates = console.templates_for(http.headers)
         self.url = self.templates.url
         self.audited: tuple[str, Mapping[str, object]] | None = None
 
     @property
     def user_name(self) -> str:
-        """Empty if the console has no authentication."""
+        """The user's name, or an empty string if authentication is disabled."""
         is_verified = self.console.verifies_names
         return user_name(self.credentials, is_verified=is_verified, claim=self.config.user_claim)
 
@@ -111,20 +116,20 @@ class ConsoleRequest:
 
     @property
     def cluster(self) -> Cluster:
-        """Connections with the user's own Kafka permissions."""
+        """The cluster connections, which carry this user's own Kafka permissions."""
         return self.watcher.cluster
 
     @cached_property
     def form(self) -> dict[str, str]:
-        """The fields of a posted form. Reading a missing field raises HttpError."""
+        """The submitted form fields. Looking up a missing field raises HttpError."""
         return _Form(parse_qsl(self.http.body.decode(errors="replace"), keep_blank_values=True))
 
     def query_values(self, name: str) -> list[str]:
-        """Return the non-empty values of a query parameter that can be repeated."""
+        """Return all non-empty values of a repeatable query parameter."""
         return [value for key, value in self.http.parameters if key == name and value]
 
     def whole_number(self, name: str, default: int | None = None) -> int:
-        """Return a field of the form, or a query parameter. Raises HttpError."""
+        """Return a form field or query parameter as a non-negative integer. Raises HttpError if invalid."""
         text = (self.form if self.http.method == "POST" else self.query).get(name, "").strip()
         if not text and default is not None:
             return default
@@ -133,14 +138,17 @@ class ConsoleRequest:
         return int(text)
 
     def time_ms(self, name: str) -> int | None:
-        """Return a query parameter in ms since 1970, or None if it is no time. The default zone is UTC."""
+        """Parse a query parameter as milliseconds since the epoch, or return None if it isn't a valid time.
+
+        Times without a zone are interpreted as UTC.
+        """
         try:
             return parse_time(self.query.get(name, ""), wall_ms(), UTC)
         except ReadRefused:
             return None
 
     def here(self, **changes: object) -> str:
-        """Return the URL of this page with changed parameters. Empty parameters are removed."""
+        """Return this page's URL with `changes` applied to its query. Empty parameters are dropped."""
         current: dict[str, list[str]] = {}
         for name, value in self.http.parameters:
             if value:
@@ -151,9 +159,10 @@ class ConsoleRequest:
         return f"{self.config.base_path}{self.http.raw_path or '/'}{query and '?'}{query}"
 
     async def audit(self, action: str, **details: object) -> None:
-        """Write an audit entry, before reading or changing anything. `details` have no content or secrets.
+        """Write an audit entry. Call this before reading or changing anything.
 
-        If the handler then fails, the trail gets a second entry with the error. Raises HttpError.
+        `details` must not contain record contents or secrets. If the handler fails afterwards, a second entry
+        records the error. Raises HttpError if the entry can't be written.
         """
         person = person_of(self.credentials) if self.console.verifies_names else None
         entry = {"sub": person.sub, **details} if person else details
@@ -161,7 +170,7 @@ class ConsoleRequest:
         self.audited = action, details
 
     def check_not_audit_topic(self, topic: str | None) -> None:
-        """Raise HttpError for the audit topic.
+        """Raise HttpError if `topic` is the audit topic.
 
         ACLs can't protect that topic, because users may share the principal that writes the audit trail.
         """
@@ -174,9 +183,9 @@ class ConsoleRequest:
         )
 
     def redirect(self, url: str, notice: str = "", headers: Mapping[str, str] | None = None) -> Response:
-        """Send the browser to another page, which shows the notice once.
+        """Redirect the browser to another page, which displays `notice` once.
 
-        If the page's script sent the request, the script performs the redirect.
+        If the request came from the page's script, the script performs the redirect itself.
         """
         text = str(self.templates.language.translated(notice))[:400]
         cookie = set_cookie("notice", text, base_path=self.config.base_path, age_s=30) if text else {}
@@ -185,7 +194,10 @@ class ConsoleRequest:
 
 
 class InvalidFields(HttpError):
-    """A rejected form. The page's script shows each of `field_errors` at the input with that `data-field`."""
+    """A form was rejected.
+
+    The page's script displays each of the `field_errors` next to the input with the matching `data-field`.
+    """
 
     def __init__(self, message: str, field_errors: Mapping[str, str]) -> None:
         super().__init__(HTTPStatus.BAD_REQUEST, message)
@@ -198,16 +210,16 @@ class _Form(dict[str, str]):
 
 
 class Page(NamedTuple):
-    """A path with its handler. A POST is a change: it is audited, and refused in read-only mode."""
+    """A path and its handler. POSTs count as changes, so they are audited and blocked in read-only mode."""
 
     method: str
     path: str
     handler: Callable[[ConsoleRequest], Awaitable[Response]]
-    """Returns the response. Raises HttpError, KafkaError or NotFound to refuse the request."""
+    """Builds the response, or rejects the request by raising HttpError, KafkaError or NotFound."""
     is_public: bool = False
-    """Whether the page needs neither authentication nor the cluster."""
+    """Whether the page works without authentication and without the cluster."""
     only_reads: bool = False
-    """Whether the page uses POST only because its parameters can be too long for a URL."""
+    """Whether the page changes nothing, and uses POST only because its parameters may not fit in a URL."""
 
     @property
     def is_change(self) -> bool:

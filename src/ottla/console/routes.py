@@ -1,4 +1,4 @@
-"""Finds the pages, applies the rules that hold for all of them, and shows errors."""
+"""Discovers the pages, enforces the rules common to all of them, and renders errors."""
 
 import pkgutil
 from collections.abc import Iterator, Mapping
@@ -61,7 +61,7 @@ _PERMISSIONS: Final = {
     "group.reset": "Read (Group), Read (Topic)",
     **dict.fromkeys(("user.password", "user.delete", "acl.create", "acl.delete"), "Alter (Cluster)"),
 }
-"""The ACLs that each audited action needs. Kafka's errors do not say which ACL is missing."""
+"""The ACLs that each audited action requires, since Kafka's errors don't say which one is missing."""
 
 
 def all_pages() -> Iterator[Page]:
@@ -89,15 +89,18 @@ def _name_in_form(console: Console, http: Request) -> str:
 
 
 def error_page(console: Console, error: HttpError, headers: Mapping[str, str], address: str) -> Response:
-    """Render an error: as a page or the login form for browsers, and as JSON for other clients."""
+    """Render an error as a page (or the login form) for browsers, and as JSON for other clients."""
     if error.status == HTTPStatus.UNAUTHORIZED and console.config.sso_token_header:
         return _token_rejection(console, error, headers, address)
+
     if error.status == HTTPStatus.UNAUTHORIZED:
-        console.log_out(headers)  # otherwise each further request would count as a failed authentication
-        if "X-Ottla-Script" in headers:  # a browser would ask for the password, and keep it after the logout
+        console.log_out(headers)  # otherwise every later request would count as a failed login
+        if "X-Ottla-Script" in headers:  # the browser would prompt for a password and cache it past logout
             error = HttpError(error.status, Text("Your session has expired. Reload the page to log in."))
+
     if "text/html" not in headers.get("Accept", ""):
         return error_response(error)
+
     template = "login.html" if error.status == HTTPStatus.UNAUTHORIZED else "error.html"
     if isinstance(error, StillLoading):
         template = "loading.html"
@@ -107,27 +110,30 @@ def error_page(console: Console, error: HttpError, headers: Mapping[str, str], a
 def _token_rejection(
     console: Console, error: HttpError, headers: Mapping[str, str], address: str
 ) -> Response:
-    """Explain why single sign-on has failed."""
+    """Build a response that explains why single sign-on failed."""
     has_token = console.browser_credentials(headers) is not None
     is_page = "text/html" in headers.get("Accept", "")
     if not (has_token or is_page or "X-Ottla-Script" in headers):
-        return error_response(error)  # a program such as Prometheus, which sends a password
+        return error_response(error)  # a program that sends a password, such as Prometheus
 
     explained = HttpError(error.status, explain_rejection(console.config.sso_token_header, headers))
     if not is_page:
         return error_response(explained)
 
-    # A request without a token has probably bypassed the proxy, so the proxy's paths would not work.
+    # A request without a token probably bypassed the proxy, in which case the proxy's logout URL wouldn't
+    # work.
     values = {"error": explained, "logout_url": console.config.sso_logout_url if has_token else ""}
     return console.render(headers, address, "token_rejected.html", error.status, values)
 
 
 async def _respond(console: Console, page: Page, http: Request) -> Response:
     if http.user.settings is not None and has_expired(http.credentials):
-        raise unauthenticated("The token has expired.")  # the server remembers a login for some seconds
+        raise unauthenticated("The token has expired.")  # the server caches logins for a few seconds
+
     request = ConsoleRequest(console, http)
     IS_POLLING.set(page.method == "GET" and ("X-Ottla-Script" in http.headers or page.path == "/metrics"))
     is_change = page.is_change
+
     try:
         if is_change and console.config.is_read_only:
             raise HttpError(HTTPStatus.FORBIDDEN, Text("This console is read-only."))
@@ -135,35 +141,41 @@ async def _respond(console: Console, page: Page, http: Request) -> Response:
             request.check_not_audit_topic(http.parts.get("topic"))
         response = await page.handler(request)
     except (HttpError, KafkaError, NotFound, ReadRefused) as error:
-        refusal = error if isinstance(error, HttpError) else _refusal(error, request, is_change=is_change)
+        refusal = (
+            error if isinstance(error, HttpError) else _to_http_error(error, request, is_change=is_change)
+        )
+
         if request.audited is None and is_change and refusal.status == HTTPStatus.FORBIDDEN:
             request.audited = "change.refused", {"path": http.raw_path}
         if request.audited is not None:
             action, details = request.audited
-            with suppress(HttpError):  # it is logged
+            with suppress(HttpError):  # an audit failure has already been logged
                 reason = error.code.name if isinstance(error, ApiError) else f"HTTP {refusal.status}"
                 await request.audit(action, **details, error=reason)
         raise refusal from None
-    assert request.audited is not None or not is_change, "each change is in the audit trail"
+
+    assert request.audited is not None or not is_change, "every change must be audited"
     return response
 
 
-def _refusal(error: Exception, request: ConsoleRequest, *, is_change: bool) -> HttpError:
+def _to_http_error(error: Exception, request: ConsoleRequest, *, is_change: bool) -> HttpError:
     status = next(status for kind, status in _STATUSES if isinstance(error, kind))
     if isinstance(error, AuthorizationFailed) and (needed := _needed_permissions(request)):
         text = Text(
             "{error} This requires these Kafka permissions: {needed}.", error=str(error), needed=needed
         )
         return HttpError(status, text)
-    if status is HTTPStatus.GATEWAY_TIMEOUT:  # the error's own text is for the logs of Kafka's clients
+
+    if status is HTTPStatus.GATEWAY_TIMEOUT:  # the original message is written for client logs, not for users
         text = Text("The brokers did not respond in time.")
         if is_change:
             text = Text("{error} The change may still take effect.", error=text)
         return HttpError(status, text)
+
     return HttpError(status, error.args[0] if error.args and isinstance(error.args[0], str) else str(error))
 
 
 def _needed_permissions(request: ConsoleRequest) -> str:
-    """Return the ACLs that the request needs, or an empty string if they are unknown."""
+    """Return the ACLs that the request requires, or an empty string if they aren't known."""
     action, details = request.audited or ("", {})
     return _PERMISSIONS.get(action, "").format_map(details)

@@ -1,4 +1,4 @@
-"""Runs a console."""
+"""Starts and stops the console."""
 
 import socket
 from collections.abc import AsyncIterator, Sequence
@@ -26,7 +26,7 @@ from ottla.web.setup import http_service
 async def running_console(config: ConsoleConfig, sockets: Sequence[socket.socket] = ()) -> AsyncIterator[str]:
     """Start the console, and yield its URL. Raises ConfigException and KafkaError.
 
-    The cluster may still be unavailable.
+    The console starts even if the cluster is unavailable.
     """
     if config.sso_token_header:
         check_brokers_verify_tokens(config)
@@ -41,6 +41,7 @@ async def running_console(config: ConsoleConfig, sockets: Sequence[socket.socket
             verifies_names=config.rest_password_file is not None
             or has_http_credentials(config.client_settings()),
         )
+
         async with (
             serving(_service(console, sockets), routes(console)) as listeners,
             reporting_health(_find_problem),
@@ -49,7 +50,7 @@ async def running_console(config: ConsoleConfig, sockets: Sequence[socket.socket
 
 
 async def _find_problem() -> None:
-    """A console that responds is healthy even without brokers, because it is needed to show their outage."""
+    """Always report healthy, even without brokers: an outage is when people need the console most."""
 
 
 def _service(console: Console, sockets: Sequence[socket.socket]) -> Service:

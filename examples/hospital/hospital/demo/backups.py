@@ -1,4 +1,4 @@
-"""The backup, its mirror and the standby. A real hospital has them at a second site."""
+"""The backup, its mirror and the standby. A real hospital would keep these at a second site."""
 
 import json
 import shutil
@@ -9,25 +9,26 @@ from hospital.demo.processes import Processes, Program
 
 
 class Backups:
-    """One backup for each cluster id, because a restored cluster is a new cluster."""
+    """Manages one backup per cluster id, because a restored cluster counts as a new cluster."""
 
     def __init__(self, processes: Processes) -> None:
         self._processes = processes
         self._directory = processes.directory / "backup"
         self._key = processes.directory / "backup.key"
         self.mirror = processes.directory / "mirror"
-        """The copy of the tiered vital signs."""
+        """The directory that mirrors the vital signs in tiered storage."""
 
     async def follow(self, cluster_id: str, broker_file: str, connection: Sequence[str]) -> None:
-        """Keep a backup running. It goes back at most a day, because the outbox has nothing older."""
+        """Start a continuous backup. It keeps one day of history, because that is all the outbox retains."""
         if not self._key.exists():
             await self._processes.run("setup", Program(["ottla", "backup", "key", str(self._key)]))
+
         command = ["ottla", "backup", "run", *self._access(cluster_id), "--follow", "--keep=1d"]
         history = [f"--tier={broker_file}", f"--mirror={self.mirror}"]
         self._processes.start("backup", Program([*command, *history, *connection]))
 
     async def verify(self, cluster_id: str) -> bool:
-        """Return whether the backup and its mirror are intact, and have a restore point."""
+        """Return whether the backup and its mirror are intact and contain a restore point."""
         command = ["ottla", "backup", "verify", *self._access(cluster_id), f"--mirror={self.mirror}"]
         return await self._processes.run("backup", Program(command))
 
@@ -44,19 +45,19 @@ class Backups:
         return str(json.loads(output.read_text())["restorePoints"][0]["time"])
 
     async def hand_over(self, store: Path, *options: str) -> bool:
-        """Let the restored cluster change its store, which was the mirror. Return whether that has worked."""
+        """Let the restored cluster modify its store (the former mirror). Return True on success."""
         command = ["ottla", "backup", "hand-over", f"--mirror={store}", "--yes", *options]
         return await self._processes.run("setup", Program(command))
 
     def standby(
         self, action: str, cluster_id: str, config_file: str, brokers: Sequence[int], *options: str
     ) -> Program:
-        """Return the program that runs or promotes the standby of a node."""
+        """Return the program that runs or promotes a node's standby."""
         node = [f"--config={config_file}", f"--brokers={','.join(map(str, brokers))}"]
         return Program(["ottla", "standby", action, *self._access(cluster_id), *node, *options])
 
     def delete_all_but(self, cluster_id: str) -> None:
-        """Delete the backups of lost clusters, in which erased names would never expire."""
+        """Delete the backups of lost clusters, which would otherwise keep erased names forever."""
         for backup in self._directory.iterdir():
             if backup.name != cluster_id:
                 shutil.rmtree(backup)

@@ -1,4 +1,4 @@
-"""The running check: every admission in the database has its bed on the board, and exactly one bill."""
+"""Continuously checks that every admission in the database has a bed on the board and exactly one bill."""
 
 import asyncio
 import os
@@ -16,16 +16,16 @@ from hospital.settings import KAFKA
 from ottla.client import Consumer, KafkaError, Topic, UndecodableRecord
 from ottla.client.schemas import JsonSchema, SchemaRegistry
 
-_USUAL_S: Final = 5
-"""Admissions newer than this are still being processed, and are not checked yet."""
+_GRACE_PERIOD_S: Final = 5
+"""Admissions more recent than this may still be in flight, so they aren't checked yet."""
 _PATIENCE_S: Final = 120
-"""Time limit for a bill. No injected fault delays a bill for so long."""
+"""How long to wait for a bill. None of the injected faults should delay one for this long."""
 
 
 @dataclass(frozen=True)
 class Verdict:
     state: Literal["green", "waiting", "late", "wrong"]
-    """The state `late` can become `green` again. The state `wrong` is final."""
+    """A `late` verdict can turn `green` again, but `wrong` is final."""
     text: str
     admissions: int = 0
     beds: int = 0
@@ -41,19 +41,21 @@ def judge(
 ) -> Verdict:
     """Compare the admissions with the board and the bills.
 
-    `beds` has all stays that the board knows, and `shown` the stays that its page shows in a bed now.
-    `admissions` must be read last, so that it includes every admission that the board and billing have seen.
+    `beds` maps every stay known to the board to its bed, and `shown` lists the stays currently displayed in a
+    bed. Read `admissions` last, so that it includes every admission that the board and billing have seen.
     """
     true_beds = {row["id"]: row["bed"] for row in admissions}
-    due = [row["id"] for row in admissions if row["admitted_s"] < now_s - _USUAL_S]
+    due = [row["id"] for row in admissions if row["admitted_s"] < now_s - _GRACE_PERIOD_S]
     placed = beds.keys() - {row["id"] for row in admissions if row["taken_bed"] and row["id"] not in shown}
     counts = len(due), sum(stay in placed for stay in due), sum(bills[stay] == 1 for stay in due)
+
     if wrong := [stay for stay in bills if stay not in true_beds]:
         return Verdict("wrong", f"A bill is for {wrong[0]}, which is no admission.", *counts)
     if wrong := [stay for stay, count in bills.items() if count > 1]:
         return Verdict("wrong", f"Admission {wrong[0]} has {bills[wrong[0]]} bills.", *counts)
     if wrong := [stay for stay, bed in beds.items() if bed != true_beds.get(stay)]:
         return Verdict("wrong", f"The board has admission {wrong[0]} in the wrong bed.", *counts)
+
     if missing := [stay for stay in due if stay not in bills or stay not in placed]:
         what = "bed on the board" if missing[0] in bills else "bill"
         return Verdict("waiting", f"Admission {missing[0]} waits for its {what}.", *counts)
@@ -63,7 +65,7 @@ def judge(
 
 
 def with_patience(verdict: Verdict, waited_s: float) -> Verdict:
-    """Turn a long wait into the state `late`. Only time distinguishes a lost bill from a delayed bill."""
+    """Mark the verdict `late` after a long wait, the only way to tell a lost bill from a delayed one."""
     if verdict.state == "waiting" and waited_s > _PATIENCE_S:
         return replace(verdict, state="late", text=f"{verdict.text} That takes too long: see the logs.")
     return verdict
@@ -93,7 +95,7 @@ class Check:
             try:
                 async with consumer:
                     while True:
-                        with suppress(UndecodableRecord):  # not a bill
+                        with suppress(UndecodableRecord):  # skip records that aren't bills
                             async for record in consumer:
                                 self._bills[record.value.admission] += 1
             except KafkaError:
@@ -110,6 +112,7 @@ class Check:
                 verdict = judge(admissions, beds, shown, bills, time.time())
             except OSError:
                 verdict = replace(self.verdict, state="waiting", text="Admissions or the board is down.")
+
             if verdict.state == "green":
                 green_s = time.monotonic()
             if self.verdict.state != "wrong":
@@ -118,15 +121,17 @@ class Check:
 
 
 async def main(admissions_url: str, board_url: str) -> None:
-    """Print each new verdict. In containers, this takes the place of the panel."""
+    """Print the verdict whenever it changes. This replaces the panel when the hospital runs in containers."""
     check = Check(KAFKA, os.environ["SCHEMA_REGISTRY_URL"], admissions_url, board_url)
     last = None
     async with asyncio.TaskGroup() as tasks:
         tasks.create_task(check.run())
         while True:
-            if (now := check.verdict) != last:
-                print(f"{now.state}: {now.admissions} admissions, {now.bills} bills. {now.text}")
-            last = now
+            if (verdict := check.verdict) != last:
+                print(
+                    f"{verdict.state}: {verdict.admissions} admissions, {verdict.bills} bills. {verdict.text}"
+                )
+            last = verdict
             await asyncio.sleep(1)
 
 

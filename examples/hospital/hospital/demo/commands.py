@@ -1,4 +1,4 @@
-"""The command line: run the hospital, break it, or print the result of its check."""
+"""The commands that run the hospital, inject faults, and print the result of the check."""
 
 import argparse
 import asyncio
@@ -17,6 +17,7 @@ def run_command() -> None:
     ports = Ports(options.port)
     if not all(0 < port < 2**16 for port in ports.values()):
         sys.exit(f"--port must be from 1 to {2**16 - len(ports)}.")
+
     try:
         if options.command == "run":
             from hospital.demo.run import run  # FastAPI takes a while to import
@@ -26,13 +27,13 @@ def run_command() -> None:
         elif not ports.is_open("panel"):
             sys.exit(f"No hospital runs at port {options.port}. Start it in another terminal.")
         elif options.command == "check":
-            found = asyncio.run(call("GET", f"{ports.url('panel')}/state"))["check"]
+            verdict = asyncio.run(call("GET", f"{ports.url('panel')}/state"))["check"]
             print(
-                json.dumps(found)
+                json.dumps(verdict)
                 if options.json
-                else "{admissions} admissions, {beds} beds, {bills} bills. {text}".format(**found)
+                else "{admissions} admissions, {beds} beds, {bills} bills. {text}".format(**verdict)
             )
-            sys.exit(found["state"] in ("late", "wrong"))
+            sys.exit(verdict["state"] in ("late", "wrong"))
         else:
             print(asyncio.run(call("POST", f"{ports.url('panel')}/faults/{options.command}")))
     except (StartFailed, OSError) as error:
@@ -42,11 +43,13 @@ def run_command() -> None:
 def _parser() -> argparse.ArgumentParser:
     commands = {"run": "Start all programs (the default)", "check": "Show the running check"}
     commands |= {name: describe(name)[0] for name in FAULTS}
+
     parser = argparse.ArgumentParser(
         prog="hospital",
         description="commands:\n" + "".join(f"  {name:20}  {text}\n" for name, text in commands.items()),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
+
     parser.add_argument("command", nargs="?", default="run", choices=commands, metavar="COMMAND")
     parser.add_argument(
         "--dir", type=Path, default=Path("hospital-data"), help="for data and logs (hospital-data)"
@@ -54,6 +57,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--port", type=int, default=8400, help="the first of 24 ports (8400)")
     parser.add_argument("--seed", type=int, default=1, help="invents other patients")
     parser.add_argument("--json", action="store_true", help="print the check for programs")
+
     kafka = parser.add_mutually_exclusive_group()
     kafka.add_argument("--secure", action="store_true", help="use TLS, and a user for each service")
     kafka.add_argument(

@@ -1,4 +1,4 @@
-"""Which programs make up the hospital, and the order in which they start and stop."""
+"""The programs that make up the hospital, and the order in which they start and stop."""
 
 import asyncio
 import json
@@ -18,47 +18,57 @@ from ottla.client import Admin, KafkaError
 
 _CLUSTER: Final = Path(__file__).parent.parent / "cluster"
 _CONNECTORS: Final = Path(__file__).parent.parent / "connectors"
-_START_S: Final = 180
+_START_TIMEOUT_S: Final = 180
 _REGISTRY_LOGIN: Final = {"basic.auth.credentials.source": "SASL_INHERIT"}
 
 
 class StartFailed(Exception):
-    """The hospital did not start. The message says why, or which log to read."""
+    """The hospital failed to start. The message explains why, or names the log to read."""
 
 
 class Deployment:
     def __init__(
         self, directory: Path, ports: Ports, *, is_secure: bool, other_cluster: str | None, seed: int
     ) -> None:
-        """If `other_cluster` has the bootstrap servers of a running cluster, no nodes are started."""
+        """Set up the deployment.
+
+        Pass bootstrap servers as `other_cluster` to use them instead of local nodes.
+        """
         self.directory = directory
         self.ports = ports
         self.processes = Processes(directory)
         self.backups = Backups(self.processes)
         self.client_file = directory / "client.properties"
-        """The addresses and the administrator's login, for `OTTLA_COMMAND_CONFIG`."""
+        """A file with the addresses and the administrator's credentials, for use as
+        `OTTLA_COMMAND_CONFIG`."""
         self.lost_cluster = directory / "lost-cluster.txt"
-        """While this file exists, `start` wipes all nodes, and promotes the standby of this cluster id."""
+        """A marker file that names a lost cluster. While it exists, `start` wipes every node and promotes
+        that cluster's standby."""
+
         self.security = Security(directory / "secrets") if is_secure else None
         self.bootstrap = other_cluster or ",".join(ports.address(f"clients-{node}") for node in (1, 2, 3))
-        found = [
+        local_nodes = [
             node for node in range(1, NODES_MAX + 1) if node <= 3 or (directory / f"node-{node}").exists()
         ]
-        self.nodes = [] if other_cluster else found
+        self.nodes = [] if other_cluster else local_nodes
         own_cluster = "--secure" if is_secure else "neither --secure nor --bootstrap-server"
         self.cluster_option = f"--bootstrap-server {other_cluster}" if other_cluster else own_cluster
+
         self._seed = seed
         self._tier = directory / "tier"
-        """The history of the vital signs. A real hospital would have it in S3."""
+        """Tiered storage for the vital signs history. A real hospital would use S3."""
 
     @property
     def cluster_id(self) -> str:
-        """The id of the hospital's own cluster. Each restore changes it."""
+        """The id of the hospital's own cluster, which changes with every restore."""
         file = self.directory / "node-1/data/meta.properties"
         return file.read_text().partition("cluster.id=")[2].split()[0] if file.exists() else CLUSTER_ID
 
     def services(self) -> dict[str, Program]:
-        """The programs of the services. Add a new service here, and its ACLs in cluster/users.yaml."""
+        """Return the program for each service.
+
+        Add new services here, and their ACLs to cluster/users.yaml.
+        """
         links = {"CONSOLE_URL": self.ports.url("console"), "PANEL_URL": self.ports.url("panel")}
         return {
             "admissions": self.service(
@@ -78,11 +88,11 @@ class Deployment:
         return Program(arguments, {**kafka, "SCHEMA_REGISTRY_URL": self.ports.url("registry"), **variables})
 
     def client(self, user: str) -> dict[str, str]:
-        """Return the properties of a Kafka client."""
+        """Return the Kafka client properties for `user`."""
         return {"bootstrap.servers": self.bootstrap, **(self.security.login(user) if self.security else {})}
 
     async def start(self, report: Callable[[str], None]) -> None:
-        """Start all programs that do not run. Raises StartFailed."""
+        """Start every program that isn't already running. Raises StartFailed."""
         report("Kafka")
         if self.security:
             await self.security.prepare(self.processes)
@@ -96,15 +106,18 @@ class Deployment:
             await self.hand_over()
         await self.wait_for("setup", self._apply_files)
         self._write_client_file()
+
         report("the registry and Connect")
         for name, program in self._platform().items():
             self.processes.start(name, program)
         await self.wait_for("registry", partial(asyncio.to_thread, self.ports.is_open, "registry"))
+
         report("the services")
         for name, program in (self.services() | {"world": self._world()}).items():
             self.processes.start(name, program)
         for name in ("admissions", "connect"):
             await self.wait_for(name, partial(asyncio.to_thread, self.ports.is_open, name))
+
         report("the connectors")
         apply = [
             "ottla",
@@ -117,11 +130,12 @@ class Deployment:
         await self.wait_for(
             "setup", lambda: self.processes.run("setup", Program([*apply, *self._login("admin")]))
         )
-        if self.nodes:  # last, so that each restore point has the schemas of the outbox
+
+        if self.nodes:  # start last, so that every restore point includes the outbox's schemas
             await self._start_backup()
 
     async def stop(self) -> None:
-        """Stop the clients while their brokers still run."""
+        """Stop everything, clients first, so that they can still reach the brokers as they shut down."""
         nodes = [f"node-{node}" for node in self.nodes]
         last = [*nodes, "registry", "mqtt"]
         await self.processes.stop(*(name for name in self.processes.programs if name not in last))
@@ -139,12 +153,12 @@ class Deployment:
         self.processes.start(name, Program(["ottla", "start", file]))
 
     async def hand_over(self, *options: str) -> None:
-        """Make a restored cluster the owner of its tiered storage. It is harmless to repeat this."""
+        """Make a restored cluster the owner of its tiered storage. This is safe to repeat."""
         connection = [f"--bootstrap-server={self.bootstrap}", *self._login("admin")]
         await self.wait_for("setup", partial(self.backups.hand_over, self._tier, *connection, *options))
 
     async def rebalance(self) -> bool:
-        """Give each broker its share of the partitions. Return False to retry, because a broker is not up."""
+        """Spread the partitions evenly over the brokers. Return False if a broker isn't up yet, to retry."""
         with suppress(KafkaError):
             async with Admin(properties=self.client("admin")) as admin:
                 brokers = (await admin.describe_cluster()).nodes
@@ -156,12 +170,12 @@ class Deployment:
 
     async def wait_for(self, name: str, is_ready: Callable[[], Awaitable[bool]]) -> None:
         try:
-            async with asyncio.timeout(_START_S):
+            async with asyncio.timeout(_START_TIMEOUT_S):
                 while not await is_ready():
                     await asyncio.sleep(0.1)
         except TimeoutError:
             raise StartFailed(
-                f"The hospital did not start within {_START_S} s. See {self.processes.log(name)}."
+                f"The hospital did not start within {_START_TIMEOUT_S} s. See {self.processes.log(name)}."
             ) from None
 
     def _node_config(self, node: int) -> str:
@@ -170,11 +184,12 @@ class Deployment:
 
     async def _start_backup(self) -> None:
         connection = [f"--bootstrap-server={self.bootstrap}", *self._login("admin")]
-        if self.security:  # only the controllers have the users' credentials
+        if self.security:  # only the controllers store user credentials
             file = self._write("controller-client", self.security.controller_login())
             connection.append(f"--controller-config={file}")
         await self.backups.follow(self.cluster_id, self._node_config(1), connection)
         await self.wait_for("backup", partial(self.backups.exists, self.cluster_id))
+
         store = f"--override=ottla.remote.log.storage.url={self.backups.mirror}"
         for node in self.nodes:
             standby = self.backups.standby("run", self.cluster_id, self._node_config(node), self.nodes, store)
@@ -184,18 +199,21 @@ class Deployment:
         lost_id = self.lost_cluster.read_text()
         if (point := await self.backups.latest_point(lost_id)) is None:
             raise StartFailed(f"The backup can't be read. See {self.processes.log('restore-points')}.")
-        if self.backups.mirror.exists():  # the store is lost with the site, and the mirror takes its place
+
+        if self.backups.mirror.exists():  # the store was lost with the site, so the mirror replaces it
             with suppress(FileNotFoundError):
                 shutil.rmtree(self._tier)
             self.backups.mirror.rename(self._tier)
+
         await asyncio.gather(*(self._promote_standby(node, lost_id, point) for node in self.nodes))
 
     async def _promote_standby(self, node: int, lost_id: str, point: str) -> None:
         name = f"node-{node}"
         with suppress(FileNotFoundError):
             shutil.rmtree(self.directory / name / "data")
-        with suppress(FileNotFoundError):  # the standby takes the node's place, so that the addresses stay
+        with suppress(FileNotFoundError):  # move the standby's data into the node, so that no address changes
             (self.directory / f"standby-{node}/data").rename(self.directory / name / "data")
+
         promotion = self.backups.standby(
             "promote", lost_id, self._node_config(node), self.nodes, f"--at={point}"
         )
@@ -213,10 +231,12 @@ class Deployment:
 
     async def _apply_files(self) -> bool:
         variables = {"REPLICAS": str(min(3, len(self.nodes) or await self._count_brokers()))}
-        variables["TIERED"] = "true" if self.nodes else "false"  # another cluster may have no store
+        # An external cluster may not have tiered storage.
+        variables["TIERED"] = "true" if self.nodes else "false"
         files = _CLUSTER if self.security else _CLUSTER / "topics.yaml"
         if self.security:
             variables |= self.security.password_variables(_CLUSTER / "users.yaml")
+
         command = ["ottla", "apply", str(files), f"--bootstrap-server={self.bootstrap}", "--yes"]
         return await self.processes.run("setup", Program([*command, *self._login("admin")], variables))
 
@@ -232,12 +252,14 @@ class Deployment:
             "--override=config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider",
             "--override=config.providers.env.param.allowlist.pattern=(ADMISSIONS|MQTT|ANALYSER|RESULTS)_.*",
         ]
+
         for_connectors = {
             "ADMISSIONS_DATABASE": "jdbc:sqlite:../admissions/admissions.db",
             "MQTT_ADDRESS": self.ports.address("mqtt"),
             **{f"{name}_HOST": "localhost" for name in ("ANALYSER", "RESULTS")},
             **{f"{name}_PORT": str(self.ports[name.lower()]) for name in ("ANALYSER", "RESULTS")},
         }
+
         console = [f"--{name}={self.ports.url(name)}" for name in ("registry", "connect")]
         return {
             "registry": Program(ottla("registry", user="registry")),
@@ -276,7 +298,7 @@ class Deployment:
 
     def _write(self, name: str, properties: Mapping[str, str]) -> str:
         path = self.directory / f"{name}.properties"
-        path.touch(mode=0o600)  # it can have a password
-        # Kafka reads these files as Latin-1, with the escapes that JSON has too.
+        path.touch(mode=0o600)  # it may contain a password
+        # Kafka reads these files as Latin-1, and understands the same escapes as JSON.
         path.write_text("".join(f"{key}={json.dumps(value)[1:-1]}\n" for key, value in properties.items()))
         return str(path)

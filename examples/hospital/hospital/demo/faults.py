@@ -1,4 +1,4 @@
-"""Ways to break the hospital. The first sentence of a docstring is its button, and the rest explains it."""
+"""Ways to break the hospital. The panel shows each docstring as a button label and its explanation."""
 
 import asyncio
 import random
@@ -13,15 +13,15 @@ Fault = Callable[[Deployment], Awaitable[None]]
 
 
 class Impossible(Exception):
-    """The fault does not fit this deployment."""
+    """The fault can't be injected into this deployment."""
 
 
 async def kill_broker(hospital: Deployment) -> None:
     """Kill a broker.
 
-    Replicas on the others take over within seconds. It is back after 30 s.
+    Replicas on the other brokers take over within seconds. The broker restarts after 30 s.
     """
-    name = f"node-{random.choice(_nodes(hospital))}"
+    name = f"node-{random.choice(_require_own_nodes(hospital))}"
     await hospital.processes.stop(name, how=signal.SIGKILL)
     await asyncio.sleep(30)
     hospital.processes.start(name)
@@ -53,12 +53,14 @@ async def kill_everything(hospital: Deployment) -> None:
 async def lose_site(hospital: Deployment) -> None:
     """Lose the whole site.
 
-    A standby of the cluster takes over, and the outbox sends the newer events again.
+    A standby cluster takes over, and the outbox resends the most recent events.
     """
-    _nodes(hospital)
+    _require_own_nodes(hospital)
     await hospital.wait_for("backup", lambda: hospital.backups.verify(hospital.cluster_id))
+
     hospital.lost_cluster.write_text(hospital.cluster_id)
     await kill_everything(hospital)
+
     await hospital.wait_for("backup", lambda: hospital.backups.verify(hospital.cluster_id))
     await hospital.hand_over("--erase")
     hospital.backups.delete_all_but(hospital.cluster_id)
@@ -67,7 +69,7 @@ async def lose_site(hospital: Deployment) -> None:
 async def second_pharmacy(hospital: Deployment) -> None:
     """Start or stop a second pharmacy.
 
-    Both take prescriptions from one partition. The timelines show who dispenses.
+    Both take prescriptions from the same partition. The timelines show which one dispensed each drug.
     """
     if "pharmacy-2" in hospital.processes.running:
         await hospital.processes.stop("pharmacy-2")
@@ -80,9 +82,9 @@ async def second_pharmacy(hospital: Deployment) -> None:
 async def add_broker(hospital: Deployment) -> None:
     """Add a broker.
 
-    Its share of the partitions moves to it, while all services go on.
+    The new broker takes over its share of the partitions while all services keep running.
     """
-    if (new := max(_nodes(hospital)) + 1) > NODES_MAX:
+    if (new := max(_require_own_nodes(hospital)) + 1) > NODES_MAX:
         raise Impossible(f"{NODES_MAX} brokers are enough for one machine.")
     hospital.nodes.append(new)
     await hospital.start_node(new)
@@ -92,7 +94,7 @@ async def add_broker(hospital: Deployment) -> None:
 async def replay_board(hospital: Deployment) -> None:
     """Delete the board's data.
 
-    The board reads all topics again from their start, and shows the same ward.
+    The board rereads every topic from the beginning, and ends up showing the same ward.
     """
     await hospital.processes.stop("board")
     for file in (hospital.directory / "board").glob("board.db*"):
@@ -100,7 +102,7 @@ async def replay_board(hospital: Deployment) -> None:
     hospital.processes.start("board")
 
 
-def _nodes(hospital: Deployment) -> list[int]:
+def _require_own_nodes(hospital: Deployment) -> list[int]:
     if not hospital.nodes:
         raise Impossible("The brokers belong to another cluster.")
     return hospital.nodes
@@ -121,12 +123,12 @@ FAULTS: Final[dict[str, Fault]] = {
 
 
 def check_together(names: Collection[str]) -> None:
-    """Raise Impossible if one of these faults could start a node during a restore."""
+    """Raise Impossible if running these faults together could start a node during a restore."""
     if "lose-site" in names and len(names) > 1:
         raise Impossible("Wait until the other fault has ended.")
 
 
 def describe(name: str) -> tuple[str, str]:
-    """Return the button and the explanation of a fault."""
+    """Return a fault's button label and explanation."""
     title, _, rest = (FAULTS[name].__doc__ or "").partition(".")
     return title, rest.strip()

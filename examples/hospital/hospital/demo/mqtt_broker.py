@@ -1,4 +1,4 @@
-"""An MQTT broker from PyPI, so that the demo needs nothing but Python. The compose file has Mosquitto."""
+"""A pure-Python MQTT broker, so that the demo needs nothing else. The compose file uses Mosquitto."""
 
 import asyncio
 import sys

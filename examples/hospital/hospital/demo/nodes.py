@@ -1,4 +1,4 @@
-"""The configuration of Kafka's nodes. Three are brokers and controllers, further ones only brokers."""
+"""Kafka node configuration. The first three nodes are also controllers, and the rest are only brokers."""
 
 from pathlib import Path
 from typing import Final
@@ -14,15 +14,17 @@ _SHARED: Final = {
     "auto.create.topics.enable": "false",
     "default.replication.factor": "3",
     "min.insync.replicas": "2",
-    # Sync before acknowledging, so that a power cut of all nodes loses no record.
+    # Fsync before acknowledging, so that no record is lost even if every node loses power.
     "log.flush.interval.messages": "1",
-    # Small segments shorten a coordinator's failover. Other topics keep 1 GiB, which suits tiered storage.
+    # Small segments speed up coordinator failover. Other topics keep the 1 GiB default, which suits tiered
+    # storage.
     "offsets.topic.segment.bytes": "16777216",
     "transaction.state.log.segment.bytes": "16777216",
     "share.coordinator.state.topic.segment.bytes": "16777216",
-    # By default, Kafka forgets a group after a week without members. Billing would then bill everyone again.
+    # By default, Kafka deletes a group's offsets once it has been empty for a week, and billing would then
+    # bill everyone again.
     "offsets.retention.minutes": str(2**31 - 1),
-    # A ward needs fewer partitions and shorter waits than Kafka's defaults.
+    # Kafka's defaults use more partitions and longer delays than one ward needs.
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",
     "share.coordinator.state.topic.num.partitions": "3",

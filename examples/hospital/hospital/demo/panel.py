@@ -1,4 +1,4 @@
-"""The page with the buttons and the check. The demo itself serves it, so it survives "kill everything"."""
+"""The control panel. It is served by the demo process itself, so that it survives "kill everything"."""
 
 import asyncio
 from dataclasses import asdict
@@ -17,7 +17,7 @@ from ottla.client import KafkaError
 
 
 def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[None]]) -> FastAPI:
-    """Create the panel's web application. It keeps the active faults in `running`."""
+    """Create the panel's web application, which tracks the faults in progress in `running`."""
     app = FastAPI()
     errors = dict[str, str]()
     app.add_middleware(TrustedHostMiddleware, allowed_hosts=["localhost", "127.0.0.1"])
@@ -49,6 +49,7 @@ def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[No
             }
             for name in FAULTS
         }
+
         up = hospital.processes.running
         pids = {name: up[name].pid if name in up else None for name in hospital.processes.programs}
         return {"check": asdict(check.verdict), "faults": faults, "processes": pids}
@@ -59,8 +60,10 @@ def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[No
             raise HTTPException(403, "Other sites may not break the hospital.")
         if name not in FAULTS or name in running:
             raise HTTPException(409, "That is unknown, or still under way.")
+
         errors.pop(name, None)
         running[name] = asyncio.create_task(cause(name))
+
         await asyncio.wait([running[name]], timeout=0.1)
         if name in errors:
             raise HTTPException(409, errors[name])

@@ -1,4 +1,4 @@
-"""The ports of all programs, numbered from a base port."""
+"""Assigns each program a port, counting up from a base port."""
 
 import socket
 from typing import Final
@@ -13,7 +13,7 @@ _NAMES: Final = (
 
 class Ports(dict[str, int]):
     def __init__(self, first: int) -> None:
-        super().__init__({name: first + at for at, name in enumerate(_NAMES)})
+        super().__init__({name: first + index for index, name in enumerate(_NAMES)})
 
     def address(self, name: str) -> str:
         return f"localhost:{self[name]}"

@@ -11,19 +11,19 @@ from itertools import count
 from pathlib import Path
 from typing import Final, NamedTuple
 
-_STOP_S: Final = 10
+_STOP_TIMEOUT_S: Final = 10
 _PR_SET_PDEATHSIG: Final = 1
 
 
 class Program(NamedTuple):
-    """The arguments of `python -m`, and the variables of the environment."""
+    """The arguments to pass to `python -m`, and the environment variables to set."""
 
     arguments: Sequence[str]
     variables: Mapping[str, str] = {}
 
 
 class Processes:
-    """A supervisor.
+    """A process supervisor.
 
     Each process keeps its data in `directory/NAME`, and logs to `directory/logs/NAME.log`.
     """
@@ -31,31 +31,34 @@ class Processes:
     def __init__(self, directory: Path) -> None:
         self.directory = directory
         self.programs: dict[str, Program] = {}
-        """All programs that were ever started, by name."""
+        """Every program that has been started so far, by name."""
         self.running: dict[str, asyncio.subprocess.Process] = {}
-        self._keepers: dict[str, asyncio.Task[None]] = {}
+        self._supervisors: dict[str, asyncio.Task[None]] = {}
 
     def start(self, name: str, program: Program | None = None) -> None:
-        """Keep a program running. Default: the one that had this name before."""
+        """Start a program and keep it running. Omit `program` to restart the last one with this name."""
         self.programs[name] = program or self.programs[name]
-        if name not in self._keepers:
-            self._keepers[name] = asyncio.create_task(self._keep(name))
+        if name not in self._supervisors:
+            self._supervisors[name] = asyncio.create_task(self._keep(name))
 
     async def stop(self, *names: str, how: signal.Signals = signal.SIGTERM) -> None:
-        """Stop programs at the same moment. Kill the programs that take too long."""
-        keepers = [self._keepers.pop(name) for name in names if name in self._keepers]
+        """Stop several programs at once, and kill any that take too long to exit."""
+        supervisors = [self._supervisors.pop(name) for name in names if name in self._supervisors]
         stopping = [self.running.pop(name) for name in names if name in self.running]
-        for keeper in keepers:
-            keeper.cancel()
+        for supervisor in supervisors:
+            supervisor.cancel()
+
         for signum in (how, signal.SIGKILL):
             for process in stopping:
                 with suppress(ProcessLookupError):
                     (os.killpg if signum == signal.SIGKILL else os.kill)(process.pid, signum)
             with suppress(TimeoutError):
-                await asyncio.wait_for(asyncio.gather(*(process.wait() for process in stopping)), _STOP_S)
+                await asyncio.wait_for(
+                    asyncio.gather(*(process.wait() for process in stopping)), _STOP_TIMEOUT_S
+                )
 
     async def run(self, name: str, program: Program) -> bool:
-        """Run a program to its end, and return whether it has succeeded."""
+        """Run a program to completion, and return whether it succeeded."""
         return await (await self._spawn(name, program)).wait() == 0
 
     def log(self, name: str) -> Path:
@@ -66,15 +69,18 @@ class Processes:
             self.running[name] = await self._spawn(name, self.programs[name])
             await self.running[name].wait()
             del self.running[name]
+
             if not restarts:
-                with suppress(OSError):  # the terminal may be gone
+                with suppress(OSError):  # the terminal may have been closed
                     print(f"{name} has exited, and is restarted. See {self.log(name)}", file=sys.stderr)
             await asyncio.sleep(2)
 
     async def _spawn(self, name: str, program: Program) -> asyncio.subprocess.Process:
         for folder in (name, "logs"):
             (self.directory / folder).mkdir(exist_ok=True)
-        logins = ("KAFKA_", "OTTLA_COMMAND_CONFIG")  # each program has its own
+
+        # Not inherited, because each program has its own credentials.
+        logins = ("KAFKA_", "OTTLA_COMMAND_CONFIG")
         inherited = {key: value for key, value in os.environ.items() if not key.startswith(logins)}
         with self.log(name).open("ab") as log:
             return await asyncio.create_subprocess_exec(
@@ -84,11 +90,11 @@ class Processes:
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                start_new_session=True,  # Ctrl-C reaches only us, and we stop them in order
-                preexec_fn=_end_with_parent,
+                start_new_session=True,  # keep Ctrl-C from the children, so that we can stop them in order
+                preexec_fn=_die_with_parent,
             )
 
 
-def _end_with_parent() -> None:
+def _die_with_parent() -> None:
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)

@@ -27,14 +27,15 @@ async def run(hospital: Deployment) -> None:
         )
     if not hospital.nodes:
         await _check_other_cluster(hospital)
+
     hospital.processes.log("demo").parent.mkdir(parents=True, exist_ok=True)
-    with _own_directory(hospital):
+    with _lock_directory(hospital):
         logging.basicConfig(filename=hospital.processes.log("demo"))
         await _run_until_signal(hospital)
 
 
 async def _check_other_cluster(hospital: Deployment) -> None:
-    """Check that the other cluster is reachable, before the data directory is bound to its address."""
+    """Check that the external cluster is reachable before tying the data directory to its address."""
     try:
         async with Admin(properties=hospital.client("admin")) as admin:
             await admin.describe_cluster()
@@ -43,7 +44,7 @@ async def _check_other_cluster(hospital: Deployment) -> None:
 
 
 @contextmanager
-def _own_directory(hospital: Deployment) -> Iterator[None]:
+def _lock_directory(hospital: Deployment) -> Iterator[None]:
     """Lock the data directory, and check that its data belongs to this cluster."""
     advice = "Choose another folder with --dir"
     with (hospital.directory / "cluster.txt").open("a+") as file:
@@ -51,6 +52,7 @@ def _own_directory(hospital: Deployment) -> Iterator[None]:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise StartFailed(f"Another hospital runs in {hospital.directory}. {advice}.") from None
+
         file.seek(0)
         if not (before := file.read()):
             print(hospital.cluster_option, end="", file=file, flush=True)
@@ -64,24 +66,25 @@ def _own_directory(hospital: Deployment) -> Iterator[None]:
 async def _run_until_signal(hospital: Deployment) -> None:
     ports = hospital.ports
     task = asyncio.current_task()
-    began_s = time.monotonic()
+    started_s = time.monotonic()
     assert task is not None
     _on_signals(task.cancel)
+
     try:
         await hospital.start(report=lambda part: print(f"Starting {part} …", flush=True))
         await hospital.wait_for("board", lambda: _shows_a_pulse(ports.url("board")))
-        await _serve(hospital, f"The hospital is ready, after {time.monotonic() - began_s:.0f} s.")
+        await _serve(hospital, f"The hospital is ready, after {time.monotonic() - started_s:.0f} s.")
     except asyncio.CancelledError:
-        with suppress(OSError):  # the terminal may be gone
+        with suppress(OSError):  # the terminal may have been closed
             print("\nStopping …", flush=True)
     finally:
-        _on_signals(lambda: None)  # each step of the shutdown has a time limit
+        _on_signals(lambda: None)  # ignore further signals, since every shutdown step has a timeout
         await hospital.stop()
 
 
 def _on_signals(handler: Callable[[], object]) -> None:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # as after nohup
+        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # respect nohup
             asyncio.get_running_loop().add_signal_handler(number, handler)
 
 
@@ -92,8 +95,9 @@ async def _serve(hospital: Deployment, greeting: str) -> None:
     server = uvicorn.Server(
         uvicorn.Config(panel(hospital, check, faults), port=ports["panel"], log_config=None, lifespan="off")
     )
-    server.capture_signals = nullcontext  # type: ignore[method-assign,assignment]  # the signals are ours
+    server.capture_signals = nullcontext  # type: ignore[method-assign,assignment]  # we handle signals
     serving = asyncio.gather(server.serve(), check.run())
+
     try:
         await hospital.wait_for("demo", lambda: asyncio.to_thread(ports.is_open, "panel"))
         print(f"\n{greeting}\n  ward board  {ports.url('board')}\n  console     {ports.url('console')}")
@@ -109,7 +113,7 @@ async def _serve(hospital: Deployment, greeting: str) -> None:
 
 
 async def _shows_a_pulse(board_url: str) -> bool:
-    """Return whether the board shows a recent pulse, which proves that nearly all programs work."""
+    """Return whether the board shows a recent pulse, which proves that nearly every program is working."""
     with suppress(OSError):
         state = await call("GET", f"{board_url}/state")
         return any(

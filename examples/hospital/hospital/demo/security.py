@@ -1,4 +1,4 @@
-"""With `--secure`, Kafka has TLS, and each program has its own user with the least permissions."""
+"""The `--secure` mode, which enables TLS and gives each program its own least-privilege user."""
 
 import hmac
 import re
@@ -9,7 +9,7 @@ from hospital.demo.processes import Processes, Program
 
 
 class Security:
-    """Certificates and passwords, in one directory."""
+    """Manages the certificates and passwords, which are kept in one directory."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -44,7 +44,7 @@ class Security:
         }
 
     def controller_login(self) -> dict[str, str]:
-        """Return the properties of a client of the controllers, which authenticates as a node."""
+        """Return the client properties for connecting to the controllers with a node's certificate."""
         return {
             "security.protocol": "SSL",
             "ssl.keystore.location": str(self._folder / "node.pem"),
@@ -61,6 +61,6 @@ class Security:
         }
 
     def password_variables(self, users_file: Path) -> dict[str, str]:
-        """Return the variables from which that file takes its passwords."""
+        """Return the environment variables that supply the passwords in `users_file`."""
         users = re.findall(r"!env PASSWORD_(\S+?)}", users_file.read_text())
         return {f"PASSWORD_{user}": self.password(user.lower()) for user in users}

@@ -1,1 +1,1 @@
-"""The six services. Each owns its data, and none imports another."""
+"""The six services. Each one owns its data, and none of them imports another."""

@@ -1,10 +1,10 @@
-"""Admissions: a web service with a database, and the source of most events.
+"""Admissions: a database-backed web service, and the source of most events.
 
-No request waits for Kafka. Each event is stored in the table `outbox`, in the same transaction as the rows
-that the event is about, and Connect copies that table to the topics. So a row and its event are stored
-atomically, and patients can be admitted while Kafka is down.
+Requests never wait for Kafka. Instead, each event is written to the `outbox` table in the same transaction as
+the rows that it describes, and Connect copies that table to the topics. This makes a row and its event
+atomic, and means that patients can be admitted while Kafka is down.
 
-In the background, the service reads its own topics, to learn which rows of the outbox it may delete.
+In the background, the service consumes its own topics to learn which outbox rows are safe to delete.
 """
 
 import os
@@ -30,9 +30,10 @@ from ottla.client import Consumer, ConsumerRecord, Supervisor, Topic
 Event = TypeVar("Event")
 BEDS: Final = [f"{ward}{number}" for ward in "AB" for number in range(1, 7)]
 SENT_KEPT_S: Final = 86_400
-"""Sent rows stay in the outbox for a day, so that they can be sent again after a restore of Kafka."""
+"""Sent rows stay in the outbox for a day, so that they can be resent if Kafka is restored from a backup."""
 
-# Check all input here: one event that is too large for Kafka would hold up the whole outbox.
+# Validate all input up front, because a single event that is too large for Kafka would block the whole
+# outbox.
 Id = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9 ._-]*$", max_length=64)]
 Name = Annotated[str, StringConstraints(pattern=r"^\P{Cc}+$", max_length=200)]
 
@@ -50,7 +51,7 @@ stays = sql.Table(
     sql.Column("id", sql.Text, primary_key=True),
     sql.Column("patient", sql.Text),
     sql.Column("bed", sql.Text),
-    sql.Column("taken_bed", sql.Text, unique=True),  # null after the discharge
+    sql.Column("taken_bed", sql.Text, unique=True),  # null once the patient is discharged
     sql.Column("admitted_s", sql.Float),
 )
 prescriptions = sql.Table("prescriptions", tables, sql.Column("id", sql.Text, primary_key=True))
@@ -61,13 +62,13 @@ outbox = sql.Table(
     sql.Column("topic", sql.Text),
     sql.Column("key", sql.Text),
     sql.Column("payload", sql.LargeBinary),
-    sqlite_autoincrement=True,  # never use an id again: Connect asks for higher ones
+    sqlite_autoincrement=True,  # never reuse an id, because Connect only polls for higher ones
 )
-# A table of its own, because change capture expects that the rows of an outbox never change.
+# This is a separate table because change data capture expects outbox rows never to change.
 sent = sql.Table(
     "sent",
     tables,
-    sql.Column("id", sql.Integer, primary_key=True),  # of a row of the outbox
+    sql.Column("id", sql.Integer, primary_key=True),  # the outbox row's id
     sql.Column("sent_s", sql.Float, index=True),
 )
 IS_CURRENT: Final = stays.c.taken_bed.is_not(None)
@@ -76,13 +77,13 @@ database = sql.create_engine(os.environ.get("DATABASE_URL", "sqlite:///admission
 
 @sql.event.listens_for(database, "connect")
 def configure(connection: Any, _: object) -> None:
-    if database.name == "sqlite":  # let Connect read while we write, and overwrite what is deleted
+    if database.name == "sqlite":  # let Connect read while we write, and overwrite deleted data
         connection.executescript("PRAGMA journal_mode = WAL; PRAGMA secure_delete = ON")
 
 
 @contextmanager
 def transaction() -> Iterator[sql.Connection]:
-    """Let one request write at a time, so that what it has read is still true when it commits."""
+    """Open an exclusive transaction, so that whatever a request reads is still true when it commits."""
     with database.begin() as connection:
         is_sqlite = database.name == "sqlite"
         connection.exec_driver_sql("BEGIN IMMEDIATE" if is_sqlite else "LOCK stays IN EXCLUSIVE MODE")
@@ -102,8 +103,10 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, Supervisor]]:
     topics = (events.patients, events.admissions, events.prescriptions)
     for topic in topics:
         await topic.register()
+
     consumer = Consumer([topic.name for topic in topics], properties=KAFKA, group_id="admissions")
     await consumer.start(wait=False)  # Kafka may be down
+
     supervisor = Supervisor()
     supervisor.add(consumer, lambda: consumer.process(lambda record: prune_outbox(record, time.time())))
     async with supervisor:
@@ -117,24 +120,26 @@ app.add_middleware(TrustedHostMiddleware, allowed_hosts=HOST_NAMES)
 
 @app.exception_handler(RequestValidationError)
 def refuse(_: Request, error: RequestValidationError) -> JSONResponse:
-    """Respond to invalid input. FastAPI's own response repeats the input, and fails for values like NaN."""
+    """Reject invalid input. FastAPI's default response echoes the input, which fails for values like NaN."""
     problems = [{key: problem[key] for key in ("type", "loc", "msg")} for problem in error.errors()]
     return JSONResponse({"detail": problems}, 422)
 
 
 @app.put("/admissions/{admission}")
 def admit(admission: Id, arrival: Arrival) -> str:
-    """Give a patient a bed, and return it. The caller chooses the id, so a retry changes nothing."""
+    """Assign a bed to a patient and return it. The caller chooses the id, so retrying is safe."""
     with transaction() as connection:
-        if known := find_stay(connection, admission):
-            if known.patient != arrival.patient:
+        if existing := find_stay(connection, admission):
+            if existing.patient != arrival.patient:
                 raise HTTPException(409, "This id belongs to the admission of another patient.")
-            return str(known.bed)
+            return str(existing.bed)
+
         taken = {stay.bed: stay.patient for stay in connection.execute(stays.select().where(IS_CURRENT))}
         if arrival.patient in taken.values():
             raise HTTPException(409, "This patient has a bed already.")
         if not (bed := next((bed for bed in BEDS if bed not in taken), None)):
             raise HTTPException(409, "All beds are taken.")
+
         stay = {
             "id": admission,
             "patient": arrival.patient,
@@ -145,6 +150,7 @@ def admit(admission: Id, arrival: Arrival) -> str:
         connection.execute(stays.insert().values(stay))
         connection.execute(patients.delete().where(patients.c.id == arrival.patient))
         connection.execute(patients.insert().values(id=arrival.patient, name=arrival.name, born=arrival.born))
+
         publish(connection, events.patients, arrival.patient, Patient(arrival.name, arrival.born))
         publish(connection, events.admissions, bed, Admitted(admission, arrival.patient, bed))
     return bed
@@ -161,11 +167,12 @@ def discharge(admission: Id) -> None:
 
 @app.put("/admissions/{admission}/prescriptions/{drug}")
 def prescribe(admission: Id, drug: Id) -> None:
-    """Prescribe a drug. A retry finds the row of the first request, and changes nothing."""
+    """Prescribe a drug. Retrying is safe, because a repeated request finds the existing row."""
     event = Prescribed(f"{admission}/{drug}", admission, drug)
     with transaction() as connection:
         if connection.scalar(prescriptions.select().where(prescriptions.c.id == event.prescription)):
             return
+
         if not require_stay(connection, admission).taken_bed:
             raise HTTPException(409, "This patient was discharged.")
         connection.execute(prescriptions.insert().values(id=event.prescription))
@@ -188,14 +195,16 @@ def erase(patient: Id) -> None:
             outbox.delete().where(outbox.c.topic == events.patients.name, outbox.c.key == patient)
         )
         publish(connection, events.patients, patient, None)
+
     if database.name == "sqlite":
         with database.connect() as connection:
-            connection.exec_driver_sql("PRAGMA wal_checkpoint(TRUNCATE)")  # its log has the old pages
+            # The WAL still contains the old pages.
+            connection.exec_driver_sql("PRAGMA wal_checkpoint(TRUNCATE)")
 
 
 @app.get("/outbox/health")
 async def outbox_health(request: Request) -> JSONResponse:
-    """Report whether the outbox is being pruned. Patients are admitted either way."""
+    """Report whether the outbox is being pruned. Patients can be admitted even if it isn't."""
     health = request.state.supervisor.health
     return JSONResponse(str(health), 200 if health.is_ready else 503)
 
@@ -216,19 +225,21 @@ def publish(connection: sql.Connection, topic: Topic[str, Event], key: str, even
 
 
 def prune_outbox(record: ConsumerRecord[bytes | None, bytes | None], now_s: float) -> None:
-    """Note that the row of this record is sent, and delete the rows that were sent over a day ago.
+    """Mark this record's outbox row as sent, and delete the rows that were sent more than a day ago.
 
-    The age of a row is not enough: after a long outage of Connect, old rows are still unsent.
+    Pruning by a row's age alone would be unsafe: after a long Connect outage, old rows may still be unsent.
     """
     row_id = record.header("id") or ""  # set by the connector
     if record.key is None or not row_id.isdecimal():
         return
+
     arrived = sql.select(outbox.c.id, sql.literal(now_s)).where(
         outbox.c.topic == record.topic,
         outbox.c.key == record.key.decode(errors="replace"),
         outbox.c.id <= int(row_id),  # compaction may have removed earlier records with this key
         ~sql.exists().where(sent.c.id == outbox.c.id),
     )
+
     has_expired = sent.c.sent_s < now_s - SENT_KEPT_S
     with transaction() as connection:
         connection.execute(sent.insert().from_select(["id", "sent_s"], arrived))

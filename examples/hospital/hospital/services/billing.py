@@ -1,7 +1,8 @@
-"""Billing: exactly one bill for each admission, whatever crashes.
+"""Billing: issues exactly one bill per admission, no matter what crashes.
 
-The bill and the position in `admissions` are written in one transaction, so neither exists without the other.
-The brokers must keep that position for as long as billing may be down: see `offsets.retention.minutes`.
+Each bill is written in the same transaction as the consumer's offset in `admissions`, so neither can exist
+without the other. The brokers must retain that offset for as long as billing could be down: see
+`offsets.retention.minutes`.
 """
 
 import asyncio
@@ -22,7 +23,7 @@ async def main() -> None:
             events.admissions,
             properties=KAFKA,
             group_id="billing",
-            group_instance_id="billing",  # after a crash, continue at once
+            group_instance_id="billing",  # a static member resumes immediately after a crash
         ) as consumer,
     ):
 

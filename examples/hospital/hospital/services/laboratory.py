@@ -1,7 +1,8 @@
-"""Laboratory: orders a blood test for each admission, and publishes its result.
+"""Laboratory: orders a blood test for each admission, and publishes the results.
 
-The analyser speaks HL7 over MLLP. Connect does that part: it sends the topic `hl7-orders` to the analyser,
-and writes its results to `hl7-results`. This service translates, so that no other service needs to know HL7.
+The analyser speaks HL7 over MLLP. Connect handles the transport: it sends the `hl7-orders` topic to the
+analyser, and writes the results to `hl7-results`. This service translates to and from HL7, so that no other
+service needs to understand it.
 """
 
 import asyncio
@@ -20,7 +21,7 @@ hl7_results = Topic("hl7-results", value=dict[str, Any])
 
 
 def order_for(admitted: Admitted) -> dict[str, Any]:
-    """Return a message ORM^O01 as JSON. The connector escapes the values."""
+    """Build an ORM^O01 message in JSON form. The connector takes care of escaping the values."""
     header = {
         "segment": "MSH",
         "field_separator": "|",
@@ -28,6 +29,7 @@ def order_for(admitted: Admitted) -> dict[str, Any]:
         "sending_application": "WARD",
     }
     header |= {"control_id": admitted.admission, "processing_id": "P", "version": "2.5.1"}
+
     return {
         "segments": [
             {**header, "type": {"code": "ORM", "event": "O01"}},
@@ -43,12 +45,12 @@ def order_for(admitted: Admitted) -> dict[str, Any]:
 
 
 def results_of(message: dict[str, Any]) -> list[LabResult]:
-    """Return all results of a message ORU^R01. Each test (OBX) belongs to the order (OBR) before it."""
+    """Return the results in an ORU^R01 message. Each test (OBX) belongs to the preceding order (OBR)."""
     results = []
     admission = None
     for segment in message["segments"]:
         match segment["segment"]:
-            case "PID":  # the next patient
+            case "PID":  # a new patient starts here
                 admission = None
             case "OBR":
                 admission = segment["placer_order"]["id"]
@@ -65,14 +67,15 @@ def result_of(admission: str, observation: dict[str, Any]) -> LabResult:
     value = whole_value(observation) or "?"
     if unit := units.get("code") or units.get("text"):
         value = f"{value} {unit}"
-    if observation.get("status") in ("D", "W"):  # deleted, or wrong: it may be that of another patient
+
+    if observation.get("status") in ("D", "W"):  # deleted, or wrong (it may belong to another patient)
         value = f"{value} is withdrawn"
     is_abnormal = any(flag not in ("N", "") for flag in observation.get("flags", []))
     return LabResult(admission, test.get("text") or test["code"], value, is_abnormal=is_abnormal)
 
 
 def whole_value(observation: dict[str, Any]) -> str:
-    """Join all repetitions and components of OBX-5. The result `>^100` becomes "> 100"."""
+    """Join all repetitions and components of OBX-5. For example, `>^100` becomes "> 100"."""
     firsts = [observation.get("value", ""), *observation.get("value_repetitions", [])]
     others = [observation.get("value_parts", {}), *observation.get("value_repetitions_parts", [])]
     return ", ".join(
@@ -101,7 +104,7 @@ async def main() -> None:
             for result in results_of(record.value):
                 await producer.send(events.lab_results, result, key=result.admission)
 
-        # With a consumer for each direction, results never wait behind a backlog of orders.
+        # Use one consumer per direction, so that results never wait behind a backlog of orders.
         admissions = consumer_of(events.admissions)
         results = consumer_of(hl7_results)
         supervisor = Supervisor()

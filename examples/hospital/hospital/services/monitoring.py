@@ -1,7 +1,7 @@
 """Monitoring: a Streams application that watches the bedside monitors.
 
-Monitors publish with MQTT, and Connect copies their messages to the topic `vitals`. They know only their bed,
-so this service joins them with the patient who lies in it.
+The monitors publish over MQTT, and Connect copies their messages to the `vitals` topic. A monitor knows only
+which bed it is attached to, so this service joins each reading with that bed's current patient.
 """
 
 from dataclasses import dataclass
@@ -22,7 +22,7 @@ CHECK_INTERVAL: Final = timedelta(seconds=3)
 
 @dataclass
 class Vitals:
-    """What a monitor sends."""
+    """A reading from a bedside monitor."""
 
     pulse: PerMinute
 
@@ -48,7 +48,7 @@ class Mean:
 
 
 class NoPulse:
-    """Alerts as soon as a pulse drops to 0. This alert must not wait for a window, or vanish in a mean."""
+    """Alerts as soon as a pulse drops to 0, without waiting for a window that might average it away."""
 
     def __init__(self, context: Context[str, Alert]) -> None:
         self.context = context
@@ -69,10 +69,10 @@ class LastSign:
 
 
 class Silence:
-    """Alerts once if an occupied bed sends nothing, also if its monitor has never worked.
+    """Alerts once when an occupied bed goes silent, even if its monitor never sent anything.
 
-    It counts checks instead of comparing clocks. After an outage of the brokers or of this service, the last
-    pulse of every bed is old, although the monitors work.
+    It counts checks instead of comparing timestamps. After a broker or service outage, every bed's last pulse
+    would look old even though the monitors are working.
     """
 
     def __init__(self, context: Context[str, Alert]) -> None:
@@ -104,9 +104,11 @@ def with_admission(vitals: Vitals, admission: str) -> Pulse:
 
 vitals = Topic("vitals", key=str, value=Vitals)
 last_signs = StateStore("last-signs", key=str, value=LastSign)
-pulseless = StateStore("pulseless", key=str, value=str)  # the admission in each bed whose last pulse was 0
+# Maps each bed whose last pulse was 0 to its admission.
+pulseless = StateStore("pulseless", key=str, value=str)
 
-# No step calls another system, so retrying a failed record would only delay the other patients' alarms.
+# None of these steps calls another system, so retrying a failed record would only delay other patients'
+# alerts.
 app = App("monitoring", properties=KAFKA, dead_letter_topic="monitoring-dead-letters", retry_delays_ms=[])
 occupants = app.stream(events.admissions).map_values(occupant)
 pulses = app.stream(vitals).join(occupants.to_table("occupants"), with_admission)

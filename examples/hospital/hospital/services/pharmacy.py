@@ -1,8 +1,8 @@
-"""Pharmacy: a work queue. Each prescription goes to one of the pharmacies, however many there are.
+"""Pharmacy: a work queue that hands each prescription to one of any number of pharmacies.
 
-The topic has one partition. A consumer group could use only one worker for it, but a share group any number.
-It works at least once: if a pharmacy crashes or freezes for 30 s, a prescription can be dispensed again.
-A real cabinet must refuse an id that it has served.
+The topic has a single partition, which would limit a consumer group to one worker. A share group has no such
+limit. Delivery is at least once: if a pharmacy crashes or freezes for 30 s, a prescription may be dispensed
+again, so a real cabinet would have to reject ids that it has already served.
 """
 
 import asyncio
@@ -19,11 +19,11 @@ STOCK: Final = {"amoxicillin", "heparin", "insulin", "omeprazole", "paracetamol"
 
 
 class CabinetJammed(Exception):
-    """A temporary failure: a retry can succeed."""
+    """A transient failure, so a retry may succeed."""
 
 
 class NotInStock(Exception):
-    """A permanent failure. The prescription becomes a dead letter, for a pharmacist to look at."""
+    """A permanent failure. The prescription is dead-lettered for a pharmacist to review."""
 
 
 async def take_from_cabinet(drug: str) -> None:
@@ -49,10 +49,12 @@ async def main(name: str) -> None:
     ):
 
         async def dispense(record: ConsumerRecord[str, Prescribed]) -> None:
-            it = record.value
-            await take_from_cabinet(it.drug)
+            event = record.value
+            await take_from_cabinet(event.drug)
             await producer.send(
-                events.dispensed, Dispensed(it.prescription, it.admission, it.drug, name), key=it.admission
+                events.dispensed,
+                Dispensed(event.prescription, event.admission, event.drug, name),
+                key=event.admission,
             )
 
         with consumer.stop_on_signals():

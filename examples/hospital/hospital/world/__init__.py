@@ -1,1 +1,1 @@
-"""Simulates what a real hospital has already: patients, bedside monitors and a blood analyser."""
+"""Simulates what a real hospital would already have: patients, bedside monitors and a blood analyser."""

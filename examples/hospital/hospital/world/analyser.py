@@ -1,4 +1,4 @@
-"""A blood analyser. Like a real one, it knows HL7 over MLLP and nothing of Kafka."""
+"""A simulated blood analyser. Like a real one, it speaks HL7 over MLLP and knows nothing about Kafka."""
 
 import asyncio
 import sqlite3
@@ -12,9 +12,9 @@ _HEADER: Final = "MSH|^~\\&|ANALYSER|HOSPITAL|||20260101000000||{type}|{id}|P|2.
 
 
 async def run_analyser(listen: tuple[str, int], results: tuple[str, int], file: str = "samples.db") -> None:
-    """Take orders at one address, and send their results to the other.
+    """Accept orders on `listen`, and send their results to `results`.
 
-    Connect never repeats an order that was acknowledged, so the orders wait in a file.
+    Connect never resends an acknowledged order, so pending orders are stored on disk.
     """
     samples = sqlite3.connect(file, isolation_level=None)
     samples.execute("CREATE TABLE IF NOT EXISTS samples (patient, id PRIMARY KEY)")
@@ -31,7 +31,7 @@ async def run_analyser(listen: tuple[str, int], results: tuple[str, int], file: 
             while True:
                 await asyncio.sleep(0.5)
                 for patient, order in samples.execute("SELECT * FROM samples LIMIT 1").fetchall():
-                    if await _is_accepted(results, _result(patient, order)):
+                    if await _try_send(results, _result(patient, order)):
                         samples.execute("DELETE FROM samples WHERE id = ?", [order])
 
 
@@ -43,7 +43,7 @@ def _result(patient: str, order: str) -> bytes:
     return _frame("ORU^R01", order, segments)
 
 
-async def _is_accepted(address: tuple[str, int], frame: bytes) -> bool:
+async def _try_send(address: tuple[str, int], frame: bytes) -> bool:
     with suppress(OSError, asyncio.IncompleteReadError):
         reader, writer = await asyncio.open_connection(*address)
         with closing(writer):

@@ -1,4 +1,4 @@
-"""Invented patients. The same seed and number always give the same person and the same course."""
+"""Fictional patients. A given seed and number always produce the same person and the same symptoms."""
 
 from datetime import date, timedelta
 from random import Random
@@ -43,7 +43,7 @@ class Person(NamedTuple):
     drugs: list[str]
     resting_pulse: int
     trouble: str
-    """What happens in the middle of the stay: a "fever", a "loose cable", or nothing."""
+    """What goes wrong partway through the stay: "fever", "loose cable", or nothing."""
 
     def pulse(self, stayed_s: float, noise: Random) -> int | None:
         is_in_trouble = 15 < stayed_s % 90 < 45

@@ -1,4 +1,4 @@
-"""Staff who admit, prescribe and discharge over HTTP, and monitors that publish with MQTT."""
+"""Simulated staff who admit, prescribe and discharge over HTTP, and monitors that publish over MQTT."""
 
 import asyncio
 import json
@@ -20,7 +20,7 @@ _ARRIVAL_S: Final = 6
 
 
 class Ward:
-    """A simulated ward without state on disk. After a restart, it gets its patients from admissions."""
+    """A simulated ward. It stores nothing on disk, and reloads its patients from admissions on restart."""
 
     def __init__(self, admissions_url: str, seed: int) -> None:
         self._url = f"{admissions_url}/admissions"
@@ -30,7 +30,7 @@ class Ward:
 
     async def run_staff(self) -> None:
         while True:
-            with suppress(OSError):  # admissions is down, so the patient waits
+            with suppress(OSError):  # admissions is down, so the patient has to wait
                 await self._admit_next()
             await asyncio.sleep(_ARRIVAL_S if len(self._stays) >= _BEDS - 1 else 0.3)
 
@@ -41,6 +41,7 @@ class Ward:
         client.reconnect_delay_set(1, 2)
         client.connect_async(*mqtt)
         client.loop_start()
+
         while True:
             for stay in self._stays:
                 pulse = invent(self._seed, stay["id"]).pulse(time.time() - stay["admitted_s"], noise)
@@ -49,20 +50,24 @@ class Ward:
             await asyncio.sleep(1)
 
     async def _admit_next(self) -> None:
-        """Admit one invented patient, and discharge the earliest. Patients with other ids stay."""
-        numbers = await self._invented_stays()
+        """Admit a simulated patient and discharge the earliest one.
+
+        Patients with other ids are left alone.
+        """
+        numbers = await self._refresh_stays()
         if len(self._stays) < _BEDS:
-            number = self._last_number = max([self._last_number, *numbers]) + 1  # also if one was refused
+            number = self._last_number = max([self._last_number, *numbers]) + 1  # skip ids that were rejected
             person = invent(self._seed, f"A-{number}")
             arrival = {"patient": f"P-{number}", "name": person.name, "born": person.born.isoformat()}
             await call("PUT", f"{self._url}/A-{number}", arrival)
             for drug in person.drugs:
                 await call("PUT", f"{self._url}/A-{number}/prescriptions/{quote(drug)}")
-        if len(numbers := await self._invented_stays()) > 1 and len(self._stays) >= _BEDS:
-            await call("PUT", f"{self._url}/A-{min(numbers)}/discharge")
-            await self._invented_stays()
 
-    async def _invented_stays(self) -> list[int]:
-        """Fetch the current admissions, and return the numbers of the invented patients."""
+        if len(numbers := await self._refresh_stays()) > 1 and len(self._stays) >= _BEDS:
+            await call("PUT", f"{self._url}/A-{min(numbers)}/discharge")
+            await self._refresh_stays()
+
+    async def _refresh_stays(self) -> list[int]:
+        """Reload the current admissions, and return the numbers of the simulated ones."""
         self._stays = await call("GET", f"{self._url}?current=true")
         return [int(stay["id"][2:]) for stay in self._stays if re.fullmatch(r"A-[1-9]\d*", stay["id"])]

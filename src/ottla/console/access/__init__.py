@@ -1,1 +1,1 @@
-"""Authentication of the console's users, and the audit trail."""
+"""User authentication and the audit trail."""

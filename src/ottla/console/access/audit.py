@@ -1,4 +1,4 @@
-"""The audit trail: one line of JSON for each login, each read of records and each change."""
+"""The audit trail, which records every login, record access and change as a line of JSON."""
 
 import logging
 import os
@@ -22,7 +22,7 @@ _log = logging.getLogger("ottla.console")
 
 
 class AuditTrail:
-    """Entries go to `audit.file` and `audit.topic`. If there is neither, they go to standard output."""
+    """Writes entries to `audit.file` and `audit.topic`, or to standard output if neither is set."""
 
     def __init__(self, config: ConsoleConfig, producer: Producer | None) -> None:
         self._config = config
@@ -51,7 +51,7 @@ class AuditTrail:
             ) from None
 
     async def write_refused_login(self, credentials: Credentials, address: str) -> None:
-        """Record a failed authentication. Raises HttpError."""
+        """Record a failed login attempt. Raises HttpError."""
         await self.write("ANONYMOUS", address, "login.refused", {"name": credentials.name[:100]})
 
 
@@ -62,12 +62,15 @@ async def open_audit_trail(config: ConsoleConfig) -> AsyncIterator[AuditTrail]:
         _append(config, "")
     except OSError as error:
         raise ConfigException(f"audit.file {config.audit_file} can't be written: {error.strerror}.") from None
+
     if not config.audit_topic:
         yield AuditTrail(config, None)
         return
+
     async with Admin(**config.client) as admin:
-        with suppress(AuthorizationFailed):  # it may exist already
+        with suppress(AuthorizationFailed):  # the topic may already exist
             await admin.create_topic(config.audit_topic, 1, configs={"retention.ms": -1}, exist_ok=True)
+
     limits = {
         "delivery_timeout_ms": _TIMEOUT_MS,
         "max_block_ms": _TIMEOUT_MS,
@@ -78,9 +81,10 @@ async def open_audit_trail(config: ConsoleConfig) -> AsyncIterator[AuditTrail]:
 
 
 def user_name(credentials: Credentials, *, is_verified: bool, claim: str) -> str:
-    """Return the user name for the audit trail.
+    """Return the user name to record in the audit trail.
 
-    `is_verified` says whether the password or token was authenticated. Unverified names are not trusted.
+    `is_verified` says whether the password or token was authenticated. If it wasn't, the name that came with
+    it is ignored.
     """
     if not is_verified:
         return credentials.subject
@@ -88,7 +92,7 @@ def user_name(credentials: Credentials, *, is_verified: bool, claim: str) -> str
 
 
 def _append(config: ConsoleConfig, text: str) -> None:
-    """Append an entry. The file is opened each time, so that it can be rotated."""
+    """Append to the audit file, reopening it each time so that it can be rotated."""
     if config.audit_file is not None:
         with open(config.audit_file, "a", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
             file.write(text)

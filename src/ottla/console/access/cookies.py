@@ -1,11 +1,11 @@
-"""Reads and writes the cookies of the console."""
+"""Reads and writes the console's cookies."""
 
 from collections.abc import Mapping
 from urllib.parse import quote, unquote
 
 
 def read_cookie(headers: Mapping[str, str], name: str) -> str:
-    """Return the value of a cookie, or an empty string."""
+    """Return a cookie's value, or an empty string if it isn't set."""
     pairs = (cookie.strip().partition("=") for cookie in headers.get("Cookie", "").split(";"))
     return next((unquote(value) for key, _, value in pairs if key == f"ottla-{name}"), "")
 

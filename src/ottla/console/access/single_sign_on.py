@@ -11,7 +11,7 @@ from ottla.web.users import Credentials, read_credentials
 
 
 def check_brokers_verify_tokens(config: ConsoleConfig) -> None:
-    """Raise ConfigException if the console would not pass its users' tokens to the brokers."""
+    """Raise ConfigException unless the console will pass its users' tokens on to the brokers."""
     if config.rest_password_file is not None:
         raise ConfigException(
             "sso.token.header can't be combined with rest.password.file, because the brokers must verify "
@@ -26,14 +26,14 @@ def check_brokers_verify_tokens(config: ConsoleConfig) -> None:
 
 
 def forwarded_credentials(header: str, headers: Mapping[str, str]) -> Credentials | None:
-    """Return the token in the header with this name, or None. The token has not been verified yet."""
+    """Return the token from the named header, without verifying it, or None if there isn't one."""
     value = headers.get(header, "")
     credentials = read_credentials(value if " " in value else f"Bearer {value}", subject="")
     return credentials if credentials.token else None
 
 
 def explain_rejection(header: str, headers: Mapping[str, str]) -> Text:
-    """Return why a request could not be authenticated, and what to do about it."""
+    """Explain why a request couldn't be authenticated, and what to do about it."""
     credentials = forwarded_credentials(header, headers)
     if credentials is None:
         return Text(

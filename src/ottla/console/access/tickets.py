@@ -1,4 +1,4 @@
-"""Browser sessions. A cookie has only a random ticket, and the credentials stay in this process."""
+"""Browser sessions. The cookie holds only a random ticket, so credentials never leave this process."""
 
 import secrets
 from collections.abc import Mapping
@@ -13,16 +13,18 @@ _TICKETS_PER_USER_MAX: Final = 20
 
 
 class Tickets:
-    """Credentials that were valid when their user logged in. Each request verifies them again."""
+    """Maps tickets to the credentials that users logged in with, which are reverified on every request."""
 
     def __init__(self) -> None:
         self.cookie_name = f"login-{secrets.token_hex(4)}"
-        """Browsers share cookies between ports, so each console has its own cookie name."""
+        """A name unique to this console, because browsers share cookies across all ports on a host."""
         self._issued: dict[str, tuple[Credentials, int]] = {}
 
     def issue(self, credentials: Credentials) -> str:
         now_ms = wall_ms()
         ticket = secrets.token_urlsafe(32)
+
+        # Drop expired tickets, as well as this user's oldest ones if they have too many.
         own = [ticket for ticket, (holder, _) in self._issued.items() if holder == credentials]
         replaced = own[: 1 - _TICKETS_PER_USER_MAX]
         self._issued = {
@@ -30,15 +32,18 @@ class Tickets:
             for ticket, entry in self._issued.items()
             if entry[1] > now_ms and ticket not in replaced
         }
+
         self._issued[ticket] = credentials, now_ms + _LIFETIME_MS
         return ticket
 
     def credentials(self, headers: Mapping[str, str]) -> Credentials | None:
-        credentials, ends_ms = self._issued.get(read_cookie(headers, self.cookie_name), (None, 0))
-        return credentials if ends_ms > wall_ms() else None
+        credentials, expires_ms = self._issued.get(read_cookie(headers, self.cookie_name), (None, 0))
+        return credentials if expires_ms > wall_ms() else None
 
     def is_held(self, credentials: Credentials) -> bool:
-        return any(holder == credentials and ends_ms > wall_ms() for holder, ends_ms in self._issued.values())
+        return any(
+            holder == credentials and expires_ms > wall_ms() for holder, expires_ms in self._issued.values()
+        )
 
     def revoke(self, headers: Mapping[str, str]) -> None:
         self._issued.pop(read_cookie(headers, self.cookie_name), None)

@@ -1,4 +1,4 @@
-"""Users with passwords (SCRAM), and ACLs."""
+"""Pages for managing SCRAM users and ACLs."""
 
 from collections.abc import Iterable, Mapping
 from http import HTTPStatus
@@ -32,9 +32,9 @@ _NAMES: Final = {
         ("permission_type", acls.PERMISSION_TYPE_NAMES),
     )
 }
-"""The names of an ACL's enum values.
+"""The names of the values in each of an ACL's enum fields.
 
-Filter values such as ANY are left out, so that a deletion matches only one ACL.
+Wildcards such as ANY are excluded, so that a deletion can never match more than one ACL.
 """
 
 
@@ -53,20 +53,20 @@ class ResourceAcls(NamedTuple):
 
 
 async def list_users(request: ConsoleRequest) -> Response:
-    users, error = await _unless_refused(request, describe_credentials(), {})
+    users, error = await _call_or_default(request, describe_credentials(), {})
     rows = listing(request.query, sorted(users.items()), lambda user: user[0])
     return request.render("users.html", listing=rows, error=error, mechanisms=_MECHANISMS)
 
 
 async def list_acls(request: ConsoleRequest) -> Response:
-    found, error = await _unless_refused(request, describe_acls(AclFilter()), [])
-    rows = listing(request.query, _by_resource(found), lambda row: row.searchable_text)
+    all_acls, error = await _call_or_default(request, describe_acls(AclFilter()), [])
+    rows = listing(request.query, _by_resource(all_acls), lambda row: row.searchable_text)
     is_off = error is not None and error.code is ErrorCode.SECURITY_DISABLED
     return request.render("acls.html", listing=rows, error=error, is_off=is_off, names=_NAMES)
 
 
 async def set_password(request: ConsoleRequest) -> Response:
-    """Add a user, or change a password for all its SCRAM mechanisms, so that the old one stops working."""
+    """Add a user, or change their password for every SCRAM mechanism so that the old one stops working."""
     name = request.form["name"].strip()
     password = request.form["password"]
     mechanism = request.form["mechanism"]
@@ -93,6 +93,7 @@ async def set_password(request: ConsoleRequest) -> Response:
 async def delete_user(request: ConsoleRequest) -> Response:
     name = request.form["name"]
     await request.audit("user.delete", name=name)
+
     mechanisms = (await request.cluster.call(describe_credentials([name]))).get(name)
     if not isinstance(mechanisms, dict):
         raise HttpError(HTTPStatus.NOT_FOUND, Text("The user {name} has no password.", name=name))
@@ -102,7 +103,7 @@ async def delete_user(request: ConsoleRequest) -> Response:
     if reason := await lockout.password_lockout(request.cluster, name, mechanisms):
         raise _lockout_error(reason, "kafka-configs.sh")
 
-    for mechanism in mechanisms:  # a request may name a user only once
+    for mechanism in mechanisms:  # a request may mention each user only once
         await request.cluster.call(alter_credentials(name, (), [mechanism]))
     return request.redirect(
         request.url("access"), Text("The user {name} was deleted. Its ACLs were kept.", name=name)
@@ -110,15 +111,15 @@ async def delete_user(request: ConsoleRequest) -> Response:
 
 
 async def create_acl(request: ConsoleRequest) -> Response:
-    acl = _acl({name: text.strip() for name, text in request.form.items()})
+    acl = _parse_acl({name: text.strip() for name, text in request.form.items()})
     if ":" not in acl.principal:
         acl = acl._replace(principal=f"User:{acl.principal}")
     if acl.resource_type == CLUSTER.type:
         acl = acl._replace(resource_name=CLUSTER.name)
-    if mistake := _mistake(acl):
+    if mistake := _find_mistake(acl):
         raise HttpError(HTTPStatus.BAD_REQUEST, mistake)
 
-    await request.audit("acl.create", **_named(acl))
+    await request.audit("acl.create", **_acl_to_fields(acl))
     existing = await request.cluster.call(describe_acls(AclFilter()))
     if acl.permission_type == PermissionType.DENY:
         _check_revocation(request, acl, existing)
@@ -129,8 +130,8 @@ async def create_acl(request: ConsoleRequest) -> Response:
 
 
 async def delete_acl(request: ConsoleRequest) -> Response:
-    acl = _acl(request.form)
-    await request.audit("acl.delete", **_named(acl))
+    acl = _parse_acl(request.form)
+    await request.audit("acl.delete", **_acl_to_fields(acl))
     existing = await request.cluster.call(describe_acls(AclFilter()))
     if acl.permission_type == PermissionType.ALLOW and acl in existing:
         _check_revocation(request, acl, existing)
@@ -174,45 +175,48 @@ def _lockout_error(reason: Text, tool: str) -> HttpError:
 
 
 def _require_confirmation(request: ConsoleRequest, warning: Text | None) -> None:
-    """Reject a risky change once. The error makes the dialog show its confirmation box."""
+    """Reject a risky change until it is confirmed. The error makes the dialog show its checkbox."""
     if warning and not request.form.get("confirmed"):
         text = Text("{warning} To continue anyway, tick the box and submit again.", warning=warning)
         raise InvalidFields(text, {"confirmed": ""})
 
 
-def _by_resource(found: Iterable[Acl]) -> list[ResourceAcls]:
+def _by_resource(entries: Iterable[Acl]) -> list[ResourceAcls]:
     """Group ACLs into rows, sorted by user and then by resource."""
     rows: dict[tuple[str, str, str, str], list[dict[str, str]]] = {}
-    for acl in map(_named, sorted(found)):
+    for acl in map(_acl_to_fields, sorted(entries)):
         key = acl["principal"], acl["resource_type"], acl["resource_name"], acl["pattern_type"]
         rows.setdefault(key, []).append(acl)
     return [ResourceAcls(*key, rows[key]) for key in sorted(rows)]
 
 
-async def _unless_refused(
-    request: ConsoleRequest, call: Call[Result], nothing: Result
+async def _call_or_default(
+    request: ConsoleRequest, call: Call[Result], default: Result
 ) -> tuple[Result, ApiError | None]:
     try:
         return await request.cluster.call(call), None
     except ApiError as error:
-        return nothing, error
+        return default, error
 
 
-def _mistake(acl: Acl) -> Text | None:
-    """Return why an ACL can never match a request.
+def _find_mistake(acl: Acl) -> Text | None:
+    """Explain why an ACL can never match a request, or return None if it can.
 
-    Brokers accept such an ACL, so the user could rely on a DENY that protects nothing.
+    Brokers accept such ACLs, so without this check a user could end up relying on a DENY that protects
+    nothing.
     """
     kind, _, user = acl.principal.partition(":")
     if not user or (kind != "User" and kind.lower() == "user"):
         return Text("Write the user as ana or User:ana.")
-    named = _named(acl)
+
+    named = _acl_to_fields(acl)
     is_all = (acl.resource_name, named["pattern_type"]) == ("*", "LITERAL")
     if named["resource_type"] == "TOPIC" and "*" in acl.resource_name and not is_all:
         return Text(
             "An asterisk only works on its own. To match the start of a name, choose prefix and omit the "
             "asterisk."
         )
+
     try:
         if acl.host != "*":
             ip_network(acl.host, strict=False)
@@ -221,12 +225,12 @@ def _mistake(acl: Acl) -> Text | None:
     return None
 
 
-def _named(acl: Acl) -> dict[str, str]:
+def _acl_to_fields(acl: Acl) -> dict[str, str]:
     return {field: _NAMES.get(field, {}).get(value, str(value)) for field, value in acl._asdict().items()}
 
 
-def _acl(form: Mapping[str, str]) -> Acl:
-    """The reverse of `_named`."""
+def _parse_acl(form: Mapping[str, str]) -> Acl:
+    """Build an ACL from form fields, translating enum names back into their numbers."""
     numbers = {field: {name: number for number, name in names.items()} for field, names in _NAMES.items()}
     try:
         return Acl._make(

@@ -1,4 +1,4 @@
-"""The page of a broker, with its settings."""
+"""The broker page, which shows a broker's settings."""
 
 from http import HTTPStatus
 from typing import Final
@@ -20,6 +20,7 @@ async def show_broker(request: ConsoleRequest) -> Response:
     brokers = {str(node.id): node for node in snapshot.cluster.nodes if "broker" in node.roles}
     if id_ not in brokers:
         raise HttpError(HTTPStatus.NOT_FOUND, Text("There is no broker {id}.", id=id_))
+
     resource = ConfigResource(ConfigResourceType.BROKER, id_)
     entries: list[ConfigEntry] = []
     why_empty = Text("Nothing matches.")
@@ -29,6 +30,7 @@ async def show_broker(request: ConsoleRequest) -> Response:
         why_empty = Text("You don't have permission to see the settings of this broker.")
     except FAILURES:
         why_empty = Text("The broker is not responding, so its settings are unknown.")
+
     entries.sort(key=lambda setting: (setting.source, setting.name))
     rows = listing(request.query, entries, lambda setting: setting.name)
     return request.render(

@@ -1,4 +1,4 @@
-"""Pages that do not show the cluster: login, language, theme and static files."""
+"""Routes that don't show cluster data: login, language, theme and static files."""
 
 from contextlib import suppress
 from http import HTTPStatus
@@ -36,9 +36,10 @@ async def log_in(request: ConsoleRequest) -> Response:
         if error.status != HTTPStatus.UNAUTHORIZED:
             raise
         raise HttpError(HTTPStatus.FORBIDDEN, Text("Incorrect username, password or token.")) from None
+
     request.credentials = credentials
     await request.audit("login")
-    return _back(request, _ticket_cookie(request, request.console.tickets.issue(credentials)))
+    return _redirect_back(request, _ticket_cookie(request, request.console.tickets.issue(credentials)))
 
 
 async def log_out(request: ConsoleRequest) -> Response:
@@ -48,7 +49,7 @@ async def log_out(request: ConsoleRequest) -> Response:
     if credentials := request.console.tickets.credentials(request.http.headers):
         request.console.log_out(request.http.headers)
         request.credentials = credentials
-        with suppress(HttpError):  # the error is logged, and must not prevent the logout
+        with suppress(HttpError):  # already logged, and mustn't prevent the logout
             await request.audit("logout")
     return request.redirect(request.url(), headers=_ticket_cookie(request, ""))
 
@@ -67,7 +68,7 @@ async def _log_out_of_proxy(request: ConsoleRequest) -> Response:
 
 async def set_preference(request: ConsoleRequest) -> Response:
     name = "theme" if "theme" in request.form else "language"
-    return _back(
+    return _redirect_back(
         request, set_cookie(name, request.form[name][:10], base_path=request.config.base_path, age_s=_YEAR_S)
     )
 
@@ -76,7 +77,7 @@ async def get_static(request: ConsoleRequest) -> Response:
     name = request.parts["name"]
     if name not in static_files():
         raise HttpError(HTTPStatus.NOT_FOUND)
-    headers = {"Cache-Control": f"max-age={_YEAR_S}, immutable"}  # the address has a hash of the files
+    headers = {"Cache-Control": f"max-age={_YEAR_S}, immutable"}  # the URL includes a content hash
     return Response(HTTPStatus.OK, static_files()[name], _TYPES[name.rpartition(".")[2]], headers)
 
 
@@ -87,8 +88,8 @@ def _ticket_cookie(request: ConsoleRequest, ticket: str) -> dict[str, str]:
     )
 
 
-def _back(request: ConsoleRequest, cookie: dict[str, str]) -> Response:
-    """Redirect to the page of the form, if that page belongs to the console."""
+def _redirect_back(request: ConsoleRequest, cookie: dict[str, str]) -> Response:
+    """Redirect back to the page that submitted the form, provided that it belongs to the console."""
     back = request.form.get("back", "")
     is_ours = (
         back.startswith(request.url())

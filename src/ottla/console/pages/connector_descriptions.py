@@ -23,4 +23,4 @@ DESCRIPTIONS: Final[Mapping[str, Text]] = {
     "ottla.connect.MllpSource": Text("Receives HL7 v2 messages over MLLP."),
     "ottla.connect.WebhookSource": Text("Turns each incoming HTTP request into a record."),
 }
-"""The descriptions by connector class."""
+"""The descriptions, keyed by connector class."""

@@ -1,4 +1,4 @@
-"""Arranges a connector plug-in's settings as the fields of a form."""
+"""Builds a form from a connector plug-in's settings."""
 
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
@@ -12,25 +12,25 @@ _NOT_FIELDS: Final = frozenset({"name", "connector.class"})
 
 
 class Field(NamedTuple):
-    """An input for one setting."""
+    """The form field for one setting."""
 
     name: str
     definition: Definition
     value: str
-    """The current value, or an empty string for the default."""
+    """The current value, or an empty string if the default applies."""
     options: list[str]
     is_choice: bool
-    """Whether `options` are the only valid values, and not just suggestions."""
+    """Whether `options` are the only valid values, rather than just suggestions."""
 
 
 class ConnectorForm(NamedTuple):
-    """The fields for a plug-in, except the connector's name and class."""
+    """The form fields for all of a plug-in's settings, except the connector's name and class."""
 
     required: list[Field]
     optional: dict[str, list[Field]]
-    """The other fields by group. Those without a group come first, under the empty string."""
+    """The remaining fields, by group. Ungrouped fields come first, under the empty string."""
     additional: str
-    """The current settings that have no field, as `name=value` lines."""
+    """Any current settings that don't have a field, as `name=value` lines."""
 
 
 def connector_form(settings: Iterable[Setting], config: Mapping[str, str]) -> ConnectorForm:
@@ -59,19 +59,21 @@ def connector_form(settings: Iterable[Setting], config: Mapping[str, str]) -> Co
 
     optional[""].sort(key=lambda field: field.definition.importance != "HIGH")
 
-    # Saving sends only what the user changed, so a setting that can't be written as a line is preserved.
+    # It is safe to omit settings that can't be written as a single line, because saving sends only what the
+    # user changed.
     lines = [f"{name}={text}" for name, text in config.items() if name not in seen and "=" not in name]
     return ConnectorForm(required, optional, "\n".join(line for line in lines if line.isprintable()))
 
 
 def _field(definition: Definition, value: Value, current: str) -> Field:
     if definition.type == "PASSWORD" and current:
-        current = HIDDEN  # Java's workers return secrets in clear text, whatever their names are
+        current = HIDDEN  # Java workers return secrets in clear text, whatever the setting is called
 
     recommended = [text for text in value.recommended_values if text]
     options = ["true", "false"] if definition.type == "BOOLEAN" else recommended
-    # A list combines several values, and a class can also come from a plug-in that isn't listed.
+    # Lists and classes aren't limited to the options: a list combines several values, and a class may come
+    # from an unlisted plug-in.
     is_choice = bool(options) and definition.type not in ("LIST", "CLASS", "PASSWORD")
     if is_choice and current and current not in options:
-        options.append(current)  # such as a ${variable}
+        options.append(current)  # a ${variable}, for example
     return Field(value.name, definition, current, options, is_choice)

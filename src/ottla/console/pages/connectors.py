@@ -1,4 +1,4 @@
-"""Connectors with their tasks, errors and dead letters, and their changes."""
+"""Pages for viewing and managing connectors, including their tasks, errors and dead letters."""
 
 import asyncio
 import json
@@ -31,7 +31,7 @@ _ACTIONS: Final = {
     "resume": ("PUT", "", Text("The connector is resuming.")),
     "restart": ("POST", "includeTasks=true", Text("The connector and its tasks are restarting.")),
 }
-"""For each action: the HTTP method, the query, and the notice for the user."""
+"""The HTTP method, query string and confirmation notice for each action."""
 _REQUESTS: Final = {
     "snapshot": Text("The snapshot was requested."),
     "dismiss": Text("The warnings will clear once the task restarts."),
@@ -46,14 +46,15 @@ async def all_connectors(request: ConsoleRequest) -> list[Connector]:
 
 async def list_connectors(request: ConsoleRequest) -> Response:
     try:
-        found = await all_connectors(request)
+        connectors = await all_connectors(request)
         error = None
     except HttpError as refusal:
-        found = []
+        connectors = []
         error = refusal
+
     rows = listing(
         request.query,
-        found,
+        connectors,
         lambda connector: f"{connector.name} {connector.class_name}",
         name=lambda connector: connector.name,
         state=lambda connector: connector.overall_state,
@@ -65,21 +66,24 @@ async def show_connector(request: ConsoleRequest) -> Response:
     name = request.parts["name"]
     connect = await _connect(request, Operation.DESCRIBE)
     config = await fetch_config(connect, name)
-    found, topics = await asyncio.gather(all_connectors(request), fetch_topics(connect, name))
+    connectors, topics = await asyncio.gather(all_connectors(request), fetch_topics(connect, name))
+
     reader = reader_name("sink", name)
     readers = request.watcher.groups.readers
-    with suppress(HttpError):  # Connect's own status is useful while the brokers are unavailable
+    with suppress(HttpError):  # Connect's status is still useful when the brokers are down
         await request.watcher.snapshot()
     takes_requests = reader in readers.names()
+
     dead_topic = (config.get("errors.deadletterqueue.topic.name") or "").strip()
     if not dead_topic and takes_requests:
         dead_topic = readers.states_of(reader).dead_letter_topic
     if not dead_topic and "MllpSource" in (config.get("connector.class") or ""):
-        dead_topic = f"{config.get('topic')}.failed"  # the only source with a default
+        dead_topic = f"{config.get('topic')}.failed"  # the only source with a default dead-letter topic
+
     snapshot = request.watcher.latest
     return request.render(
         "connector.html",
-        connector=next((connector for connector in found if connector.name == name), Connector(name)),
+        connector=next((connector for connector in connectors if connector.name == name), Connector(name)),
         config=config,
         config_text=json.dumps(config, indent=2, ensure_ascii=False),
         topics=topics,
@@ -93,7 +97,7 @@ async def show_connector(request: ConsoleRequest) -> Response:
 
 
 async def show_connector_form(request: ConsoleRequest) -> Response:
-    """Show the form for the plug-in that the query names, or else the list of installed plug-ins."""
+    """Show the form for the plug-in named in the query, or list the installed plug-ins if there is none."""
     connect = await _connect_for_form(request)
     if not (plugin := request.query.get("plugin")):
         plugins = await fetch_plugins(connect)
@@ -104,7 +108,7 @@ async def show_connector_form(request: ConsoleRequest) -> Response:
 
 
 async def show_change_form(request: ConsoleRequest) -> Response:
-    """Show the form with a connector's current settings, without its secrets."""
+    """Show a form filled in with a connector's current settings, with its secrets hidden."""
     name = request.parts["name"]
     connect = await _connect_for_form(request)
     config = await fetch_config(connect, name)
@@ -117,8 +121,9 @@ async def show_change_form(request: ConsoleRequest) -> Response:
 async def create_connector(request: ConsoleRequest) -> Response:
     _check_no_masks(request)
     name = request.form["name"].strip()
-    config = _config(request.form["config"])
+    config = _parse_config(request.form["config"])
     connect = await _connect(request)
+
     await request.audit("connector.create", connector=name, settings=sorted(config))
     try:
         await connect.call("POST", "connectors", body={"name": name, "config": config})
@@ -134,15 +139,17 @@ async def configure_connector(request: ConsoleRequest) -> Response:
     _check_no_masks(request)
     name = request.parts["name"]
     connect = await _connect(request)
-    old = _config(request.form["shown"])
-    new = _config(request.form["config"])
+
+    old = _parse_config(request.form["shown"])
+    new = _parse_config(request.form["config"])
     changes = {key: new.get(key) for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
+
     await request.audit("connector.configure", connector=name, settings=sorted(changes))
 
     try:
         await connect.call("PATCH", "connectors", name, "config", body=changes)
     except HttpError as error:
-        # Java's worker would validate by logging in with "[hidden]" as the password.
+        # Skip validation on Java workers, which would try to log in with "[hidden]" as the password.
         if error.status != HTTPStatus.BAD_REQUEST or not await is_ottla_worker(connect):
             raise
         raise await _with_field_errors(error, connect, {**new, "name": name}) from None
@@ -155,6 +162,7 @@ async def control_connector(request: ConsoleRequest) -> Response:
     connect = await _connect(request)
     if action not in _ACTIONS:
         raise HttpError(HTTPStatus.BAD_REQUEST)
+
     method, query, notice = _ACTIONS[action]
     await request.audit(f"connector.{action}", connector=name)
     await connect.call(method, "connectors", name, action, query=query)
@@ -162,12 +170,13 @@ async def control_connector(request: ConsoleRequest) -> Response:
 
 
 async def request_snapshot(request: ConsoleRequest) -> Response:
-    """Request a snapshot of captured tables, or dismiss their warnings."""
+    """Request a snapshot of the captured tables, or dismiss their warnings."""
     name = request.parts["name"]
     action = request.form["action"]
     connect = await _connect(request)
     if action not in _REQUESTS:
         raise HttpError(HTTPStatus.BAD_REQUEST)
+
     tables = [table.strip() for table in request.form.get("tables", "").split(",") if table.strip()]
     await request.audit(f"connector.{action}", connector=name, tables=tables)
     await connect.call(
@@ -187,7 +196,7 @@ async def delete_connector(request: ConsoleRequest) -> Response:
 async def _connect(request: ConsoleRequest, operation: Operation = Operation.ALTER) -> RestService:
     """Authorize the user, and return the Connect client. Raises HttpError.
 
-    The console checks the permission itself, because the worker might not check it.
+    The console checks the permission itself, because the worker might not enforce it.
     """
     if not (connect := request.watcher.services.connect).urls:
         raise HttpError(HTTPStatus.NOT_FOUND, Text("No Kafka Connect address is configured."))
@@ -207,15 +216,16 @@ async def _with_field_errors(
     error: HttpError, connect: RestService, config: dict[str, object]
 ) -> InvalidFields:
     field_errors: dict[str, str] = {}
-    with suppress(HttpError):  # the first error says what is wrong; validation only adds where
+    with suppress(HttpError):  # best effort, since validation only pinpoints the fields
         field_errors = await fetch_errors(connect, config)
     return InvalidFields(str(error), field_errors)
 
 
 def _check_no_masks(request: ConsoleRequest) -> None:
-    """Refuse the request if any topic is masked, because a connector could copy the unmasked data.
+    """Reject the request if any topic is masked, because a connector could copy the unmasked data.
 
-    Checking the configuration is not enough: a connector can read a file or a table that a sink wrote.
+    Inspecting the connector's configuration wouldn't be enough, since it could read a file or table that a
+    sink wrote.
     """
     if request.config.masks:
         text = Text(
@@ -225,23 +235,24 @@ def _check_no_masks(request: ConsoleRequest) -> None:
         raise HttpError(HTTPStatus.FORBIDDEN, text)
 
 
-def _config(text: str) -> dict[str, object]:
-    """Parse a configuration: plain, or wrapped in `{"name": ..., "config": ...}` as in tutorials."""
+def _parse_config(text: str) -> dict[str, object]:
+    """Parse a JSON configuration, either bare or wrapped in `{"name": ..., "config": ...}`."""
     try:
-        given = json.loads(text)
+        parsed = json.loads(text)
     except (ValueError, RecursionError) as error:
         raise HttpError(
             HTTPStatus.BAD_REQUEST, Text("The configuration is not JSON: {error}", error=str(error))
         ) from None
-    if not isinstance(given, dict):
+
+    if not isinstance(parsed, dict):
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("The configuration must be a JSON object."))
-    return inner if isinstance(inner := given.get("config"), dict) else given
+    return inner if isinstance(inner := parsed.get("config"), dict) else parsed
 
 
 PAGES: Final = [
     Page("GET", "/connectors", list_connectors),
     Page("POST", "/connectors", create_connector),
-    Page("GET", "/connectors/new/form", show_connector_form),  # "/connectors/new" could be a connector
+    Page("GET", "/connectors/new/form", show_connector_form),  # "/connectors/new" could name a connector
     Page("GET", "/connectors/{name}", show_connector),
     Page("POST", "/connectors/{name}", control_connector),
     Page("GET", "/connectors/{name}/config", show_change_form),

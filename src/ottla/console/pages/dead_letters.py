@@ -1,4 +1,4 @@
-"""The open dead letters of all readers, and their replay."""
+"""Pages for listing, replaying and discarding every reader's open dead letters."""
 
 from collections.abc import Iterator
 from http import HTTPStatus
@@ -26,7 +26,7 @@ from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 COUNTING_S: Final = 4
-"""How long a request may read new dead letters for their count. The next request continues."""
+"""How long a request may spend counting new dead letters. The next request picks up where it stopped."""
 _ROWS: Final = 50
 
 
@@ -44,18 +44,21 @@ async def list_topics(request: ConsoleRequest) -> Response:
 async def list_letters(request: ConsoleRequest) -> Response:
     name = request.parts["topic"]
     reader = request.query.get("consumer") or None
-    request.audited = "dead-letters.read", {"topic": name}  # a refusal gets an entry too
+    request.audited = "dead-letters.read", {"topic": name}  # so that a rejected request is audited too
+
     topic = await request.watcher.dead_letters.open(name)
     ends = " ".join(str(LetterId(*end)) for end in topic.ends.items())
     total = sum(count for owner, count in topic.open_counts().items() if reader in (None, owner))
     pages = max(1, -(-total // _ROWS))
     page = max(1, min(request.whole_number("page", 1), pages))
     ids = list(islice(topic.open_ids(reader), (page - 1) * _ROWS, page * _ROWS))
+
     await request.audit("dead-letters.read", topic=name, ids=list(map(str, ids)))
     async with request.watcher.readers:
         letters = [letter async for letter in topic.describe(ids)]
     if request.config.masks:
         letters = list(map(_masked, letters))
+
     return request.render(
         "dead_letters.html",
         topic=name,
@@ -71,26 +74,29 @@ async def list_letters(request: ConsoleRequest) -> Response:
 
 
 async def list_deliveries(request: ConsoleRequest) -> Response:
-    """Show what each reader has done with one message."""
+    """Show what each reader did with a particular message."""
     name = request.parts["topic"]
     if (position := LetterId.parse(f"{request.parts['partition']}@{request.parts['offset']}")) is None:
         raise HttpError(HTTPStatus.NOT_FOUND)
+
     partition = TopicPartition(name, position.partition)
     await request.audit("dead-letters.read", origin=f"{partition}@{position.offset}")
     snapshot = await request.watcher.snapshot()
     summary = await request.watcher.dead_letters.summary(COUNTING_S)
     topics = [await request.watcher.dead_letters.open(topic) for topic in summary.counts]
     async with request.watcher.readers:
-        found = await deliveries(partition, position.offset, snapshot.groups, topics)
-    for reader, delivery in found.items():
+        by_reader = await deliveries(partition, position.offset, snapshot.groups, topics)
+
+    for reader, delivery in by_reader.items():
         if delivery.letter and request.config.masks:
-            found[reader] = delivery._replace(letter=_masked(delivery.letter))
+            by_reader[reader] = delivery._replace(letter=_masked(delivery.letter))
+
     return request.render(
         "message_readers.html",
         topic=name,
         partition=partition,
         offset=position.offset,
-        deliveries=found,
+        deliveries=by_reader,
         takers=request.watcher.groups.readers.names(),
         unread=summary.unread,
         groups_gap=snapshot.groups_gap,
@@ -101,46 +107,49 @@ async def list_deliveries(request: ConsoleRequest) -> Response:
 async def replay_letters(request: ConsoleRequest) -> Response:
     topic, ids = await _audited_selection(request, "dead-letters.replay")
     accepted, refused = await topic.replay(ids)
+
     notice = Text("Replays requested: {count}.", count=accepted)
     for reason, count in refused.items():
         notice = Text("{start} Not replayed: {count}. {reason}", start=notice, count=count, reason=reason)
     if not accepted:
         raise HttpError(HTTPStatus.CONFLICT, notice)
-    return _back(request, notice)
+    return _redirect_back(request, notice)
 
 
 async def discard_letters(request: ConsoleRequest) -> Response:
     topic, ids = await _audited_selection(request, "dead-letters.discard")
     warnings = [DISCARD_WARNING] if await topic.discard(ids) else []
-    return _back(request, joined(Text("The dead letters were discarded."), *warnings))
+    return _redirect_back(request, joined(Text("The dead letters were discarded."), *warnings))
 
 
 async def _audited_selection(
     request: ConsoleRequest, action: str
 ) -> tuple[DeadLetterTopic, Iterator[LetterId]]:
-    """Return the dead letters of a form: its `ids`, or all before the `ends` that the user has seen."""
+    """Audit and return a form's selection: the listed `ids`, or everything up to the `ends` the user saw."""
     name = request.parts["topic"]
     reader = request.form.get("consumer") or None
     ids = request.form.get("ids", "").split()
     ends = dict(filter(None, map(LetterId.parse, request.form.get("ends", "").split())))
     if not (ids or ends):
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("Select at least one dead letter."))
+
     await request.audit(action, topic=name, consumer=reader, ids=ids, ends=ends)
     topic = await request.watcher.dead_letters.open(name)
     if request.form["topic_id"] != topic.id.hex():
         raise HttpError(HTTPStatus.CONFLICT, Text("The dead-letter topic was recreated. Reload the page."))
+
     if ids:
         return topic, iter(topic.parse_ids(ids, reader))
     return topic, (id_ for id_ in topic.open_ids(reader) if id_.offset < ends.get(id_.partition, 0))
 
 
-def _back(request: ConsoleRequest, notice: Text) -> Response:
+def _redirect_back(request: ConsoleRequest, notice: Text) -> Response:
     reader = request.form.get("consumer", "")
     return request.redirect(request.url("dead-letters", request.parts["topic"], consumer=reader), notice)
 
 
 def _masked(letter: OpenLetter) -> OpenLetter:
-    """Hide the free texts. An error can quote any masked topic, and a file name can name a patient."""
+    """Hide free-text fields, since an error may quote masked data and a file name may identify a patient."""
     return letter._replace(
         message=letter.message and MASK, response="", source_position=letter.source_position and MASK
     )

@@ -1,4 +1,4 @@
-"""The explanations of a topic."""
+"""The page that explains a topic's current state."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -19,9 +19,9 @@ async def explain(request: ConsoleRequest) -> Response:
     snapshot = await snapshot_with_topic(request)
     topic = request.parts["topic"]
     watched = request.watcher.groups.watched
-    found = await answers(request, partial(explain_topic, request.cluster, topic, watched=watched))
+    explanations = await answers(request, partial(explain_topic, request.cluster, topic, watched=watched))
     findings = topic_findings(snapshot.cluster, topic)
-    return request.render("topic_why.html", topic=topic, findings=findings, answers=found)
+    return request.render("topic_why.html", topic=topic, findings=findings, answers=explanations)
 
 
 async def answers(
@@ -30,6 +30,7 @@ async def answers(
     """Return the explanations, or None if the cluster does not respond in time."""
     if request.watcher.error:
         return None
+
     try:
         async with asyncio.timeout(_PATIENCE_S):
             return await ask()

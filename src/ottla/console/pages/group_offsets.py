@@ -1,4 +1,4 @@
-"""Resets the offsets of a group. The preview carries the plan, and the change applies that plan."""
+"""Pages for resetting a group's offsets. The reset applies exactly the plan that the preview showed."""
 
 import re
 from http import HTTPStatus
@@ -17,7 +17,7 @@ from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 _MOVE: Final = re.compile(r"([\w.-]{1,249}):(\d{1,9}):(\d{0,18}):(\d{1,18})", re.ASCII)
-"""Matches topic, partition, the optional old offset, and the new offset."""
+"""Matches `topic:partition:old:new`, where the old offset may be empty."""
 _SHIFT: Final = re.compile(r"[+-]?\d{1,18}", re.ASCII)
 
 
@@ -28,6 +28,7 @@ async def preview(request: ConsoleRequest) -> Response:
     ):  # members may have committed and stopped meanwhile
         row = row._replace(group=(await fetch_groups(request.cluster, row.name)).groups[0])
     topics = row.group.topics if request.watcher.error else await input_topics(request.cluster, row.group)
+
     plan = None
     refusal = None
     if "to" in request.query and not request.watcher.error:
@@ -35,6 +36,7 @@ async def preview(request: ConsoleRequest) -> Response:
             plan = await _plan(request, row)
         except (HttpError, NotFound) as error:
             refusal = error.args[0]
+
     moves = plan.moves if plan else []
     return request.render(
         "group_offsets.html",
@@ -53,10 +55,12 @@ async def reset(request: ConsoleRequest) -> Response:
     moves = _decode(request.form["plan"])
     offsets = {str(move.partition): [move.before, move.after] for move in moves}
     await request.audit("group.reset", group=name, offsets=offsets)
+
     await check_identity(request, {move.partition.topic for move in moves})
     await apply_reset(request.cluster, name, moves)
     request.watcher.groups.forget(name)
     await request.watcher.refresh()
+
     notice = Text(
         "The offset of {n} partition was reset.|The offsets of {n} partitions were reset.", n=len(moves)
     )
@@ -101,9 +105,9 @@ def _encode(move: Move) -> str:
 def _decode(text: str) -> list[Move]:
     moves = []
     for word in text.split() or [""]:
-        if (found := _MOVE.fullmatch(word)) is None:
+        if (match := _MOVE.fullmatch(word)) is None:
             raise HttpError(HTTPStatus.BAD_REQUEST, Text("The plan is invalid. Preview the change again."))
-        topic, partition, before, after = found.groups()
+        topic, partition, before, after = match.groups()
         moves.append(Move(TopicPartition(topic, int(partition)), int(before) if before else None, int(after)))
     return moves
 

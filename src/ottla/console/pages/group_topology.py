@@ -1,4 +1,4 @@
-"""Draws a Streams topology: one diagram of all sub-topologies, and one diagram for each sub-topology."""
+"""Draws a Streams topology as an overview diagram, plus one diagram per sub-topology."""
 
 import re
 from collections.abc import Callable, Hashable, Sequence
@@ -18,26 +18,28 @@ from ottla.web.messages import Response
 
 _GENERATED: Final = re.compile(r"K(?:STREAM|TABLE)-(.+)-(\d{10})")
 _STEPS_MAX: Final = 500
-"""Limits the time for a layout, because an application can send a description of any size."""
+"""Bounds the layout time, because an application can submit an arbitrarily large description."""
 Steps = Sequence[TopologyDescriptionNode]
 TopicBoxFactory = Callable[[str], tuple[Hashable, Box]]
-"""Returns the key and the box of a topic."""
+"""A function that returns the key and box for a topic."""
 
 
 async def show_topology(request: ConsoleRequest) -> Response:
     row = await find_group(request)
     try:
         described = await request.cluster.call(describe_streams_group(row.name, with_description=True))
-    except UnsupportedVersion:  # before Apache Kafka 4.4
+    except UnsupportedVersion:  # brokers older than Apache Kafka 4.4
         described = await request.cluster.call(describe_streams_group(row.name))
+
     topic_box = partial(_topic_box, request, row.group)
     parts = _parts(described)
     is_too_large = sum(map(len, parts.values())) + len(described.subtopologies) > _STEPS_MAX
     pictures = {}
     if not is_too_large:
         if described.subtopologies and len(parts) != 1:
-            pictures[Text("All parts")] = _whole(described, topic_box)
+            pictures[Text("All parts")] = _draw_overview(described, topic_box)
         pictures |= {title: _steps(steps, topic_box) for title, steps in parts.items()}
+
     return request.render(
         "group_topology.html", row=row, pictures=pictures, has_steps=bool(parts), is_too_large=is_too_large
     )
@@ -46,6 +48,7 @@ async def show_topology(request: ConsoleRequest) -> Response:
 def _parts(described: DescribedStreamsGroup) -> dict[Text, Steps]:
     if described.description is None:
         return {}
+
     parts: dict[Text, Steps] = {
         _title(subtopology.subtopology_id): subtopology.nodes
         for subtopology in described.description.subtopologies
@@ -63,19 +66,24 @@ def _title(id_: str) -> Text:
 
 
 def _topic_box(request: ConsoleRequest, group: GroupProgress, topic: str) -> tuple[Hashable, Box]:
-    """Return the key and box of a topic. Descriptions name internal topics without the application id."""
-    known = request.watcher.latest.topics if request.watcher.latest else {}
+    """Return a topic's key and box. Descriptions omit the application id from internal topic names."""
+    topics = request.watcher.latest.topics if request.watcher.latest else {}
     prefix = f"{group.listing.id}-"
-    name = prefix + topic if topic not in known and prefix + topic in known else topic
-    lags = [at.lag for (of, _), at in group.partitions.items() if of == name and at.lag is not None]
+    name = prefix + topic if topic not in topics and prefix + topic in topics else topic
+
+    lags = [
+        progress.lag
+        for (owner, _), progress in group.partitions.items()
+        if owner == name and progress.lag is not None
+    ]
     detail = (
         Text("Topic, lag {lag}", lag=request.templates.language.number(sum(lags))) if lags else Text("Topic")
     )
-    link = request.url("topics", name, "messages") if name in known else ""
+    link = request.url("topics", name, "messages") if name in topics else ""
     return ("topic", name), Box("topic", name.removeprefix(prefix), detail, link)
 
 
-def _whole(described: DescribedStreamsGroup, topic_box: TopicBoxFactory) -> Drawing:
+def _draw_overview(described: DescribedStreamsGroup, topic_box: TopicBoxFactory) -> Drawing:
     boxes: dict[Hashable, Box] = {}
     arrows = []
     steps = (
@@ -83,14 +91,17 @@ def _whole(described: DescribedStreamsGroup, topic_box: TopicBoxFactory) -> Draw
         if described.description
         else {}
     )
+
     for part in described.subtopologies:
         tasks = sum(len(member.tasks.active.get(part.id, ())) for member in described.members)
         boxes[part.id] = Box(
             "application", _title(part.id), Text("{n} task running|{n} tasks running", n=tasks)
         )
+
         for key, box in map(topic_box, (*part.source_topics, *part.repartition_topics)):
             boxes[key] = box
             arrows.append(Arrow(key, part.id))
+
         sinks = (
             *part.repartition_sinks,
             *(step.sink_topic for step in steps.get(part.id, ()) if step.sink_topic),
@@ -98,13 +109,15 @@ def _whole(described: DescribedStreamsGroup, topic_box: TopicBoxFactory) -> Draw
         for key, box in map(topic_box, sinks):
             boxes[key] = box
             arrows.append(Arrow(part.id, key))
+
     return lay_out(boxes, list(dict.fromkeys(arrows)))
 
 
 def _steps(steps: Steps, topic_box: TopicBoxFactory) -> Drawing:
-    """Draw the steps of a sub-topology. Sources and sinks are drawn as their topics."""
+    """Draw a sub-topology's steps, showing sources and sinks as their topics."""
     shown = {step.name: _boxes_of(step, topic_box) for step in steps}
-    boxes = {key: box for its in shown.values() for key, box in its.items()}
+    boxes = {key: box for step_boxes in shown.values() for key, box in step_boxes.items()}
+
     arrows = []
     for step in steps:
         targets = [key for name in step.successors for key in shown.get(name, ())]

@@ -1,4 +1,4 @@
-"""The list of groups, and one group with its lag, members and explanations."""
+"""The group list, and the pages that show a group's lag, members and explanations."""
 
 from functools import partial
 from http import HTTPStatus
@@ -28,7 +28,7 @@ _TONES: Final = ("bad", "warn", "good", "")
 
 
 class GroupRow(NamedTuple):
-    """A row of the list: a group, its kind, and the label and colour of its state."""
+    """A row in the group list, with the label and colour to display for the group's state."""
 
     name: str
     group: GroupProgress
@@ -41,6 +41,7 @@ async def list_groups(request: ConsoleRequest) -> Response:
     snapshot = await request.watcher.snapshot()
     kind = request.query.get("kind")
     groups = [group for group in snapshot.groups.values() if kind in (None, "", group.listing.type.value)]
+
     rows = listing(
         request.query,
         map(partial(_row, request), groups),
@@ -62,10 +63,11 @@ async def show_group(request: ConsoleRequest) -> Response:
     except StillLoading:
         raise
     except HttpError:
-        found = None if request.watcher.error else await explain_missing_group(request.cluster, name)
-        if found is None:
+        explanation = None if request.watcher.error else await explain_missing_group(request.cluster, name)
+        if explanation is None:
             raise
-        return request.render("group_unavailable.html", name=name, explanation=found)
+        return request.render("group_unavailable.html", name=name, explanation=explanation)
+
     partitions = listing(
         request.query,
         row.group.partitions.items(),
@@ -75,6 +77,7 @@ async def show_group(request: ConsoleRequest) -> Response:
         behind=lambda entry: entry[1].behind_ms,
         consumer=lambda entry: [reader.client_id for reader in entry[1].readers],
     )
+
     state, movements = request.watcher.groups.watched
     watched = Watched(state._replace(groups=[row.group], is_one=True), movements)
     explained = await answers(request, partial(explain_watched_group, request.cluster, watched))
@@ -104,22 +107,25 @@ async def delete(request: ConsoleRequest) -> Response:
     name = request.parts["group"]
     if request.form["name"] != name:
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("To confirm, type {name}.", name=name))
+
     await request.audit("group.delete", group=name)
     try:
         await request.cluster.call(delete_group(name))
     except GroupNotEmpty:
         raise ApiError(ErrorCode.NON_EMPTY_GROUP, Text("The group has members. Stop them first.")) from None
+
     await request.watcher.refresh()
     return request.redirect(request.url("groups"), Text("The group {name} was deleted.", name=name))
 
 
 async def find_group(request: ConsoleRequest) -> GroupRow:
-    """Return the group that the URL names. Raises HttpError."""
+    """Return the group named in the URL. Raises HttpError."""
     snapshot = await request.watcher.snapshot()
     name = request.parts["group"]
     if name not in snapshot.groups and not request.watcher.error and not snapshot.groups_gap:
         await request.watcher.refresh()
         snapshot = request.watcher.latest or snapshot
+
     if name not in snapshot.groups:
         text = Text("There is no group {name}, or you don't have permission to see it.", name=name)
         if snapshot.groups_gap:
@@ -129,8 +135,8 @@ async def find_group(request: ConsoleRequest) -> GroupRow:
 
 
 def _lag_of(group: GroupProgress, member: Member) -> int | None:
-    known = [lag for name in member.assignment if (lag := group.partitions[name].lag) is not None]
-    return sum(known) if known else None
+    lags = [lag for name in member.assignment if (lag := group.partitions[name].lag) is not None]
+    return sum(lags) if lags else None
 
 
 def _row(request: ConsoleRequest, group: GroupProgress) -> GroupRow:
@@ -152,10 +158,12 @@ def _state(request: ConsoleRequest, group: GroupProgress) -> tuple[str, str]:
         return Text("Member stopped"), "warn"
     if is_rebalancing(group):
         return Text("Rebalancing"), "warn"
+
     if state is GroupState.NOT_READY:
         return Text("Not ready"), "bad"
     if state is not GroupState.STABLE:
         return Text("No members"), ""
+
     if offline := sum(
         progress.end is None and bool(progress.readers) for progress in group.partitions.values()
     ):

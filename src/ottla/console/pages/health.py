@@ -1,4 +1,4 @@
-"""The liveness check. It succeeds without brokers, because the console is needed to show their outage."""
+"""The liveness check. It passes even without brokers, since the console is needed during an outage."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""The map: which producers, groups, applications and connectors write and read which topics."""
+"""The map page, which shows the topics that each producer, group, application and connector uses."""
 
 import asyncio
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
@@ -21,11 +21,11 @@ from ottla.web.messages import Response
 _TOPICS_MAX: Final = 30
 _PARTIES_MAX: Final = 60
 _CONNECT_S: Final = 1
-"""Timeout for Connect. After it, the map appears without connectors."""
+"""How long to wait for Connect before drawing the map without connectors."""
 
 
 class ClientNode(NamedTuple):
-    """One client or a set of clients on the map, with the topics that they read and write."""
+    """A client or set of clients on the map, with the topics that it reads and writes."""
 
     box: Box
     reads: Collection[str] = ()
@@ -45,37 +45,41 @@ async def show_map(request: ConsoleRequest) -> Response:
     wanted = request.query.get("q", "").strip().casefold()
     parties, internal = await _named_parties(request, snapshot)
     parties.sort(key=lambda party: (not party.matches(wanted), not party.is_running))
-    of_wanted = {name for party in parties if party.matches(wanted) for name in party.topics}
+
+    related = {name for party in parties if party.matches(wanted) for name in party.topics}
     public = [name for name in snapshot.topics if not holds_program_state(name) and name not in internal]
-    matching = [name for name in public if wanted in name.casefold() or name in of_wanted]
+    matching = [name for name in public if wanted in name.casefold() or name in related]
     active = {name for name in matching if request.watcher.history.latest("rate", name)}
-    matching.sort(key=lambda name: (name not in active, name not in of_wanted))
+    matching.sort(key=lambda name: (name not in active, name not in related))
     topics = {name: _topic(request, snapshot, name) for name in sorted(matching[:_TOPICS_MAX])}
+
     unexplained = set(topics).difference(*(party.writes for party in parties))
     writers = await fetch_writers(request.cluster, unexplained)
     unknown = unexplained.intersection(active).difference(*(writer.topics for writer in writers))
-    parties, writers = _with_own_writers(parties, writers)
+    parties, writers = _merge_own_writers(parties, writers)
     producers = _producers(writers, unknown)
+
     parties = [party for party in (*producers, *parties) if not party.topics.isdisjoint(topics)]
-    if parties and not wanted:  # topics without arrows would only be in the way
+    if parties and not wanted:  # unconnected topics would only clutter the map
         topics = {name: box for name, box in topics.items() if any(name in party.topics for party in parties)}
     is_cut = len(matching) > _TOPICS_MAX or len(parties) > _PARTIES_MAX
     return request.render("map.html", drawing=_draw(topics, parties[:_PARTIES_MAX], active), is_cut=is_cut)
 
 
 async def _named_parties(request: ConsoleRequest, snapshot: Snapshot) -> tuple[list[ClientNode], set[str]]:
-    """Return connectors and groups, and the internal topics of Streams applications."""
+    """Return the connector and group nodes, along with the Streams applications' internal topics."""
     streams = [name for name, group in snapshot.groups.items() if group.listing.type is GroupType.STREAMS]
     described = await asyncio.gather(
         *(fetch_application(request.cluster, name) for name in streams[:_PARTIES_MAX])
     )
     applications = dict(zip(streams, described, strict=False))
+
     connectors = await _connectors(request)
-    of_sinks = {f"connect-{connector.box.label}" for connector in connectors}
+    sink_groups = {f"connect-{connector.box.label}" for connector in connectors}
     groups = [
         _group(request, group, applications.get(name))
         for name, group in snapshot.groups.items()
-        if name not in of_sinks
+        if name not in sink_groups
     ]
     return [*connectors, *groups], {name for application in described for name in application.internal}
 
@@ -83,11 +87,11 @@ async def _named_parties(request: ConsoleRequest, snapshot: Snapshot) -> tuple[l
 def _draw(topics: Mapping[str, Box], parties: Sequence[ClientNode], active: Collection[str]) -> Drawing:
     boxes: dict[Hashable, Box] = dict(topics.items())
     arrows = []
-    for at, party in enumerate(parties):
-        boxes[at] = party.box
+    for index, party in enumerate(parties):
+        boxes[index] = party.box
         flowing = active if party.is_running else ()
-        arrows += [Arrow(name, at, name in flowing) for name in topics if name in party.reads]
-        arrows += [Arrow(at, name, name in flowing) for name in topics if name in party.writes]
+        arrows += [Arrow(name, index, name in flowing) for name in topics if name in party.reads]
+        arrows += [Arrow(index, name, name in flowing) for name in topics if name in party.writes]
     return lay_out(boxes, arrows)
 
 
@@ -110,11 +114,11 @@ def _group(request: ConsoleRequest, group: GroupProgress, application: Applicati
 
 
 async def _connectors(request: ConsoleRequest) -> list[ClientNode]:
-    with suppress(HttpError, TimeoutError):  # the page of connectors shows the reason
+    with suppress(HttpError, TimeoutError):  # the Connectors page reports the error
         async with asyncio.timeout(_CONNECT_S):
-            found = (await all_connectors(request))[:_PARTIES_MAX]
+            connectors = (await all_connectors(request))[:_PARTIES_MAX]
             topics = await asyncio.gather(
-                *(fetch_topics(request.watcher.services.connect, connector.name) for connector in found)
+                *(fetch_topics(request.watcher.services.connect, connector.name) for connector in connectors)
             )
         return [
             ClientNode(
@@ -128,17 +132,18 @@ async def _connectors(request: ConsoleRequest) -> list[ClientNode]:
                 writes=() if connector.type == "sink" else used,
                 is_running=connector.overall_state == "RUNNING",
             )
-            for connector, used in zip(found, topics, strict=True)
+            for connector, used in zip(connectors, topics, strict=True)
         ]
     return []
 
 
-def _with_own_writers(
+def _merge_own_writers(
     parties: Iterable[ClientNode], writers: list[Writer]
 ) -> tuple[list[ClientNode], list[Writer]]:
-    """Merge the producer `billing` or `billing-1` into the group `billing`.
+    """Merge producers into the group that they are named after.
 
-    Also return the producers that match no group.
+    For example, `billing` and `billing-1` both belong to the group `billing`. Returns the merged nodes, and
+    the producers that didn't match any group.
     """
     merged = []
     for party in parties:
@@ -153,7 +158,7 @@ def _with_own_writers(
 
 
 def _producers(writers: Iterable[Writer], unexplained: set[str]) -> list[ClientNode]:
-    """Return the producers. Those without a name share a box if they write the same topics."""
+    """Return the producer nodes. Unnamed producers share a box if they write to the same topics."""
     parties = []
     unnamed = dict[frozenset[str], list[int]]()
     for writer in writers:
@@ -165,6 +170,7 @@ def _producers(writers: Iterable[Writer], unexplained: set[str]) -> list[ClientN
                     Box("producer", writer.transactional_id, Text("transactional")), writes=writer.topics
                 )
             )
+
     for topics, ids in unnamed.items():
         label = Text("{n} producer|{n} producers", n=len(ids))
         parties.append(

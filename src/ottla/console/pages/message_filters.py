@@ -1,4 +1,4 @@
-"""The filters and the results that a topic's Messages tab shares with the Search page."""
+"""The filters and result rendering shared by a topic's Messages tab and the Search page."""
 
 from collections.abc import Callable, Iterable
 from datetime import UTC
@@ -24,28 +24,28 @@ START: Final = "start"
 SEARCHES: Final = ("word", "q", "key", "where", "value", "header")
 _FILTERS: Final = (*SEARCHES, "fields", "since", "until", "partition", "offset", "uncommitted", "exclude")
 _LIST_MAX: Final = 20
-"""The maximum number of columns, conditions and wildcards. Each one adds work for every record or topic."""
+"""The maximum number of columns, conditions or wildcards, since each one adds work per record or topic."""
 _TOPIC_NAMES_MAX: Final = 500
 Parsed = TypeVar("Parsed")
 
 
 class Filters(NamedTuple):
-    """The query parameters of a search."""
+    """A search's parsed query parameters."""
 
     selection: Selection
     search: Search
     topics: list[str]
-    """Names and patterns. Only the Search page uses these and `exclusions`."""
+    """Topic names and patterns. Like `exclusions`, these are used only by the Search page."""
     exclusions: list[str]
 
 
 class Reading(NamedTuple):
-    """The result of one step, and the cursor for the next step."""
+    """The result of one read step, with the cursor for the next."""
 
     records: list[DisplayRecord]
     notices: list[Text]
     cursor: Cursor | TimelineCursor | None
-    """None if reading has not begun."""
+    """Where to resume, or None if reading hasn't started."""
     search: Search
 
     @property
@@ -67,12 +67,12 @@ class Reading(NamedTuple):
         return self.search.missing_path_hints(self.cursor.found_paths)
 
     def is_lasting(self, notice: Text) -> bool:
-        """Return whether a live view keeps showing a notice, because the missing records never appear."""
+        """Return whether a live view keeps this notice, because the skipped records never appear."""
         return notice is LEFT_OUT
 
 
 def used_filters(request: ConsoleRequest) -> list[str]:
-    """Return the names of the filters in use. Their values must stay out of the audit trail."""
+    """Return the names of the active filters. Their values must never appear in the audit trail."""
     return [name for name in _FILTERS if request.query_values(name)]
 
 
@@ -85,7 +85,7 @@ def row_limit(request: ConsoleRequest) -> int:
 
 
 def parse_filters(request: ConsoleRequest, now_ms: int, default_since_ms: int | None = None) -> Filters:
-    """Read the query parameters. Raises InvalidFields with an error for each invalid one."""
+    """Parse the query parameters. Raises InvalidFields, with an error for each invalid parameter."""
     query = {name: value.strip() for name, value in request.query.items()}
     errors: dict[str, str] = {}
 
@@ -108,7 +108,9 @@ def parse_filters(request: ConsoleRequest, now_ms: int, default_since_ms: int | 
     )
 
     texts = request.query_values("where")
-    conditions = [parsed(f"where-{at}", parse_condition, text) for at, text in enumerate(texts[:_LIST_MAX])]
+    conditions = [
+        parsed(f"where-{index}", parse_condition, text) for index, text in enumerate(texts[:_LIST_MAX])
+    ]
     if len(texts) > _LIST_MAX:
         errors["where-0"] = Text("Use at most {count} conditions.", count=_LIST_MAX)
 
@@ -165,7 +167,7 @@ async def render_reading(
     is_live: bool,
     **values: object,
 ) -> Response:
-    """Render the page with its first rows, or only further rows if its script asks."""
+    """Render the full page with its first rows, or just the next rows if the page's script is asking."""
 
     def render_rows() -> str:
         return request.templates.render_part(
@@ -183,7 +185,7 @@ async def render_reading(
     return request.render(
         "message_rows.html" if request.http.method == "POST" else page,
         reading=reading,
-        rows=await in_thread(render_rows),  # large values would block every other user
+        rows=await in_thread(render_rows),  # rendering large values would block other users
         filters=used_filters(request),
         errors={},
         conditions_max=_LIST_MAX,
@@ -195,7 +197,7 @@ async def render_reading(
 
 
 def render_errors(request: ConsoleRequest, page: str, error: InvalidFields, **values: object) -> Response:
-    """Render the page without results, and with each error next to its filter. For a script, raise it."""
+    """Render the page with each error next to its filter, or re-raise the error for script requests."""
     if request.http.method == "POST":
         raise error
 
@@ -210,9 +212,9 @@ def render_errors(request: ConsoleRequest, page: str, error: InvalidFields, **va
 
 
 def offset_ranges(records: Iterable[DisplayRecord]) -> dict[int, list[int]]:
-    """Return the lowest and the highest offset of each partition, for the audit trail."""
-    found: dict[int, list[int]] = {}
+    """Return the lowest and highest offset in each partition, for the audit trail."""
+    ranges: dict[int, list[int]] = {}
     for record in records:
-        low, high = found.get(record.partition, (record.offset, record.offset))
-        found[record.partition] = [min(low, record.offset), max(high, record.offset)]
-    return found
+        low, high = ranges.get(record.partition, (record.offset, record.offset))
+        ranges[record.partition] = [min(low, record.offset), max(high, record.offset)]
+    return ranges

@@ -1,6 +1,6 @@
-"""The messages of a topic: the list with its search, the page of one message, and their export.
+"""Pages for listing, searching, viewing and exporting a topic's messages.
 
-Each request reads one step and returns a cursor. `messages.js` asks for the next step.
+Each request performs one read step and returns a cursor, which `messages.js` uses to request the next step.
 """
 
 from http import HTTPStatus
@@ -40,16 +40,17 @@ from ottla.web.messages import Response
 
 _EXPORTED_PER_STEP = 5_000
 _PARTITIONS_AT_ONCE: Final = 200
-"""With more partitions, the page loads without rows, and its script requests the first step."""
+"""If a topic has more partitions than this, the page loads empty and its script requests the first step."""
 _JSON_LINES: Final = "application/x-ndjson"
 
 
 async def list_messages(request: ConsoleRequest) -> Response:
-    """Return the page with the first rows, or further rows for the script."""
+    """Return the page with its first rows, or the next rows if the page's script is asking."""
     is_live = request.query.get("order") == "live"
     topic = request.parts["topic"]
     is_search = any(map(request.query_values, SEARCHES))
     action = "messages.search" if is_search else "messages.read"
+
     try:
         reading = await _read(request, action, row_limit(request), is_live=is_live)
     except InvalidFields as error:
@@ -67,9 +68,10 @@ async def list_messages(request: ConsoleRequest) -> Response:
 
 
 async def export_messages(request: ConsoleRequest) -> Response:
-    """Return the next part of an export: one status line, and one line for each record of this read step."""
+    """Return the next chunk of an export: a status line, followed by one line per record."""
     reading = await _read(request, "messages.export", _EXPORTED_PER_STEP, is_live=False)
     records = reading.records
+
     language = request.templates.language
     state = {
         "cursor": reading.cursor_text if reading.has_more else "",
@@ -98,11 +100,12 @@ async def show_message(request: ConsoleRequest) -> Response:
 
 
 async def download_message(request: ConsoleRequest) -> Response:
-    """Download one record as JSON. With the query parameter `bytes`, download the raw bytes of its value."""
+    """Download a record as JSON, or as its raw value if the `bytes` query parameter is present."""
     stored = (await audited_record(request, "messages.export")).record
     record = await shown(request, stored)
     name = f"{request.parts['topic']}-{record.partition}-{record.offset}"
     topic = request.parts["topic"]
+
     if "bytes" not in request.query:
         return _file(f"{name}.json", json_line(topic, record))
     check_not_masked(request, stored)
@@ -110,12 +113,13 @@ async def download_message(request: ConsoleRequest) -> Response:
 
 
 async def audited_record(request: ConsoleRequest, action: str, **details: object) -> Found:
-    """Read the record that the path names."""
+    """Audit the access, then read the record identified by the URL path."""
     topic = request.parts["topic"]
     numbers = [request.parts["partition"], request.parts["offset"]]
     if not all(number.isascii() and number.isdecimal() and len(number) < 19 for number in numbers):
         raise HttpError(HTTPStatus.NOT_FOUND)
     partition, offset = map(int, numbers)
+
     await request.audit(action, topic=topic, offsets={partition: [offset, offset]}, **details)
     async with request.watcher.readers:
         return await read_record(await Leaders.of(request.cluster, topic), partition, offset)
@@ -130,7 +134,7 @@ def mask_of(request: ConsoleRequest, record: RawRecord) -> DisplayMask | None:
 
 
 def check_not_masked(request: ConsoleRequest, record: RawRecord) -> None:
-    """Refuse access to the stored bytes of a masked record. Even a copy would reveal their size."""
+    """Deny access to a masked record's raw bytes. Even copying the record would reveal its size."""
     if mask_of(request, record):
         text = Text("This topic has masked fields, so its stored bytes can't be copied or downloaded.")
         raise HttpError(HTTPStatus.FORBIDDEN, text)
@@ -142,17 +146,23 @@ def _decoder(request: ConsoleRequest) -> Decoder:
 
 
 async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bool) -> Reading:
-    """Read the next records. An audit entry that lists their offsets is stored before they are sent."""
+    """Read the next records, and log their offsets in the audit trail before returning them."""
     topic = request.parts["topic"]
     selection, search, *_ = parse_filters(request, wall_ms())
     details = {"topic": topic, "filters": used_filters(request)}
-    request.audited = action, details  # a refusal gets an entry too
-    given = given_cursor(request)
+    request.audited = action, details  # so that a rejected request is audited too
+
+    cursor_text = given_cursor(request)
     leaders = await Leaders.of(request.cluster, topic)
-    if not given and len(leaders.topic.partitions) > _PARTITIONS_AT_ONCE and request.http.method == "GET":
+    if (
+        not cursor_text
+        and len(leaders.topic.partitions) > _PARTITIONS_AT_ONCE
+        and request.http.method == "GET"
+    ):
         return Reading([], [], None, search)
-    if given and given != START:
-        cursor = Cursor.from_text(given, len(leaders.topic.partitions))
+
+    if cursor_text and cursor_text != START:
+        cursor = Cursor.from_text(cursor_text, len(leaders.topic.partitions))
         backlog_max = None if search.has_filters else ROWS
         notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
         if not cursor.remaining:
@@ -160,6 +170,7 @@ async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bo
     else:
         cursor, notices = await open_cursor(leaders, selection)
         cursor = at_end(cursor) if is_live else cursor
+
     async with request.watcher.readers:
         step = await read_step(leaders, cursor, _decoder(request), search, limit=limit)
     await request.audit(action, **details, count=len(step.records), offsets=offset_ranges(step.records))

@@ -1,4 +1,4 @@
-"""Produces a new message, an edited one, or an exact copy."""
+"""Pages for producing a message, whether new, edited or an exact copy."""
 
 import asyncio
 from contextlib import suppress
@@ -40,6 +40,7 @@ async def edit_message(request: ConsoleRequest) -> Response:
     if mask_of(request, stored):
         text = Text("The form would lose this topic's hidden fields. Produce a new message instead.")
         raise HttpError(HTTPStatus.FORBIDDEN, text)
+
     record = await shown(request, stored)
     leaders = await Leaders.of(request.cluster, stored.topic)
     schemas = request.watcher.services.record_schemas
@@ -52,6 +53,7 @@ async def edit_message(request: ConsoleRequest) -> Response:
     value = await in_thread(
         lambda: faithful(draft_of(record.value), record.value, schemas, has_id_header=VALUE_HEADER in names)
     )
+
     partition = None if has_usual_partition(leaders, stored) else stored.partition
     return _form(request, key, value, header_lines(record), partition=partition)
 
@@ -64,6 +66,7 @@ async def produce(request: ConsoleRequest) -> Response:
     if request.config.masks and any(MASK in value for value in form.values()):
         text = Text("Replace each {mask}. Masked values are never copied.", mask=MASK)
         raise HttpError(HTTPStatus.BAD_REQUEST, text)
+
     drafts = [
         Draft(form[f"{part}_format"], form.get(part, ""), form.get(f"{part}_schema", ""))
         for part in ("key", "value")
@@ -72,20 +75,21 @@ async def produce(request: ConsoleRequest) -> Response:
     headers = parse_headers(form.get("headers", ""))
     number = request.whole_number("partition", -1)
     ids = zip((KEY_HEADER, VALUE_HEADER), drafts, strict=True)
-    outdated = [name for name, draft in ids if draft.format == "schema"]  # `encode` has written its own id
+    outdated = [name for name, draft in ids if draft.format == "schema"]  # `encode` embeds its own schema id
+
     await request.audit("messages.produce", topic=topic, tombstone=value is None)
-    place = await write_record(
+    position = await write_record(
         await Leaders.of(request.cluster, topic),
         key=key if key or drafts[0].format == "base64" else None,
         value=value,
         headers=[header for header in headers if header[0] not in outdated],
         partition=None if number < 0 else number,
     )
-    return await _written(request, topic, *place)
+    return await _written(request, topic, *position)
 
 
 async def copy_message(request: ConsoleRequest) -> Response:
-    """Write the same key, value and headers.
+    """Produce a copy of a message, with the same key, value and headers.
 
     A copy within the same topic goes to the original's partition.
     """
@@ -93,20 +97,22 @@ async def copy_message(request: ConsoleRequest) -> Response:
     record = (await audited_record(request, "messages.copy", to=target)).record
     check_not_masked(request, record)
     _check_target(request, target)
-    place = await write_record(
+
+    position = await write_record(
         await Leaders.of(request.cluster, target),
         key=record.key,
         value=record.value,
         headers=record.headers,
         partition=record.partition if target == record.topic else None,
     )
-    return await _written(request, target, *place)
+    return await _written(request, target, *position)
 
 
 def _check_target(request: ConsoleRequest, topic: str) -> None:
-    """Refuse topics through which a user could bypass the console's protections.
+    """Reject topics that would let a user bypass the console's protections.
 
-    A record in `connect-configs` creates a connector, and a record in `_schemas` can rename a masked field.
+    For example, a record in `connect-configs` creates a connector, and a record in `_schemas` can rename a
+    masked field.
     """
     request.check_not_audit_topic(topic)
     if request.config.masks and (topic.startswith("_") or "configs" in topic.lower()):
@@ -117,7 +123,7 @@ def _check_target(request: ConsoleRequest, topic: str) -> None:
 
 
 async def _written(request: ConsoleRequest, topic: str, partition: int, offset: int) -> Response:
-    with suppress(HttpError):  # it is logged, and the user must learn that the message is written
+    with suppress(HttpError):  # already logged, and the user must still be told that the write succeeded
         await request.audit("messages.written", topic=topic, offsets={partition: [offset, offset]})
     text = Text(
         "The message was written to partition {partition} at offset {offset}.",

@@ -1,4 +1,7 @@
-"""Metrics for Prometheus: dead letters, waits, and lags named as in kafka_exporter and kafka-lag-exporter."""
+"""Prometheus metrics for dead letters, blocked readers and consumer lag.
+
+The lag metrics use the same names as kafka_exporter and kafka-lag-exporter.
+"""
 
 from collections.abc import Callable, Iterator
 from http import HTTPStatus
@@ -18,7 +21,7 @@ from ottla.overview.topics import PartitionState
 from ottla.web.errors import unavailable
 from ottla.web.messages import Response
 
-_OF_A_PARTITION: Final[dict[str, tuple[str, Callable[[PartitionState], int | None]]]] = {
+_PARTITION_GAUGES: Final[dict[str, tuple[str, Callable[[PartitionState], int | None]]]] = {
     "leader": ("The broker that leads.", lambda state: state.described.leader),
     "replicas": ("Replicas.", lambda state: len(state.described.replicas)),
     "in_sync_replica": ("Replicas in sync.", lambda state: len(state.described.isr)),
@@ -34,7 +37,7 @@ _OF_A_PARTITION: Final[dict[str, tuple[str, Callable[[PartitionState], int | Non
 
 
 async def show_metrics(request: ConsoleRequest) -> Response:
-    """Return the metrics. Fails while the cluster is unavailable: stale values would hide a growing lag."""
+    """Return the metrics, or fail if the cluster is down, since stale values would hide a growing lag."""
     snapshot = await request.watcher.snapshot()
     if error := request.watcher.error:
         raise unavailable(
@@ -42,6 +45,7 @@ async def show_metrics(request: ConsoleRequest) -> Response:
                 "No broker at {address} is responding. {error}", address=request.cluster.address, error=error
             )
         )
+
     families = [
         *_families(snapshot),
         *_replicas(snapshot),
@@ -57,6 +61,7 @@ def _backup(cluster: ClusterState) -> Iterator[Family]:
         yield gauge("ottla_backup_status_unreadable", "1 while the age of the backup can't be read.", 1)
     if not (status := cluster.backup):
         return
+
     yield gauge("ottla_backup_age_seconds", "The age of the latest restore point.", status.age_ms / 1000)
     yield gauge("ottla_backup_age_max_seconds", "The age at which it is overdue.", status.age_max_ms / 1000)
     yield gauge("ottla_backup_omissions", "What the restore point may lack.", status.omissions)
@@ -112,17 +117,23 @@ def _families(snapshot: Snapshot) -> Iterator[Family]:
     yield gauge(
         "kafka_consumergroup_lag",
         "Records that the group has not processed.",
-        _of_groups(snapshot, "consumergroup", lambda at: None if at.may_be_marker else at.lag),
+        _group_samples(
+            snapshot, "consumergroup", lambda progress: None if progress.may_be_marker else progress.lag
+        ),
     )
     yield gauge(
         "kafka_consumergroup_current_offset",
         "The committed offset of the group.",
-        _of_groups(snapshot, "consumergroup", lambda at: at.committed),
+        _group_samples(snapshot, "consumergroup", lambda progress: progress.committed),
     )
     yield gauge(
         "kafka_consumergroup_group_lag_seconds",
         "The age of the first record that the group has not processed.",
-        _of_groups(snapshot, "group", lambda at: None if at.behind_ms is None else at.behind_ms / 1000),
+        _group_samples(
+            snapshot,
+            "group",
+            lambda progress: None if progress.behind_ms is None else progress.behind_ms / 1000,
+        ),
     )
     yield gauge(
         "kafka_consumergroup_members",
@@ -136,12 +147,12 @@ def _families(snapshot: Snapshot) -> Iterator[Family]:
     yield gauge(
         "kafka_topic_partition_current_offset",
         "The offset of the next record.",
-        _of_partitions(snapshot, lambda partition: partition.end),
+        _partition_samples(snapshot, lambda partition: partition.end),
     )
     yield gauge(
         "kafka_topic_partition_oldest_offset",
         "The offset of the oldest record.",
-        _of_partitions(snapshot, lambda partition: partition.start),
+        _partition_samples(snapshot, lambda partition: partition.start),
     )
     yield gauge(
         "ottla_console_groups_complete",
@@ -161,18 +172,20 @@ def _replicas(snapshot: Snapshot) -> Iterator[Family]:
         "Partitions of the topic.",
         (({"topic": topic}, len(partitions)) for topic, partitions in snapshot.topics.items()),
     )
-    for name, (text, read) in _OF_A_PARTITION.items():
-        yield gauge(f"kafka_topic_partition_{name}", text, _of_partitions(snapshot, read))
+    for name, (text, read) in _PARTITION_GAUGES.items():
+        yield gauge(f"kafka_topic_partition_{name}", text, _partition_samples(snapshot, read))
 
 
-def _of_groups(snapshot: Snapshot, label: str, read: Callable[[PartitionProgress], float | None]) -> Samples:
+def _group_samples(
+    snapshot: Snapshot, label: str, read: Callable[[PartitionProgress], float | None]
+) -> Samples:
     for name, group in snapshot.groups.items():
         for (topic, partition), progress in group.partitions.items():
             if (value := read(progress)) is not None:
                 yield {label: name, "topic": topic, "partition": partition}, value
 
 
-def _of_partitions(snapshot: Snapshot, read: Callable[[PartitionState], int | None]) -> Samples:
+def _partition_samples(snapshot: Snapshot, read: Callable[[PartitionState], int | None]) -> Samples:
     for topic, partitions in snapshot.topics.items():
         for partition in partitions:
             if (value := read(partition)) is not None:

@@ -1,4 +1,4 @@
-"""The first page: problems, charts, nodes and disks."""
+"""The home page, which shows problems, charts, nodes and disks."""
 
 from heapq import nlargest
 from typing import Final
@@ -21,8 +21,9 @@ async def show_overview(request: ConsoleRequest) -> Response:
     findings = list(snapshot.findings)
     if not request.watcher.error:
         findings += await request.watcher.dead_letters.findings(_COUNTING_S)
-    waits = [wait_finding(report, bootstrap) for report in snapshot.waits]  # they have their own table
+    waits = [wait_finding(report, bootstrap) for report in snapshot.waits]  # shown in a separate table
     severities = [finding.severity for finding in (*findings, *waits)]
+
     return request.render(
         "overview.html",
         snapshot=snapshot,

@@ -1,4 +1,4 @@
-"""One reader: where it waits, and the requests to skip a message or to send messages again."""
+"""The reader page, which shows where a reader is blocked and lets users skip or reprocess messages."""
 
 from collections.abc import Sequence
 from datetime import UTC
@@ -22,7 +22,7 @@ from ottla.web.messages import Response
 
 _SKIP_S: Final = 10
 _RESEND_S: Final = 3
-"""How long a request waits for the reader. Afterwards, the page shows the progress."""
+"""How long a request waits for the reader before redirecting to a page that shows the progress."""
 
 
 async def show_reader(request: ConsoleRequest) -> Response:
@@ -31,6 +31,7 @@ async def show_reader(request: ConsoleRequest) -> Response:
     readers = request.watcher.groups.readers
     await readers.refresh(READING_S)
     dead_letter_topic = readers.states_of(name).dead_letter_topic
+
     plan: ResendPlan | None = None
     refusal = None
     if topic := request.query.get("topic"):
@@ -38,6 +39,7 @@ async def show_reader(request: ConsoleRequest) -> Response:
             plan = await reader_requests.plan_resend(readers, name, topic, _selection(request))
         except (HttpError, NotFound, ReadRefused) as error:
             refusal = error.args[0]
+
     requests = plan.requests if plan else []
     return request.render(
         "reader.html",
@@ -58,6 +60,7 @@ async def skip(request: ConsoleRequest) -> Response:
     partition = TopicPartition(request.form["topic"], request.whole_number("partition"))
     offset = -1 if request.form.get("offset") == "-1" else request.whole_number("offset")  # see `Failure`
     await request.audit("consumer.skip", consumer=name, origin=f"{partition}@{offset}")
+
     readers = request.watcher.groups.readers
     planned = await reader_requests.plan_skip(readers, name, partition, offset)
     topic, letter, text = await reader_requests.skip(readers, planned, _SKIP_S)
@@ -67,17 +70,19 @@ async def skip(request: ConsoleRequest) -> Response:
 
 
 async def send_again(request: ConsoleRequest) -> Response:
-    """Send the offsets of the preview, so that a range by time does not grow after the user has seen it."""
+    """Reprocess exactly the previewed offsets, so that a time range can't grow after the user has seen it."""
     name = request.parts["consumer"]
     topic = request.form["topic"]
     selection = _decode(request.form["ranges"])
     await request.audit(
         "consumer.reprocess", consumer=name, topic=topic, ranges=request.form["ranges"].split()
     )
+
     await check_identity(request, {topic})
     readers = request.watcher.groups.readers
     plan = await reader_requests.plan_resend(readers, name, topic, selection)
     statuses = await reader_requests.send_again(readers, plan, _RESEND_S)
+
     outcome = reader_requests.resend_outcome(statuses)
     if any(status.obstacle for status in statuses):
         raise HttpError(HTTPStatus.CONFLICT, outcome)

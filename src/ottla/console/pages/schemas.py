@@ -1,4 +1,4 @@
-"""The subjects of the schema registry, their versions, and the differences between these."""
+"""Pages that show schema registry subjects, their versions, and the differences between versions."""
 
 import asyncio
 import json
@@ -22,7 +22,7 @@ _COMPARED_LINES_MAX: Final = 5_000
 
 
 class Reference(Struct):
-    """A schema that another one imports."""
+    """A reference to an imported schema."""
 
     name: str
     subject: str
@@ -40,7 +40,7 @@ class Version(Struct, rename={"kind": "schemaType"}):
 
     @property
     def lines(self) -> list[str]:
-        with suppress(ValueError, RecursionError):  # Protobuf is text already
+        with suppress(ValueError, RecursionError):  # Protobuf schemas aren't JSON, and are shown as they are
             return json.dumps(json.loads(self.schema), indent=2, ensure_ascii=False).splitlines()
         return self.schema.splitlines()
 
@@ -52,6 +52,7 @@ async def list_subjects(request: ConsoleRequest) -> Response:
     except HttpError as refusal:
         subjects = []
         error = refusal
+
     rows = listing(request.query, sorted(subjects), str)
     latest = await asyncio.gather(*(_latest(_registry(request), subject) for subject in rows.rows))
     topics = request.watcher.latest.topics if request.watcher.latest else {}
@@ -65,22 +66,25 @@ async def list_subjects(request: ConsoleRequest) -> Response:
 
 
 async def show_subject(request: ConsoleRequest) -> Response:
-    """Show a version with its differences to `against`, which is the previous version by default."""
+    """Show a schema version, compared with the `against` version (by default, the previous one)."""
     subject = request.parts["subject"]
     registry = _registry(request)
     path = ("subjects", subject, "versions")
     numbers = await registry.get(list[int], *path)
+
     number = request.whole_number("version", max(numbers, default=1))
     against = request.whole_number(
         "against", max((version for version in numbers if version < number), default=0)
     )
     new = await registry.get(Version, *path, number)
     old = await registry.get(Version, *path, against) if against else new
+
     level = None
     with suppress(HttpError):
         level = (await registry.get(dict[str, object], "config", subject, query="defaultToGlobal=true")).get(
             "compatibilityLevel"
         )
+
     lines = list(differences(old.lines, new.lines))
     return request.render(
         "schema.html", subject=subject, numbers=numbers, shown=new, against=against, lines=lines, level=level
@@ -88,12 +92,13 @@ async def show_subject(request: ConsoleRequest) -> Response:
 
 
 def differences(old: list[str], new: list[str]) -> Iterator[tuple[str, str]]:
-    """Yield the lines of both texts, each with its HTML element: `del`, `ins`, or `span` if both have it."""
+    """Yield a diff as (HTML tag, line) pairs. The tag is `del`, `ins`, or `span` for unchanged lines."""
     if old == new or max(len(old), len(new)) > _COMPARED_LINES_MAX:
         steps = [("equal" if old == new else "replace", 0, len(old), 0, len(new))]
     else:
         before, after = ([line.removesuffix(",") for line in lines] for lines in (old, new))
         steps = list(SequenceMatcher(None, before, after).get_opcodes())
+
     for step, old_start, old_end, new_start, new_end in steps:
         if step != "equal":
             yield from (("del", line) for line in old[old_start:old_end])
@@ -101,7 +106,7 @@ def differences(old: list[str], new: list[str]) -> Iterator[tuple[str, str]]:
 
 
 async def _latest(registry: RestService, subject: str) -> Version | None:
-    with suppress(HttpError):  # it may have been deleted meanwhile
+    with suppress(HttpError):  # the subject may have just been deleted
         return await registry.get(Version, "subjects", subject, "versions", "latest")
     return None
 

@@ -31,9 +31,10 @@ from ottla.web.messages import Response
 
 _DEFAULTS: Final = {"topics": "*", "period": "1h", "order": "oldest"}
 _TOPICS_AT_ONCE: Final = 50
-"""With more topics, the page loads without rows, and its script requests the first step."""
+"""If there are more topics than this, the page loads empty and its script requests the first step."""
 _AUDITED_DENIALS_MAX: Final = 50
-"""How many denied topics an audit entry names. A forged cursor can contain thousands."""
+"""The maximum number of denied topics to list in an audit entry, since a forged cursor could contain
+thousands."""
 
 
 async def search_messages(request: ConsoleRequest) -> Response:
@@ -47,7 +48,7 @@ async def search_messages(request: ConsoleRequest) -> Response:
 
 
 async def _start(request: ConsoleRequest) -> Response:
-    """List the topics with their record counts, and read the first step."""
+    """Start a search by estimating each topic's record count and reading the first step."""
     cursor = TimelineCursor(opened_ms=wall_ms())
     filters = _parse_filters(request, cursor)
     search = filters.search
@@ -78,7 +79,7 @@ async def _render(request: ConsoleRequest, reading: Reading, **values: object) -
 
 
 def _parse_filters(request: ConsoleRequest, cursor: TimelineCursor) -> Filters:
-    """Read the filters. Durations count back from the first step, so all steps search the same period."""
+    """Parse the filters. Durations are relative to the first step, so every step covers the same period."""
     if (period_ms := parse_duration(request.query["period"])) is None:
         raise _invalid("period", Text("Choose a period."))
     return parse_filters(request, cursor.opened_ms, default_since_ms=max(0, cursor.opened_ms - period_ms))
@@ -104,6 +105,7 @@ async def _read(
         request.cluster, filters.search, request.watcher.services.record_schemas, request.config.masks
     )
     timeline.seek(cursor.topics)
+
     async with request.watcher.readers:
         await timeline.open(new_topics, filters.selection)
         records = await timeline.step(row_limit(request))
@@ -114,9 +116,9 @@ async def _read(
 
 
 async def _audit(request: ConsoleRequest, timeline: Timeline, records: list[DisplayRecord]) -> None:
-    """Record each scanned topic, even one without a match: finding nothing is information too."""
+    """Audit every scanned topic, even those without a match, since an empty result also reveals something."""
     filters = used_filters(request)
-    shown_topics = {record.topic for record in records}  # a topic can be denied after it has returned records
+    shown_topics = {record.topic for record in records}  # access may be revoked partway through a step
     for topic in sorted((timeline.fetched_topics - timeline.denied_topics) | shown_topics):
         shown = [record for record in records if record.topic == topic]
         await request.audit(

@@ -1,4 +1,4 @@
-"""The previews of the changes of a topic, and the changes of its settings and its start offsets."""
+"""Previews of topic changes, and the handlers that change a topic's settings or empty it."""
 
 import re
 from collections.abc import Awaitable
@@ -17,7 +17,7 @@ from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 _ENDS: Final = re.compile(r"\d{1,18}( \d{1,18})*", re.ASCII)
-"""The end offset of each partition at the time of the preview."""
+"""Matches the list of partition end offsets that the preview recorded."""
 
 
 async def preview_setting(request: ConsoleRequest) -> Response:
@@ -29,11 +29,12 @@ async def preview_setting(request: ConsoleRequest) -> Response:
 
 
 async def change_setting(request: ConsoleRequest) -> Response:
-    """Change a setting of a topic. Without a value, reset the setting to its default."""
+    """Change a topic setting, or reset it to its default if the form has no value."""
     name = request.parts["topic"]
     key = request.form["key"].strip()
     value = request.form.get("value")
     await request.audit("topic.configure", topic=name, setting=key, value=value)
+
     await check_identity(request, [name])
     added = {} if value is None else {key: without_unit(key, value)}
     await alter_configs(request.cluster, name, added, deleted=[] if added else [key])
@@ -50,14 +51,16 @@ async def preview_emptying(request: ConsoleRequest) -> Response:
 
 
 async def empty_topic(request: ConsoleRequest) -> Response:
-    """Delete the records that the preview has counted."""
+    """Delete only the records that the preview counted."""
     name = request.parts["topic"]
     if request.form["name"] != name:
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("To confirm, type {name}.", name=name))
     if not _ENDS.fullmatch(request.form["ends"]):
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("The plan is invalid. Preview the change again."))
+
     ends = list(map(int, request.form["ends"].split()))
     await request.audit("topic.empty", topic=name, ends=ends)
+
     partitions = (await snapshot_with_topic(request)).topics[name]
     await check_identity(request, [name])
     previewed = [partition._replace(end=end) for partition, end in zip(partitions, ends, strict=False)]

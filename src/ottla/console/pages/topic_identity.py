@@ -1,4 +1,4 @@
-"""Keeps a form from changing a topic that was deleted and created again after the form was shown."""
+"""Prevents a form from changing a topic that was deleted and recreated after the form was shown."""
 
 from collections.abc import Collection
 from hashlib import sha256
@@ -10,12 +10,12 @@ from ottla.web.errors import HttpError
 
 
 def identity(request: ConsoleRequest, topics: Collection[str]) -> str:
-    """Return a digest of the known ids of topics, for the hidden field `identity`."""
+    """Return a digest of the topics' cached ids, for the form's hidden `identity` field."""
     return sha256(b"".join(map(request.cluster.view.topic_id, sorted(topics)))).hexdigest()
 
 
 async def check_identity(request: ConsoleRequest, topics: Collection[str]) -> None:
-    """Raise HttpError if a topic id has changed. Without the field `identity`, nothing is checked."""
+    """Raise HttpError if any topic id has changed. Forms without an `identity` field aren't checked."""
     if shown := request.form.get("identity"):
         await request.cluster.refresh(topics)
         if shown != identity(request, topics):

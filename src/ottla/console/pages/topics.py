@@ -1,4 +1,4 @@
-"""The list of topics, their partitions and configurations, and their changes."""
+"""Pages for listing, inspecting, creating, expanding and deleting topics."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -24,7 +24,7 @@ _ATTEMPTS: Final = 10
 
 
 class TopicRow(NamedTuple):
-    """The sums over the partitions of a topic. Numbers are None if unknown."""
+    """A row in the topic list, totalled over the topic's partitions. Unknown numbers are None."""
 
     name: str
     partitions: int
@@ -78,6 +78,7 @@ async def show_topic(request: ConsoleRequest) -> Response:
         size=lambda partition: partition.size,
         state=lambda partition: partition.problem,
     )
+
     row = _row(request, snapshot, name)
     history = request.watcher.history
     return request.render(
@@ -89,12 +90,14 @@ async def show_settings(request: ConsoleRequest) -> Response:
     snapshot = await snapshot_with_topic(request)
     name = request.parts["topic"]
     resource = ConfigResource(ConfigResourceType.TOPIC, name)
+
     try:
         entries = (await configs.describe_configs(request.cluster, [name]))[name]
         descriptions = await request.cluster.call(describe_documentation(resource))
     except AuthorizationFailed:
         entries = []
         descriptions = {}
+
     entries.sort(key=lambda setting: (setting.source, setting.name))
     rows = listing(request.query, entries, lambda setting: setting.name)
     count = len(snapshot.topics[name])
@@ -112,9 +115,12 @@ async def create_topic(request: ConsoleRequest) -> Response:
     name = request.form["name"].strip()
     partitions = count_field(request, "partitions", 2**31)
     replicas = count_field(request, "replicas", 2**15)
-    given = _configs(request.form.get("configs", ""))
-    await request.audit("topic.create", topic=name, partitions=partitions, replicas=replicas, configs=given)
-    await topics.create_topic(request.cluster, name, partitions, replicas, configs=given)
+    overrides = _parse_configs(request.form.get("configs", ""))
+
+    await request.audit(
+        "topic.create", topic=name, partitions=partitions, replicas=replicas, configs=overrides
+    )
+    await topics.create_topic(request.cluster, name, partitions, replicas, configs=overrides)
     await _wait_until(request, lambda snapshot: name in snapshot.topics)
     return request.redirect(request.url("topics", name), Text("The topic {name} was created.", name=name))
 
@@ -133,6 +139,7 @@ async def delete_topic(request: ConsoleRequest) -> Response:
     name = request.parts["topic"]
     if request.form["name"] != name:
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("To confirm, type {name}.", name=name))
+
     await request.audit("topic.delete", topic=name)
     await check_identity(request, [name])
     await topics.delete_topics(request.cluster, [name])
@@ -141,12 +148,13 @@ async def delete_topic(request: ConsoleRequest) -> Response:
 
 
 async def snapshot_with_topic(request: ConsoleRequest) -> Snapshot:
-    """Return a snapshot that has the topic that the URL names. Raises HttpError."""
+    """Return a snapshot that includes the topic named in the URL. Raises HttpError."""
     snapshot = await request.watcher.snapshot()
     name = request.parts["topic"]
     if name not in snapshot.topics and not request.watcher.error:
         await request.watcher.refresh()
         snapshot = request.watcher.latest or snapshot
+
     if name not in snapshot.topics:
         raise HttpError(
             HTTPStatus.NOT_FOUND,
@@ -177,24 +185,27 @@ def _row(request: ConsoleRequest, snapshot: Snapshot, name: str) -> TopicRow:
 
 
 def count_field(request: ConsoleRequest, field: str, limit: int) -> int:
-    """Return a number below `limit`, or CLUSTER_DEFAULT for an empty field. Raises ApiError, HttpError."""
+    """Parse a field as a number below `limit`, or return CLUSTER_DEFAULT if the field is empty.
+
+    Raises ApiError if the number is too large, and HttpError if it isn't a whole number.
+    """
     if (count := request.whole_number(field, CLUSTER_DEFAULT)) >= limit:
         raise ApiError(ErrorCode.INVALID_REQUEST, Text("{name} is too large.", name=field))
     return count
 
 
-def _configs(text: str) -> dict[str, str]:
+def _parse_configs(text: str) -> dict[str, str]:
     pairs = [line.partition("=") for line in text.splitlines() if line.strip()]
     if not all(equals for _, equals, _ in pairs):
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("Write each setting on its own line, as KEY=VALUE."))
     return {key.strip(): without_unit(key.strip(), value.strip()) for key, _, value in pairs}
 
 
-async def _wait_until(request: ConsoleRequest, holds: Callable[[Snapshot], bool]) -> None:
-    """Wait until a change is visible. Brokers apply it shortly after the controller has confirmed it."""
+async def _wait_until(request: ConsoleRequest, is_visible: Callable[[Snapshot], bool]) -> None:
+    """Wait for a change to be visible. Brokers apply it shortly after the controller confirms it."""
     for _ in range(_ATTEMPTS):
         await request.watcher.refresh()
-        if request.watcher.error or request.watcher.latest is None or holds(request.watcher.latest):
+        if request.watcher.error or request.watcher.latest is None or is_visible(request.watcher.latest):
             return
         await asyncio.sleep(0.05)
 

@@ -1,4 +1,4 @@
-"""Open transactions, and the partitions that they block."""
+"""The page that lists open transactions and the partitions that they are blocking."""
 
 from http import HTTPStatus
 from typing import Final
@@ -21,14 +21,16 @@ async def list_transactions(request: ConsoleRequest) -> Response:
 
 
 async def abort_transaction(request: ConsoleRequest) -> Response:
-    """Abort only the transaction that the user saw, which is identified by its start time."""
+    """Abort a transaction, using its start time to make sure that it is the one the user saw."""
     name = request.form["id"]
     started_at_ms = request.whole_number("started")
     await request.audit("transaction.abort", transactional_id=name)
-    now = await request.cluster.call(describe_transaction(name))
-    if (now.state, now.started_at_ms) != ("Ongoing", started_at_ms):
+
+    current = await request.cluster.call(describe_transaction(name))
+    if (current.state, current.started_at_ms) != ("Ongoing", started_at_ms):
         text = Text("That transaction has ended or is ending. Nothing was changed.")
         raise HttpError(HTTPStatus.CONFLICT, text)
+
     await request.cluster.call(fence_producer(name))
     return request.redirect(
         request.url("transactions"), Text("Aborted the transaction for {name}.", name=name)

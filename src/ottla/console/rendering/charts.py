@@ -1,4 +1,4 @@
-"""The geometry of a chart of one value over time. The macro `chart` draws it."""
+"""Computes the geometry of a time-series chart, for the `chart` macro to draw."""
 
 from collections.abc import Sequence
 from math import floor, log10
@@ -10,16 +10,16 @@ _SPANS_MS: Final = (60_000, 120_000, 300_000, 900_000)
 
 
 class Plot(NamedTuple):
-    """A line in a box of `WIDTH` and `HEIGHT`, whose bottom is 0 and whose right edge is the newest point."""
+    """A line scaled to `WIDTH` by `HEIGHT`, with zero at the bottom and the newest point on the right."""
 
     points: list[tuple[float, float, float]]
-    """x, y, and the value."""
+    """The x coordinate, y coordinate and value of each point."""
     top: float
     span_ms: int
 
 
 def plot(points: Sequence[tuple[int, float]]) -> Plot:
-    """Lay out one or more pairs of time in ms and value, given oldest first."""
+    """Lay out a non-empty series of (time in ms, value) pairs, ordered oldest first."""
     end_ms = points[-1][0]
     span_ms = next((span for span in _SPANS_MS if span >= end_ms - points[0][0]), _SPANS_MS[-1])
     top = _round_up(max(value for _, value in points))

@@ -1,10 +1,10 @@
-"""Finds the page of the console that shows the same as a suggested command."""
+"""Maps a suggested command to the console page that shows the same information."""
 
 from collections.abc import Sequence
 
 
 def page_of(command: Sequence[str], bootstrap: str) -> tuple[str, ...] | None:
-    """Return the parts of the page's path, or None if the command needs a terminal."""
+    """Return the page's path segments, or None if the command has no equivalent page."""
     match [word for word in command if word not in ("--bootstrap-server", bootstrap, "--")]:
         case ["status"] | ["status", "--watch"]:
             return ()

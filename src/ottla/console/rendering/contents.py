@@ -1,4 +1,4 @@
-"""Lays out keys and values for templates."""
+"""Formats record keys and values for display in templates."""
 
 import re
 from typing import Final
@@ -11,12 +11,12 @@ _LINE_MAX = 240
 _FULL_MAX = 200_000
 _COLOURED_MAX = 50_000
 _SEARCHED_MAX: Final = 20_000
-"""How many characters of a value are searched for the match that a row shows."""
+"""How many characters of a value to search when looking for a match to highlight."""
 _BEFORE_MATCH: Final = 22
 _HEADERS_MAX: Final = 200
 
 Pieces = list[tuple[str, str]]
-"""Strings with their CSS classes. The class `match` stands for a `<mark>`."""
+"""A list of (CSS class, text) pairs. The `match` class is rendered as a `<mark>` element."""
 
 
 def line(content: Content, *needles: str | None, word: Word | None = None) -> Pieces:
@@ -26,26 +26,26 @@ def line(content: Content, *needles: str | None, word: Word | None = None) -> Pi
 
     pattern = "|".join(re.escape(needle) for needle in needles if needle)
     text = one_line(content, _SEARCHED_MAX if pattern else _LINE_MAX)
-    if not pattern or (found := re.search(pattern, text, re.IGNORECASE)) is None:
-        return _coloured(content, text[: _LINE_MAX + 1])
-    return _around(content, found)
+    if not pattern or (match := re.search(pattern, text, re.IGNORECASE)) is None:
+        return _highlight(content, text[: _LINE_MAX + 1])
+    return _excerpt_around(content, match)
 
 
 def word_line(content: Content | None, word: Word | None) -> Pieces:
-    """Return a one-line excerpt around a word, or nothing if the content doesn't contain it."""
+    """Return a one-line excerpt around a word, or an empty list if the content doesn't contain the word."""
     if not (content and word and word.is_in(content)):
         return []
 
     excerpt = word.excerpt(content, _BEFORE_MATCH, _LINE_MAX)
-    if excerpt is None:  # an integer
+    if excerpt is None:  # the content is an integer
         return [("match", one_line(content, _LINE_MAX))]
-    if content.format != "binary" and (found := word.pattern.search(one_line(content, _SEARCHED_MAX))):
-        return _around(content, found)
+    if content.format != "binary" and (match := word.pattern.search(one_line(content, _SEARCHED_MAX))):
+        return _excerpt_around(content, match)
     return [("", excerpt.before), ("match", excerpt.match), ("", excerpt.after)]
 
 
 def header_line(record: DisplayRecord, word: Word | None) -> Pieces:
-    """Return the header that contains a word, if neither the key nor the value does."""
+    """Return an excerpt of the header that contains a word, unless the key or value contains it too."""
     if word is None or word.is_in(record.key) or word.is_in(record.value):
         return []
     for name, value in record.headers:
@@ -54,45 +54,45 @@ def header_line(record: DisplayRecord, word: Word | None) -> Pieces:
     return []
 
 
-def _around(content: Content, found: re.Match[str]) -> Pieces:
-    text = found.string
-    start = max(0, found.start() - _BEFORE_MATCH)
-    end = found.end() + _LINE_MAX
-    coloured = _coloured(content, text[:end])
-    before = _between(coloured, start, found.start())
-    after = _between(coloured, found.end(), end)
-    return [("", "…" * (start > 0)), *before, ("match", found[0]), *after]
+def _excerpt_around(content: Content, match: re.Match[str]) -> Pieces:
+    text = match.string
+    start = max(0, match.start() - _BEFORE_MATCH)
+    end = match.end() + _LINE_MAX
+    coloured = _highlight(content, text[:end])
+    before = _slice_pieces(coloured, start, match.start())
+    after = _slice_pieces(coloured, match.end(), end)
+    return [("", "…" * (start > 0)), *before, ("match", match[0]), *after]
 
 
-def _between(pieces: Pieces, start: int, end: int) -> Pieces:
-    """Slice the text of the pieces."""
+def _slice_pieces(pieces: Pieces, start: int, end: int) -> Pieces:
+    """Slice the pieces as if they were a single string, keeping their CSS classes."""
     kept = []
-    at = 0
+    position = 0
     for kind, text in pieces:
-        if part := text[max(0, start - at) : max(0, end - at)]:
+        if part := text[max(0, start - position) : max(0, end - position)]:
             kept.append((kind, part))
-        at += len(text)
+        position += len(text)
     return kept
 
 
 def headers(record: DisplayRecord) -> list[tuple[str, str | None]]:
-    """Return the names and values of the first headers."""
+    """Return the names and values of a record's headers, up to the display limit."""
     first = record.headers[:_HEADERS_MAX]
     return [(visible(name[:_LINE_MAX]), value and one_line(value, 2_000)) for name, value in first]
 
 
 def block(content: Content) -> tuple[Pieces, bool]:
-    """Return the content as multi-line text, and whether the text is truncated."""
+    """Return the content as multi-line text, along with whether it was truncated."""
     text, is_cut = in_full(content, _FULL_MAX)
-    return _coloured(content, text), is_cut
+    return _highlight(content, text), is_cut
 
 
-def _coloured(content: Content, text: str) -> Pieces:
+def _highlight(content: Content, text: str) -> Pieces:
     if len(text) > _COLOURED_MAX:
         return [("", text)]
     if content.is_json:
         return [(kind and f"json-{kind}", part) for kind, part in tokens(text) if part]
     if content.format == "HL7":
         parts = re.split(r"(?m)((?:^|(?<=⏎ ))[A-Z][A-Z0-9]{2}\b)", text)
-        return [("json-name" * (at % 2), part) for at, part in enumerate(parts) if part]
+        return [("json-name" * (index % 2), part) for index, part in enumerate(parts) if part]
     return [("", text)]

@@ -1,4 +1,4 @@
-"""Lays out a directed graph from left to right, after Sugiyama. The macro `graph` draws it."""
+"""A left-to-right Sugiyama layout for directed graphs, which the `graph` macro then draws."""
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import accumulate, pairwise
@@ -15,7 +15,7 @@ _SWEEPS: Final = 6
 
 
 class Box(NamedTuple):
-    """A node. `kind` is its CSS class, such as `topic`, and `detail` its second line."""
+    """A graph node. `kind` is its CSS class (such as `topic`), and `detail` is its second line of text."""
 
     kind: str
     label: str
@@ -24,7 +24,7 @@ class Box(NamedTuple):
 
 
 class Arrow(NamedTuple):
-    """An edge between the keys of two boxes. An active one is drawn as flowing."""
+    """An edge between two boxes, identified by their keys. Active edges are animated to show data flowing."""
 
     source: Hashable
     target: Hashable
@@ -37,22 +37,25 @@ class Drawing(NamedTuple):
     width: int
     height: int
     boxes: list[tuple[Box, float, float]]
-    """Each box with its upper left corner."""
+    """Each box, with the coordinates of its top-left corner."""
     paths: list[tuple[str, bool, Box, Box]]
-    """The SVG path of each arrow, whether it is active, its source and its target."""
+    """For each arrow: its SVG path, whether it is active, and its source and target boxes."""
 
 
 def lay_out(boxes: Mapping[Hashable, Box], arrows: Sequence[Arrow]) -> Drawing:
-    """Put each box to the right of its sources. In a cycle, one arrow leads back."""
+    """Place each box to the right of its sources. In a cycle, one arrow has to point backwards."""
     columns = _assign_columns(boxes, arrows)
     chains = [list(_chain(arrow, columns)) for arrow in arrows]
+
     neighbours: dict[Hashable, list[Hashable]] = {key: [] for key in columns}
-    for one, other in (pair for chain in chains for pair in pairwise(chain)):
-        neighbours[one].append(other)
-        neighbours[other].append(one)
+    for source, target in (pair for chain in chains for pair in pairwise(chain)):
+        neighbours[source].append(target)
+        neighbours[target].append(source)
+
     layers = _order(columns, neighbours)
     heights = {key: BOX_HEIGHT if key in boxes else _LANE_HEIGHT for key in columns}
     middles = _align(layers, neighbours, heights)
+
     height = round(max((middles[key] + heights[key] / 2 + 1 for key in middles), default=0))
     places = {key: (1 + column * (BOX_WIDTH + _COLUMN_GAP), middles[key]) for key, column in columns.items()}
     return Drawing(
@@ -67,10 +70,11 @@ def lay_out(boxes: Mapping[Hashable, Box], arrows: Sequence[Arrow]) -> Drawing:
 
 
 def _assign_columns(keys: Iterable[Hashable], arrows: Sequence[Arrow]) -> dict[Hashable, int]:
-    """Assign columns in topological order. In a cycle, continue at the box with the most placed sources."""
+    """Assign columns in topological order, breaking cycles at the box with the most sources placed."""
     sources: dict[Hashable, set[Hashable]] = {key: set() for key in keys}
     for arrow in arrows:
         sources[arrow.target].add(arrow.source)
+
     columns: dict[Hashable, int] = {}
     while waiting := [key for key in sources if key not in columns]:
         ready = [key for key in waiting if sources[key] <= columns.keys()]
@@ -78,18 +82,20 @@ def _assign_columns(keys: Iterable[Hashable], arrows: Sequence[Arrow]) -> dict[H
             columns[key] = 1 + max(
                 (columns[source] for source in sources[key] if source in columns), default=-1
             )
-    for key in [key for key in sources if not sources[key]]:  # a box without sources goes next to its targets
+
+    # Move boxes without sources next to their targets.
+    for key in [key for key in sources if not sources[key]]:
         columns[key] = min((columns[arrow.target] for arrow in arrows if arrow.source == key), default=1) - 1
     return columns
 
 
 def _chain(arrow: Arrow, columns: dict[Hashable, int]) -> Iterator[Hashable]:
-    """Yield the source, a lane in each column in between, and the target. Adds the lanes to `columns`."""
+    """Yield the source, one lane per intervening column, and the target. Adds the lanes to `columns`."""
     first = columns[arrow.source]
     last = columns[arrow.target]
     yield arrow.source
     for column in range(first + 1, last) if first < last else range(first - 1, last, -1):
-        lane = (Arrow, arrow.source, first < last, column)  # arrows of one source share their lanes
+        lane = (Arrow, arrow.source, first < last, column)  # arrows from the same source share lanes
         columns[lane] = column
         yield lane
     yield arrow.target
@@ -98,11 +104,12 @@ def _chain(arrow: Arrow, columns: dict[Hashable, int]) -> Iterator[Hashable]:
 def _order(
     columns: Mapping[Hashable, int], neighbours: Mapping[Hashable, Sequence[Hashable]]
 ) -> list[list[Hashable]]:
-    """Reduce crossings: sort each column by the mean row of its left and right neighbours alternately."""
+    """Reduce crossings by sorting each column by its neighbours' mean row, alternating left and right."""
     layers: list[list[Hashable]] = [[] for _ in range(1 + max(columns.values(), default=-1))]
     for key, column in columns.items():
         layers[column].append(key)
     rows = {key: (row + 0.5) / len(layer) for layer in layers for row, key in enumerate(layer)}
+
     for step in (-1, 1) * (_SWEEPS // 2):
         for layer in layers[::step]:
             beside = {
@@ -123,15 +130,16 @@ def _align(
     neighbours: Mapping[Hashable, Sequence[Hashable]],
     heights: Mapping[Hashable, int],
 ) -> dict[Hashable, float]:
-    """Return each box's centre y: near its neighbours, in the order of its column, without overlaps."""
+    """Return each box's vertical centre, placing it near its neighbours without reordering or overlapping."""
     packed = {
         key: bottom - _ROW_GAP - heights[key] / 2
         for layer in layers
         for key, bottom in zip(layer, accumulate(heights[key] + _ROW_GAP for key in layer), strict=True)
     }
     middles = dict(packed)
+
     for layer in [*layers[1:], *layers[-2::-1]] * _SWEEPS:
-        # Runs of touching boxes, with each box's preferred shift from `packed`.
+        # Each block is a run of touching boxes, and lists how far each box would like to shift from `packed`.
         blocks: list[list[float]] = []
         for key in layer:
             blocks.append([fmean(middles[neighbour] for neighbour in neighbours[key] or [key]) - packed[key]])
@@ -139,14 +147,16 @@ def _align(
                 blocks[-2:] = [blocks[-2] + blocks[-1]]
         shifts = [fmean(block) for block in blocks for _ in block]
         middles |= {key: packed[key] + shift for key, shift in zip(layer, shifts, strict=True)}
+
     top = min((middles[key] - heights[key] / 2 for key in middles), default=0)
     return {key: round(y - top + 1) for key, y in middles.items()}
 
 
 def _path(places: Sequence[tuple[float, float]]) -> str:
-    """Return curves from column to column. An arrow that leads back runs a little lower."""
+    """Return an SVG path that curves from column to column. Backward arrows are drawn slightly lower."""
     is_forward = places[0][0] < places[-1][0]
     leaves, enters, lower = (BOX_WIDTH, 0, 0) if is_forward else (0, BOX_WIDTH, _ROW_GAP / 2)
+
     steps = []
     for (x1, y1), (x2, y2) in pairwise((x, y + lower) for x, y in places):
         start = x1 + leaves

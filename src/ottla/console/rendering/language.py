@@ -1,4 +1,4 @@
-"""Texts, numbers and times in the language of the user."""
+"""Translates text, and formats numbers and times, in the user's language."""
 
 import re
 import tomllib
@@ -24,36 +24,36 @@ _SPANISH_NUMBERS: Final = str.maketrans(",.", ".,")
 
 @cache
 def spanish() -> dict[str, str]:
-    """Return the translations of all templates, from the files in `spanish/`."""
+    """Load the Spanish translations of all message templates from the files in `spanish/`."""
     entries = (files("ottla.console") / "spanish").iterdir()
     tables = (tomllib.loads(file.read_text("utf-8")) for file in entries if file.name.endswith(".toml"))
     return {english: translation for table in tables for english, translation in table.items()}
 
 
 def preferred_language(accepted: str) -> str:
-    """Return the first known language of a header `Accept-Language`."""
+    """Return the first supported language in an `Accept-Language` header, defaulting to English."""
     codes = (entry.strip()[:2].lower() for entry in accepted.split(","))
     return next((code for code in codes if code in NAMES), "en")
 
 
 class Language:
-    """The functions and filters of templates. All of them show None as a dash."""
+    """The translation and formatting helpers that templates use. The formatters display None as a dash."""
 
     def __init__(self, code: str) -> None:
         self.code = code
         self._translations: Mapping[str, str] = spanish() if code == "es" else {}
 
     def text(self, template: str, /, **arguments: object) -> str:
-        """Translate a template, and fill it. Templates call this `_`."""
+        """Translate a message and fill in its placeholders. Templates call this as `_`."""
         translated = {name: self.translated(value) for name, value in arguments.items()}
         return fill(self._translations.get(template, template), translated)
 
     def translated(self, value: object) -> object:
-        """Translate a `Text`. Every value of a template passes through here."""
+        """Translate `value` if it is a `Text`. Jinja calls this on every value that a template outputs."""
         return self.text(value.template, **value.arguments) if isinstance(value, Text) else value
 
     def description(self, text: str) -> str:
-        """Translate a setting's description, and remove Ottla's Markdown or Apache Kafka's HTML."""
+        """Translate a setting's description, and strip Ottla's Markdown or Apache Kafka's HTML."""
         text = self._translations.get(text, text)
         return _HTML_TAG.sub("", _MARKDOWN_LINK.sub(r"\1", text)).replace("`", '"')
 
@@ -63,9 +63,10 @@ class Language:
         return self._digits(value, 0 if value >= 100 or value == int(value) else 1)
 
     def size(self, size: float | None) -> str:
-        """Format bytes with a unit and at most three digits."""
+        """Format a size in bytes using at most three digits and a unit."""
         if size is None:
             return UNKNOWN
+
         unit = 0
         while size >= 999.5 and unit < len(_UNITS) - 1:
             size = size / 1000
@@ -80,18 +81,19 @@ class Language:
         return f"{self._digits(amount, int(unit == 's' and 0 < amount < 10))}\N{NO-BREAK SPACE}{unit}"
 
     def time(self, at_ms: int | None) -> str:
-        """Format a time in UTC. The script of the page replaces it with the local time."""
+        """Format a time in UTC. The page's script later converts it to local time."""
         try:
             at = datetime.fromtimestamp(at_ms / 1000, UTC)  # type: ignore[operator]
         except (TypeError, ValueError, OverflowError, OSError):
             return UNKNOWN if at_ms is None else str(at_ms)
+
         exact = at.isoformat(timespec="milliseconds")
         return Markup('<time datetime="{0}" title="{0}">{1} UTC</time>').format(
             exact, f"{at:%Y-%m-%d %H:%M:%S}"
         )
 
     def with_times(self, sentence: str) -> str:
-        """Mark the UTC times in the report of a reader or a worker, so that the script converts them too."""
+        """Mark up the UTC times in a reader's or worker's report, so that the script converts them too."""
         html = _UTC_TIME.sub(r'<time datetime="\1T\2Z">\g<0></time>', escape(self.translated(sentence)))
         return Markup(html)  # noqa: S704  # the sentence is escaped
 

@@ -1,4 +1,4 @@
-"""Filters, sorts and pages the rows of a table, according to the query parameters."""
+"""Filters, sorts and paginates a table's rows according to the query parameters."""
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, Generic, NamedTuple, TypeVar
@@ -8,7 +8,7 @@ _ROWS_PER_PAGE: Final = 100
 
 
 class Listing(NamedTuple, Generic[Row]):
-    """One page of rows. The macros `filter_box`, `heading` and `pager` show the rest."""
+    """One page of table rows. The `filter_box`, `heading` and `pager` macros render its controls."""
 
     rows: list[Row]
     total: int
@@ -16,25 +16,29 @@ class Listing(NamedTuple, Generic[Row]):
     page: int
     pages: int
     sort: str
-    """The name of a column, with a minus for a descending order."""
+    """The column to sort by, prefixed with a minus sign for descending order."""
 
 
 def listing(
     query: Mapping[str, str], rows: Iterable[Row], text: Callable[[Row], str], **columns: Callable[[Row], Any]
 ) -> Listing[Row]:
-    """Apply the parameters `q`, `sort` and `page`.
+    """Apply the `q`, `sort` and `page` query parameters to the rows.
 
-    `q` is searched in the `text` of each row. Rows whose sort value is None come last.
+    The words in `q` are matched against each row's `text`. Rows whose sort value is None come last.
     """
     words = query.get("q", "").casefold().split()
     sort = query.get("sort", "")
     page = query.get("page", "")
-    found = [row for row in rows if all(word in text(row).casefold() for word in words)]
+
+    matching = [row for row in rows if all(word in text(row).casefold() for word in words)]
     if (key := columns.get(sort.removeprefix("-"))) is not None:
-        known = sorted((row for row in found if key(row) is not None), key=key, reverse=sort.startswith("-"))
-        found = known + [row for row in found if key(row) is None]
-    pages = max(1, -(-len(found) // _ROWS_PER_PAGE))
+        sortable = sorted(
+            (row for row in matching if key(row) is not None), key=key, reverse=sort.startswith("-")
+        )
+        matching = sortable + [row for row in matching if key(row) is None]
+
+    pages = max(1, -(-len(matching) // _ROWS_PER_PAGE))
     number = max(1, min(int(page[:9]) if page.isdecimal() else 1, pages))
     return Listing(
-        found[(number - 1) * _ROWS_PER_PAGE : number * _ROWS_PER_PAGE], len(found), number, pages, sort
+        matching[(number - 1) * _ROWS_PER_PAGE : number * _ROWS_PER_PAGE], len(matching), number, pages, sort
     )

@@ -1,4 +1,4 @@
-"""The columns, summaries and search links that pages derive from a masked message."""
+"""Derives columns, summaries and search links from a message that has already been masked."""
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
@@ -23,15 +23,15 @@ _HOUR_MS: Final = 3_600_000
 
 
 class FieldValue(NamedTuple):
-    """One value to display."""
+    """A field value, ready for display."""
 
     text: str
     condition: str
-    """The `PATH=VALUE` that finds the value, or "" if it can't be searched for."""
+    """The `PATH=VALUE` condition that matches this value, or "" if the value can't be searched for."""
 
 
 class Field(NamedTuple):
-    """A field path, with the first of its values in one message."""
+    """A field path and its values in one message, up to the display limit."""
 
     path: str
     values: list[FieldValue]
@@ -40,11 +40,11 @@ class Field(NamedTuple):
 
 
 class Row(NamedTuple):
-    """A message in a list."""
+    """A row in a message list."""
 
     record: DisplayRecord
     fields: list[Field]
-    """The chosen columns. Without any, an HL7 message's summary."""
+    """The columns that the user chose or, if there are none, a summary of the HL7 message."""
 
 
 def rows_of(records: Iterable[DisplayRecord], columns: Sequence[str]) -> list[Row]:
@@ -57,27 +57,31 @@ def rows_of(records: Iterable[DisplayRecord], columns: Sequence[str]) -> list[Ro
 
 
 def all_fields(record: DisplayRecord) -> list[Field]:
-    """Return the first fields of a message that have a value and a valid path."""
+    """Return the fields of a message that have a value and a valid path, up to the display limit."""
     fields = Fields(record)
     if fields.hl7:
         names = dict(islice(_hl7_paths(fields.hl7), _FIELDS_MAX))
     else:
         names = {path: "" for path, _ in islice(fields.scalars(), _FIELDS_MAX)}
-    found = []
+
+    parsed = []
     for path, name in names.items():
         with suppress(ReadRefused):
-            found.append(_field(fields, parse_path(path))._replace(name=name))
-    return [field for field in found if field.values]
+            parsed.append(_field(fields, parse_path(path))._replace(name=name))
+    return [field for field in parsed if field.values]
 
 
 def key_term(record: DisplayRecord) -> str:
-    """Return the text that finds a message's key, or "" if it can't be searched for."""
+    """Return the search term that matches a message's key, or "" if the key can't be searched for."""
     text = key_text(record.key)
     return text if _fits_link(text) else ""
 
 
 def search_start(record: DisplayRecord) -> str:
-    """Return where a linked search starts. The last hour would miss an older message and its causes."""
+    """Return the start time for a search linked from this message: an hour before its timestamp.
+
+    The default period, the last hour, would miss an older message and the events that led to it.
+    """
     return f"{max(0, record.timestamp_ms - _HOUR_MS):013d}"
 
 
@@ -91,12 +95,12 @@ def _hl7_paths(message: Message) -> Iterable[tuple[str, str]]:
 
 
 def _field(fields: Fields, path: str) -> Field:
-    found = fields.texts(path)
+    texts = fields.texts(path)
     values = [
         FieldValue(one_line(Content("text", text), _TEXT_MAX), f"{path}={text}" if _fits_link(text) else "")
-        for text in found[:_VALUES_MAX]
+        for text in texts[:_VALUES_MAX]
     ]
-    if len(found) > _VALUES_MAX:
+    if len(texts) > _VALUES_MAX:
         values.append(FieldValue("…", ""))
     return Field(path, values)
 

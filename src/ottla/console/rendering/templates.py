@@ -1,4 +1,4 @@
-"""Renders the files in `templates/`. Every value is escaped, and no page may run other code than ours."""
+"""Renders the files in `templates/`, escaping every value and allowing only our own scripts to run."""
 
 import re
 from collections.abc import Mapping
@@ -29,13 +29,13 @@ _HEADERS: Final = {
 _DOTS: Final = re.compile(r"\.\.?~*")
 
 
-def _escaped(name: str) -> str:
-    """Escape a name for a URL path. `.` and `..` get a `~`, because browsers remove them even if encoded."""
+def _escape_dots(name: str) -> str:
+    """Append `~` to `.` and `..`, which browsers strip from URL paths even when they are percent-encoded."""
     return f"{name}~" if _DOTS.fullmatch(name) else name
 
 
 def name_in_path(part: str) -> str:
-    """Return the name from which `Templates.url` has made this part of a path."""
+    """Recover the original name from a path segment that `Templates.url` produced."""
     return part.removesuffix("~") if _DOTS.fullmatch(part) else part
 
 
@@ -45,7 +45,7 @@ def static_files() -> dict[str, bytes]:
 
 
 class Templates:
-    """The templates in one language."""
+    """The templates, set up to render in one language."""
 
     def __init__(self, language: Language, base_path: str) -> None:
         self.language = language
@@ -59,6 +59,7 @@ class Templates:
             lstrip_blocks=True,
             auto_reload=False,
         )
+
         version = sha256(b"".join(static_files().values())).hexdigest()[:8]
         self._jinja.globals |= {
             "_": language.text,
@@ -79,16 +80,16 @@ class Templates:
         }
 
     def url(self, *parts: object, **query: object) -> str:
-        """Return the URL of a page, from the parts of its path. Empty parameters are left out."""
-        path = "/".join(quote(_escaped(str(part)), safe="", errors="replace") for part in parts)
-        given = urlencode(
+        """Build a page's URL from its path segments, omitting empty query parameters."""
+        path = "/".join(quote(_escape_dots(str(part)), safe="", errors="replace") for part in parts)
+        query_string = urlencode(
             {name: value for name, value in query.items() if value not in (None, "")}, errors="replace"
         )
-        return f"{self._base_path}/{path}{given and '?'}{given}"
+        return f"{self._base_path}/{path}{query_string and '?'}{query_string}"
 
     def render_part(self, name: str, /, **values: object) -> Markup:
-        """Render HTML that another template inserts. It can be called in a thread."""
-        return Markup(self._jinja.get_template(name).render(values))  # noqa: S704  # the template escapes
+        """Render an HTML fragment for another template to include. This is safe to call from a thread."""
+        return Markup(self._jinja.get_template(name).render(values))  # noqa: S704  # Jinja has escaped it
 
     def render(
         self, name: str, values: Mapping[str, object], status: int, headers: Mapping[str, str]

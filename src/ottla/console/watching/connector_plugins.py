@@ -1,4 +1,4 @@
-"""Fetches the connector plug-ins that Kafka Connect has installed, and validates their settings."""
+"""Lists the connector plug-ins installed in Kafka Connect, and validates their settings."""
 
 from collections.abc import Mapping
 
@@ -19,7 +19,7 @@ class Plugin(Struct, frozen=True):
 
 
 class Definition(Struct):
-    """What a plug-in declares about a setting. Java: `ConfigKeyInfo`."""
+    """A plug-in's definition of a setting. The Java equivalent is `ConfigKeyInfo`."""
 
     type: str = "STRING"
     required: bool = False
@@ -30,7 +30,7 @@ class Definition(Struct):
 
 
 class Value(Struct):
-    """The result of validating a setting. Java: `ConfigValueInfo`."""
+    """The result of validating a setting. The Java equivalent is `ConfigValueInfo`."""
 
     name: str
     recommended_values: list[str | None] = []
@@ -38,7 +38,7 @@ class Value(Struct):
 
 
 class Setting(Struct):
-    """A validated setting. `definition` is None if no plug-in declares it. Java: `ConfigInfo`."""
+    """A validated setting (Java's `ConfigInfo`). `definition` is None if no plug-in declares it."""
 
     definition: Definition | None = None
     value: Value | None = None
@@ -50,7 +50,8 @@ class _Validation(Struct):
 
 async def fetch_plugins(connect: RestService) -> list[Plugin]:
     """Return each connector class once, even if several versions are installed. Raises HttpError."""
-    plugins = await connect.call("GET", "connector-plugins", is_slow=True)  # the worker may import them first
+    # The worker may need to import them.
+    plugins = await connect.call("GET", "connector-plugins", is_slow=True)
     return sorted(connect.decode(plugins, set[Plugin]), key=lambda plugin: plugin.short_name)
 
 
@@ -62,7 +63,7 @@ async def validate(connect: RestService, config: Mapping[str, object]) -> list[S
 
 
 async def fetch_errors(connect: RestService, config: Mapping[str, object]) -> dict[str, str]:
-    """Return the validation errors of a configuration, by setting. Raises HttpError."""
+    """Return a configuration's validation errors, keyed by setting name. Raises HttpError."""
     return {
         setting.value.name: "\n".join(filter(None, setting.value.errors))
         for setting in await validate(connect, config)

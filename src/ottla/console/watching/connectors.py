@@ -15,7 +15,7 @@ _EXCEPTION: Final = re.compile(r"^(?:Caused by: )?(?:\w+\.)+\w*(?:Exception|Erro
 
 
 class Badge(NamedTuple):
-    """How the console shows the state of a connector or a task."""
+    """The label and colour that represent a connector's or task's state."""
 
     label: str
     tone: str = ""
@@ -33,7 +33,7 @@ _BADGES: Final = {
 
 
 class TaskStatus(Struct):
-    """The status of a task. Only Ottla's workers report the numbers."""
+    """A task's status. Only Ottla's workers report the counters."""
 
     id: int = -1
     state: str = "UNASSIGNED"
@@ -57,7 +57,7 @@ class TaskStatus(Struct):
 
     @property
     def has_further_error(self) -> bool:
-        """Whether `last_error` adds to `trace`. The trace of a running task is only about its wait."""
+        """Whether `last_error` adds anything to `trace`, which for a running task only explains its wait."""
         return self.last_error is not None and (self.state == "RUNNING" or not self.trace)
 
 
@@ -73,7 +73,10 @@ class Connector(Struct):
 
     @property
     def overall_state(self) -> str:
-        """The state including the tasks. Connect reports RUNNING even if all tasks have failed or stall."""
+        """The state, taking tasks into account.
+
+        Connect says RUNNING even if they have all failed or stalled.
+        """
         states = {task.overall_state for task in self.tasks}
         return next((state for state in ("FAILED", "STALLED") if state in states), self.state)
 
@@ -82,8 +85,8 @@ class Connector(Struct):
         return _BADGES.get(self.overall_state, Badge(self.overall_state))
 
     def total(self, number: str) -> int | None:
-        known = [value for task in self.tasks if (value := getattr(task, number)) is not None]
-        return sum(known) if known else None
+        values = [value for task in self.tasks if (value := getattr(task, number)) is not None]
+        return sum(values) if values else None
 
 
 class _Overview(Struct):
@@ -112,17 +115,21 @@ class _Topics(Struct):
 async def fetch_connectors(connect: RestService, *, hides_content: bool) -> list[Connector]:
     """Fetch all connectors. Raises HttpError.
 
-    Java's errors can quote records, so `hides_content` keeps only their class names.
+    Errors from Java workers can quote record contents, so `hides_content` reduces them to their exception
+    class names.
     """
     try:
         return (await connect.get(_Overview, "ottla", "overview")).connectors
     except HttpError as error:
         if error.status != HTTPStatus.NOT_FOUND:
             raise
+
+    # Apache Kafka's workers don't have that endpoint, so fall back to the standard API.
     expanded = await connect.get(dict[str, _Expanded], "connectors", query="expand=status&expand=info")
     for connector in expanded.values() if hides_content else ():
         for task in (connector.status.connector, *connector.status.tasks):
             task.trace = task.trace and "\n".join(_EXCEPTION.findall(task.trace))
+
     return [
         Connector(
             name,
@@ -137,20 +144,20 @@ async def fetch_connectors(connect: RestService, *, hides_content: bool) -> list
 
 
 async def fetch_config(connect: RestService, name: str) -> dict[str, str]:
-    """Return the configuration without secrets, which Java's workers send in clear text. Raises HttpError."""
+    """Return the configuration, hiding the secrets that Java workers send in clear text. Raises HttpError."""
     config = await connect.get(dict[str, str | None], "connectors", name, "config")
     texts = {key: text or "" for key, text in sorted(config.items())}
     return texts if await is_ottla_worker(connect) else without_secrets(texts)
 
 
 async def is_ottla_worker(connect: RestService) -> bool:
-    """Return whether the worker hides secrets itself, and accepts `[hidden]` for a stored one."""
+    """Return whether the worker hides secrets itself, and accepts `[hidden]` in place of a stored secret."""
     versions = await connect.get(dict[str, object])
     return is_ottla(str(versions.get("commit")))
 
 
 async def fetch_topics(connect: RestService, name: str) -> list[str]:
-    """Return the topics that a connector has used (KIP-558), or none if the worker does not track them."""
+    """Return the topics that a connector has used (KIP-558), or an empty list if they aren't tracked."""
     try:
         return [
             topic

@@ -1,6 +1,6 @@
-"""Backs off from requests that the brokers have denied, because they log each denial.
+"""Avoids repeating requests that the brokers have denied, because they log every denial.
 
-Only the console's own repetitions back off. What a user asks for always reaches the brokers.
+Only the console's background polling backs off. Requests that a user makes always reach the brokers.
 """
 
 import asyncio
@@ -20,18 +20,19 @@ from ottla.protocol.wire.messages.fetch_request import FetchRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest
 
 IS_POLLING: Final = ContextVar("is_polling", default=False)
-"""Whether the current task runs on a timer: a watcher, the update of an open page, or a scrape of metrics."""
+"""Whether the current task was triggered by a timer: a watcher's poll, a page's auto-refresh, or a metrics
+scrape."""
 _BACKOFF_S: Final = 300
 _DENIED: Final = frozenset(code for code in ErrorCode if code.name.endswith("AUTHORIZATION_FAILED"))
 
 
 class _Batch(NamedTuple):
-    """The field names of an API whose resources are authorized one by one."""
+    """Names the request and response fields of an API that authorizes each resource separately."""
 
     resources: str
     results: str
     identity: tuple[str, ...]
-    """The fields that a resource and its result have in common."""
+    """The fields used to match a resource with its result."""
 
     def key(self, item: Message) -> Hashable:
         return tuple(getattr(item, name) for name in self.identity)
@@ -46,26 +47,30 @@ _BATCHES: Final[dict[type[Message], _Batch]] = {
 
 
 class DenialCachingCluster(Cluster):
-    """While `IS_POLLING`, a recent denial is returned again instead of being requested again."""
+    """A cluster that reuses recent denials while `IS_POLLING` is set, instead of asking again."""
 
     def __init__(self, settings: ClientSettings) -> None:
         super().__init__(settings.addresses, settings, lambda _: None)
         self._denials: dict[int, dict[Hashable, Message]] = {}
-        """By API key, the result for each denied resource, or the whole response if it has no batch."""
+        """The cached denials for each API key: one result per denied resource, or the whole response if the
+        API isn't batched."""
         self._expiry_s = 0.0
 
     async def send(self, channel: Channel, request: Message, version: int | None, timeout_s: float) -> Any:
         denials = self._denials_of(request)
         reused = denials if IS_POLLING.get() else {}
+
         if (batch := _BATCHES.get(type(request))) is None:
             variant = getattr(request, "include_cluster_authorized_operations", None)
             response = reused.get(variant) or await super().send(channel, request, version, timeout_s)
             _update(denials, variant, response, is_denied=_is_cluster_denied(response))
             return response
+
         resources = getattr(request, batch.resources) or ()
         if cached := [reused[key] for key in map(batch.key, resources) if key in reused]:
             request = copy(request)
             setattr(request, batch.resources, [item for item in resources if batch.key(item) not in reused])
+
         response = await super().send(channel, request, version, timeout_s)
         results = getattr(response, batch.results)
         for result in results:
@@ -81,7 +86,10 @@ class DenialCachingCluster(Cluster):
 
 
 def _is_cluster_denied(response: Message) -> bool:
-    """DescribeCluster reports a denial not with an error, but with an empty set of authorized operations."""
+    """Return whether a response denies access to the cluster.
+
+    DescribeCluster reports this as an empty set of authorized operations, rather than as an error.
+    """
     return (
         getattr(response, "error_code", None) == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         or getattr(response, "cluster_authorized_operations", None) == 0

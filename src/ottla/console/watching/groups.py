@@ -1,4 +1,4 @@
-"""Follows all groups from poll to poll: their lag in seconds, and whether they move."""
+"""Tracks every group across polls, to work out its lag in seconds and whether it is advancing."""
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
@@ -10,7 +10,7 @@ from ottla.overview.readers import Readers
 
 
 class GroupTracker:
-    """What one user's polls have shown about groups."""
+    """Accumulates the state of the groups over one user's polls."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -19,16 +19,17 @@ class GroupTracker:
         self._lag_times = LagTimes()
 
     def forget(self, group: str) -> None:
-        """Forget a group's movement after a reset of offsets, which would otherwise look like progress."""
+        """Forget a group's movement after an offset reset, which would otherwise look like progress."""
         state, movements = self.watched
         self.watched = Watched(
             state, {name: movement for name, movement in movements.items() if name != group}
         )
 
     def is_stuck(self, group: GroupProgress) -> bool:
-        """Return whether an offset has not moved, although records wait.
+        """Return whether any of the group's offsets has stopped advancing while records are waiting.
 
-        In a stable group, only assigned partitions count: it can have old offsets of other topics.
+        For a stable group, only assigned partitions count, because it may still have old offsets for other
+        topics.
         """
         state, movements = self.watched
         movement = movements.get(group.listing.id)

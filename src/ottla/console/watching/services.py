@@ -1,4 +1,4 @@
-"""Calls Kafka Connect and the schema registry for one user."""
+"""Calls Kafka Connect and the schema registry on a user's behalf."""
 
 import asyncio
 from functools import cached_property
@@ -29,15 +29,15 @@ _RESPONSE_BYTES_MAX: Final = 2**26
 
 
 class RestService:
-    """A client of Connect or the registry.
+    """A REST client for Connect or the schema registry.
 
-    It authenticates with the setting `basic.auth.user.info`, or else with the user's credentials. The user's
-    password is sent to other machines only over TLS.
+    It authenticates with `basic.auth.user.info` if that is set, and otherwise with the user's own
+    credentials. The user's password is never sent to another machine without TLS.
     """
 
     def __init__(self, config: ConsoleConfig, prefix: str, user: Credentials | None) -> None:
         self.urls: list[str] = getattr(config, f"{prefix}url".replace(".", "_"))
-        """Empty if the service is not configured."""
+        """The service's URLs, or an empty list if it isn't configured."""
         self.keys = {key: text for key, text in config.properties.items() if key.startswith(prefix)}
         if not any(
             key.startswith(f"{prefix}ssl.") for key in self.keys
@@ -48,22 +48,24 @@ class RestService:
                 if key.startswith("kafka.ssl.truststore.")
             }
             self.keys |= {prefix + key.removeprefix("kafka."): text for key, text in trust.items()}
+
         name, _, password = self.keys.get(f"{prefix}basic.auth.user.info", "").partition(":")
         are_private = all(map(is_private, self.urls))
         self._forwards_user = are_private and not name
         self.credentials = user if user and self._forwards_user else Credentials(name, password)
+
         tls = peer_context(tls_settings(self.keys, prefix))
         self._http = HttpClient(tls, response_bytes_max=_RESPONSE_BYTES_MAX)
 
     def renew(self, user: Credentials) -> None:
-        """Use the user's new token from now on, if this service receives the user's credentials."""
+        """Switch to the user's new token, if their credentials are being forwarded to this service."""
         if self._forwards_user:
             self.credentials = user
 
     async def get(self, shape: type[Result], *parts: object, query: str = "") -> Result:
-        """Get a resource, and decode it as the type `shape`. Raises HttpError.
+        """Fetch a resource and decode it as `shape`. Raises HttpError.
 
-        Retries for a few seconds while Connect's workers rebalance.
+        If Connect's workers are rebalancing, this retries for a few seconds.
         """
         backoffs_s = list(_REBALANCE_BACKOFFS_S)
         while True:
@@ -84,23 +86,26 @@ class RestService:
     async def call(
         self, method: str, *parts: object, query: str = "", body: object = None, is_slow: bool = False
     ) -> Any:
-        """Send a request to the path with the segments `parts`, and return its JSON. Raises HttpError.
+        """Send a request to the path made up of `parts`, and return the JSON response. Raises HttpError.
 
-        With `is_slow`, a GET request may take as long as a change.
+        Pass `is_slow` to give a GET request the longer timeout that is used for changes.
         """
         if any(part in ("", ".", "..") for part in parts):
             raise HttpError(HTTPStatus.NOT_FOUND)
+
         path = "".join(f"/{quote(str(part), safe='', errors='replace')}" for part in parts) + (
             query and f"?{query}"
         )
         timeout_s = _TIMEOUT_S if method == "GET" and not is_slow else _CHANGE_TIMEOUT_S
         headers = {"Authorization": value} if (value := self.credentials.authorization) else {}
+
         try:
             return await RestClient(self.urls, self._http, headers).call(
                 method, path, body, timeout_s=timeout_s
             )
         except HttpError as error:
-            if error.status == HTTPStatus.UNAUTHORIZED:  # must not log the user out of the console
+            # Passing on a 401 would log the user out of the console.
+            if error.status == HTTPStatus.UNAUTHORIZED:
                 raise HttpError(HTTPStatus.FORBIDDEN, f"{', '.join(self.urls)}: {error}") from None
             raise
         except PeerUnreachable as error:
@@ -123,21 +128,22 @@ class Services:
     """One user's clients for Connect and the schema registry."""
 
     def __init__(self, config: ConsoleConfig, user: Credentials | None) -> None:
-        """Create the clients. `user` has the user's Kafka credentials, if there are any."""
+        """Create the clients. `user` is the user's Kafka credentials, if they have any."""
         self.connect = RestService(config, "connect.", user)
         self.schemas = RestService(config, "schema.registry.", user)
 
     def renew(self, user: Credentials) -> None:
-        """Use the user's new token from now on."""
+        """Switch to the user's new token."""
         self.connect.renew(user)
         self.schemas.renew(user)
-        vars(self).pop("record_schemas", None)  # its client has the previous token
+        vars(self).pop("record_schemas", None)  # its client still uses the old token
 
     def _new_registry(self) -> "SchemaRegistry | None":
-        """Return a client that finds the schemas of records."""
+        """Create the client that looks up records' schemas, or return None if no registry is configured."""
         if not self.schemas.urls:
             return None
-        from ottla.client.schemas import SchemaRegistry  # needs optional packages
+
+        from ottla.client.schemas import SchemaRegistry  # requires optional dependencies
 
         name = self.schemas.credentials.name
         password = self.schemas.credentials.password

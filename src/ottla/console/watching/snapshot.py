@@ -1,4 +1,4 @@
-"""The state of a cluster at one time, as far as one user may see it."""
+"""A point-in-time view of a cluster, limited to what one user is allowed to see."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -24,7 +24,7 @@ from ottla.overview.topics import PartitionState, by_topic
 
 @dataclass(frozen=True)
 class Snapshot:
-    """Topics and groups are sorted by their names."""
+    """The result of one poll of the cluster. Topics and groups are sorted by name."""
 
     at_ms: int
     cluster: ClusterState
@@ -32,25 +32,25 @@ class Snapshot:
     topics: Mapping[str, Sequence[PartitionState]]
     groups: Mapping[str, GroupProgress]
     groups_gap: str = ""
-    """Why groups may be missing."""
+    """The reason why some groups may be missing, if there is one."""
     waits: Sequence[WaitReport] = ()
-    """Where readers report that they wait."""
+    """The records that readers have reported being blocked on."""
     stuck_groups: Sequence[str] = ()
-    """The groups that report no wait, although they have a lag, and their offset stands still."""
+    """The groups that are lagging and not advancing, but haven't reported being blocked."""
 
     @cached_property
     def user_topics(self) -> dict[str, Sequence[PartitionState]]:
-        """The topics other than internal ones, such as `__consumer_offsets`, `_schemas` and changelogs."""
+        """The topics, excluding internal ones such as `__consumer_offsets`, `_schemas` and changelogs."""
         return {name: partitions for name, partitions in self.topics.items() if not holds_program_state(name)}
 
     @property
     def size(self) -> int | None:
-        """The size of all user topics in bytes."""
+        """The total size of all user topics, in bytes."""
         return _sum_of_known([self.size_of(name) for name in self.user_topics])
 
     @property
     def lag(self) -> int | None:
-        """The lag of all groups in records."""
+        """The total lag of all groups, in records."""
         return _sum_of_known([group.lag for group in self.groups.values()])
 
     def size_of(self, topic: str) -> int | None:
@@ -58,42 +58,45 @@ class Snapshot:
 
     @cached_property
     def findings(self) -> list[Finding]:
-        """The problems other than `waits`."""
-        found = findings(self.cluster)
+        """The problems found in the cluster, apart from those in `waits`."""
+        problems = findings(self.cluster)
         bootstrap = self.cluster.bootstrap
         for name in self.stuck_groups:
             why = Suggestion(Text("To find out why:"), explain_command(bootstrap, "group", name))
-            found.append(
+            problems.append(
                 Finding(Severity.WARNING, Text("The group {name} is not advancing.", name=name), why)
             )
         if self.groups_gap:
-            found.append(Finding(Severity.UNKNOWN, self.groups_gap))
-        return found
+            problems.append(Finding(Severity.UNKNOWN, self.groups_gap))
+        return problems
 
     @cached_property
     def readers(self) -> dict[str, dict[str, int | None]]:
-        """For each topic, the groups that read it with their lag in this topic."""
-        found: dict[str, dict[str, int | None]] = {}
+        """The groups that read each topic, with their lag on that topic."""
+        by_topic_name: dict[str, dict[str, int | None]] = {}
         for name, group in self.groups.items():
             for (topic, _), progress in group.partitions.items():
-                lags = found.setdefault(topic, {})
+                lags = by_topic_name.setdefault(topic, {})
                 lags[name] = lags.get(name) if progress.lag is None else (lags.get(name) or 0) + progress.lag
-        return found
+        return by_topic_name
 
 
 async def take_snapshot(cluster: Cluster, tracker: GroupTracker, copies: RemoteCopies) -> Snapshot:
     """Fetch the current state of the cluster. Raises KafkaError."""
-    groups = await tracker.poll()  # first, because it finds out which brokers respond
+    groups = await tracker.poll()  # do this first, because it discovers which brokers are responding
     state = await diagnose(cluster)
-    found = state.disk_survey.disks
+    surveyed_disks = state.disk_survey.disks
     topics = await by_topic(
-        cluster, groups.brokers, state.partitions, found, copies if state.has_tiering else None
+        cluster, groups.brokers, state.partitions, surveyed_disks, copies if state.has_tiering else None
     )
+
     by_name = {group.listing.id: group for group in groups.groups}
     return Snapshot(
         at_ms=wall_ms(),
-        cluster=replace(state, tier_findings=await tier_findings(cluster, groups.brokers, topics, found)),
-        disks=found,
+        cluster=replace(
+            state, tier_findings=await tier_findings(cluster, groups.brokers, topics, surveyed_disks)
+        ),
+        disks=surveyed_disks,
         topics=topics,
         groups=by_name,
         groups_gap=groups.gap or "",
@@ -103,6 +106,6 @@ async def take_snapshot(cluster: Cluster, tracker: GroupTracker, copies: RemoteC
 
 
 def _sum_of_known(values: Sequence[int | None]) -> int | None:
-    """Add the known values. Return None if there are only unknown values."""
+    """Sum the known values, or return None if every value is unknown."""
     known = [value for value in values if value is not None]
     return None if values and not known else sum(known)

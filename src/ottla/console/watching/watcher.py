@@ -1,4 +1,4 @@
-"""Polls the cluster on behalf of one user. The brokers thus decide what this user sees."""
+"""Polls the cluster with each user's own credentials, so that the brokers decide what the user sees."""
 
 import asyncio
 import logging
@@ -25,23 +25,22 @@ from ottla.web.users import Credentials, User
 
 _POLL_S: Final = 5
 _QUICK_S: Final = 0.4
-"""A page waits this long for a new snapshot.
-
-If polling takes longer, the page shows the previous snapshot.
-"""
+"""How long a page waits for a fresh snapshot before falling back to the previous one."""
 _FIRST_S: Final = 8
-"""A page waits this long if there is no snapshot yet, or after a change."""
+"""How long a page waits for the first snapshot, or for a fresh one after a change."""
 _PAUSE_FACTOR: Final = 3
-"""A large cluster is polled less often, so that polls take at most a quarter of the time."""
+"""How long to pause between polls, as a multiple of the last poll's duration. This keeps polling a large
+cluster from taking more than a quarter of the time."""
 _USERS_MAX: Final = 100
 _LOGINS_PER_USER_MAX: Final = 5
-"""Limits the watchers of one user, who can get any number of tokens."""
+"""The maximum number of watchers per user. Without a limit, one user could start a watcher for every token
+they obtain."""
 _READERS_MAX: Final = 4
 _log = logging.getLogger("ottla.console")
 
 
 class StillLoading(HttpError):
-    """The first poll has not ended yet."""
+    """The first poll hasn't finished yet."""
 
     def __init__(self) -> None:
         text = Text("The console is still loading the state of the cluster.")
@@ -49,14 +48,17 @@ class StillLoading(HttpError):
 
 
 class Watcher:
-    """The connections and the snapshots of one user."""
+    """Polls the cluster for one user, and holds their connections and snapshots."""
 
     def __init__(
         self, settings: ClientSettings, services: Services, user_name: str, *, credentials: Credentials
     ) -> None:
-        """`credentials` are those in `settings`. They are empty for the console's own watcher."""
+        """Create a watcher.
+
+        `credentials` must match `settings`, and is empty for the console's own watcher.
+        """
         self._credentials = credentials
-        if credentials.token and settings.sasl_mechanism == "OAUTHBEARER":  # `renew` can replace the token
+        if credentials.token and settings.sasl_mechanism == "OAUTHBEARER":  # `renew` may replace the token
             settings = replace(settings, sasl_oauth_token=lambda: self._credentials.token)
         settings = replace(
             settings,
@@ -65,32 +67,36 @@ class Watcher:
             request_timeout_ms=4_000,
             socket_connection_setup_timeout_ms=2_000,
         )
+
         self.cluster = DenialCachingCluster(settings)
         self.services = services
         self.user_name = user_name
         self.readers = asyncio.Semaphore(_READERS_MAX)
-        """Limits concurrent reads of records: each holds megabytes, and all share one connection."""
+        """Limits concurrent record reads, because each one buffers megabytes and they all share a
+        connection."""
         self.history = History()
         self.groups = GroupTracker(self.cluster)
         self.dead_letters = DeadLetterTopics(self.cluster)
+
         self.latest: Snapshot | None = None
         self.error = ""
-        """Why the last poll has failed. `latest` is then out of date."""
+        """Why the last poll failed, or an empty string. If it is set, `latest` is out of date."""
         self.used_s = _now_s()
-        self._copies = RemoteCopies(timeout_s=1)  # the next poll continues
+        self._copies = RemoteCopies(timeout_s=1)  # the next poll picks up where this one stopped
         self._is_ended = False
         self._poll_s = 0.0
         """The duration of the last poll."""
         self._is_wanted = asyncio.Event()
         self._next_poll = self._first_poll = asyncio.Event()
-        """Set at the end of the next poll that begins."""
+        """Set when the next poll finishes. A poll that is already in progress doesn't count."""
 
     async def snapshot(self) -> Snapshot:
-        """Return the newest snapshot that is available quickly. Raises HttpError if there is none."""
+        """Return the freshest snapshot available without a long wait. Raises HttpError if there is none."""
         if self.latest is None and not self.error:
             await self._wait(self._first_poll, _FIRST_S)
         elif self._poll_s < _QUICK_S:
             await self.refresh(_QUICK_S)
+
         if self.latest is None:
             if not self.error:
                 raise StillLoading
@@ -103,15 +109,15 @@ class Watcher:
         return self.latest
 
     async def refresh(self, timeout_s: float = _FIRST_S) -> None:
-        """Poll now, such as after a change."""
+        """Poll immediately (after a change, for example), and wait up to `timeout_s` for the result."""
         self._is_wanted.set()
         await self._wait(self._next_poll, timeout_s)
 
     def renew(self, credentials: Credentials) -> None:
-        """Switch to another verified token of the same person, unless it is older than the current one.
+        """Switch to another verified token for the same person, unless it is older than the current one.
 
-        A person with two browsers has two valid tokens. Open connections send the new token when the brokers
-        ask them to re-authenticate.
+        Someone who uses two browsers has two valid tokens at once. Open connections send the new token the
+        next time the brokers ask them to re-authenticate.
         """
         if credentials == self._credentials:
             return
@@ -129,20 +135,22 @@ class Watcher:
         self._is_wanted.set()
 
     async def run(self) -> None:
-        """Poll the cluster until this watcher has been unused for as long as the history reaches back.
+        """Poll the cluster until the watcher has gone unused for the entire span of its history.
 
         Polling pauses while the user's token is expired.
         """
         IS_POLLING.set(True)
         while not self._is_ended and _now_s() - self.used_s < SPAN_MS / 1000:
             self._is_wanted.clear()
-            ended = self._next_poll
+
+            finished = self._next_poll
             self._next_poll = asyncio.Event()
-            began_s = _now_s()
+            started_s = _now_s()
             if not has_expired(self._credentials):
                 await self._poll()
-            self._poll_s = _now_s() - began_s
-            ended.set()
+            self._poll_s = _now_s() - started_s
+            finished.set()
+
             await self._wait(
                 self._is_wanted, _POLL_S if self.error else max(_POLL_S, _PAUSE_FACTOR * self._poll_s)
             )
@@ -156,7 +164,7 @@ class Watcher:
             self.latest = await take_snapshot(self.cluster, self.groups, self._copies)
             self.error = ""
             self.history.add(self.latest)
-        except CallTimedOut:  # its own text is for the logs of Kafka's clients
+        except CallTimedOut:  # the original message is written for client logs, not for users
             self.error = Text("The brokers did not respond in time.")
         except KafkaError as error:
             self.error = str(error)
@@ -172,7 +180,7 @@ class Watcher:
 
 
 class Watchers:
-    """One watcher for each set of Kafka credentials, or for each person with single sign-on.
+    """Keeps one watcher per set of Kafka credentials, or one per person when single sign-on is used.
 
     Users without credentials share the console's own watcher.
     """
@@ -184,7 +192,7 @@ class Watchers:
         self._tasks: set[asyncio.Task[None]] = set()
 
     def of(self, user: User, credentials: Credentials, name: str) -> Watcher:
-        """Return the watcher of a user, and start it if necessary. Raises HttpError."""
+        """Return a user's watcher, starting it if necessary. Raises HttpError."""
         key = None if user.settings is None else self._key(credentials)
         if key not in self._watchers:
             own = [
@@ -197,16 +205,18 @@ class Watchers:
             if len(self._watchers) >= _USERS_MAX:
                 text = Text("This console is already serving {n} users. Try again later.", n=_USERS_MAX)
                 raise HttpError(HTTPStatus.SERVICE_UNAVAILABLE, text)
+
             self._watchers[key] = self._new_watcher(user, credentials, name)
             self._tasks.add(task := asyncio.create_task(self._run(key, self._watchers[key])))
             task.add_done_callback(self._tasks.discard)
         elif isinstance(key, Person):
             self._watchers[key].renew(credentials)
+
         self._watchers[key].used_s = _now_s()
         return self._watchers[key]
 
     def end(self, credentials: Credentials) -> None:
-        """Stop the watcher for these credentials. The next request with them starts a new watcher."""
+        """Stop the watcher for these credentials. If they are used again, a new watcher is started."""
         if watcher := self._watchers.pop(self._key(credentials), None):
             watcher.end()
 
@@ -215,7 +225,11 @@ class Watchers:
             await asyncio.wait(running)
 
     def _key(self, credentials: Credentials) -> Credentials | Person:
-        """With single sign-on, the proxy keeps replacing a person's token, and their charts must survive."""
+        """Return the key that identifies a user's watcher.
+
+        With single sign-on, watchers are keyed by person, so that their charts survive when the proxy
+        refreshes the token.
+        """
         person = person_of(credentials) if self._config.sso_token_header else None
         return person or credentials
 

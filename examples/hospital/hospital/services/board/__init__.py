@@ -1,1 +1,1 @@
-"""The ward board: beds, pulses, alerts and timelines, built only from events."""
+"""The ward board, which shows beds, pulses, alerts and timelines built entirely from events."""

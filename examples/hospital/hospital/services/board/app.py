@@ -1,4 +1,4 @@
-"""Follows the topics, and serves the page."""
+"""Consumes the topics into the view, and serves the board's web page."""
 
 import os
 import time
@@ -26,13 +26,14 @@ TOPICS: Final[list[Topic[str, Any]]] = [
 def follower(view: View) -> Supervisor:
     """Return a supervisor that applies all events to the view.
 
-    There is no group: the board reads all partitions, and stores its offsets with its data. If the consumer
-    fails, the board exits, so that it is restarted instead of showing stale data.
+    The board doesn't join a consumer group: it reads every partition and stores its offsets alongside its
+    data. If the consumer fails, the process exits so that it can be restarted, rather than showing stale
+    data.
     """
     consumer = Consumer(TOPICS, properties=KAFKA)
 
     async def load_offsets(_: object) -> dict[TopicPartition, tuple[int, str]]:
-        """As a coroutine, this runs in the thread that owns the view's connection."""
+        """Load the offsets. This is a coroutine so that it runs in the thread that owns the database."""
         return view.offsets_in(consumer.cluster_id)
 
     async def store(records: list[ConsumerRecord[str, Any]]) -> None:

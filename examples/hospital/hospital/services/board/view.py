@@ -1,4 +1,4 @@
-"""The board's own database. It is only a view of the events: delete it, and it is built again."""
+"""The board's database. It is derived entirely from the events, so it is rebuilt if you delete it."""
 
 import sqlite3
 from collections.abc import Iterable
@@ -33,7 +33,7 @@ _TABLES: Final = """
 class View:
     """The board's tables.
 
-    There is no order across topics, so events fill separate tables that queries join.
+    Kafka doesn't order events across topics, so they are stored in separate tables and joined at query time.
     """
 
     def __init__(self, path: str) -> None:
@@ -42,7 +42,7 @@ class View:
         self._database.executescript(_TABLES)
 
     def apply(self, records: Iterable[ConsumerRecord[str, Any]]) -> None:
-        """Store events together with their offsets, so that each counts once."""
+        """Store events and their offsets in one transaction, so that each event is applied exactly once."""
         with self._database:
             for record in records:
                 self._apply(record.key, record.value, record.timestamp)
@@ -52,23 +52,25 @@ class View:
             self._run("DELETE FROM pulses WHERE at_ms < (SELECT max(at_ms) FROM pulses) - ?", PULSES_KEPT_MS)
 
     def offsets_in(self, cluster_id: str) -> dict[TopicPartition, tuple[int, str]]:
-        """Return the stored offsets. Empty the view first if it is from before a restore of the cluster."""
+        """Return the stored offsets, first clearing the view if it predates a cluster restore."""
         with self._database:
             if self._run("SELECT * FROM cluster WHERE id != ?", cluster_id):
                 for table in self._run("SELECT name FROM sqlite_master WHERE type = 'table'"):
-                    self._run(f"DELETE FROM {table['name']}")  # noqa: S608  # our own names
+                    self._run(f"DELETE FROM {table['name']}")  # noqa: S608  # the table names are our own
             self._run("REPLACE INTO cluster VALUES (?)", cluster_id)
+
         return {
             TopicPartition(row["topic"], row["partition"]): (row["next"], cluster_id)
             for row in self._run("SELECT * FROM offsets")
         }
 
     def beds(self) -> list[dict[str, Any]]:
-        """Return each bed that was ever used, with its patient's name, pulses and timeline."""
+        """Return every bed that has ever been used, with its patient's name, pulses and timeline."""
         beds = self._run(
             "SELECT beds.*, name, born FROM beds LEFT JOIN stays USING (admission) "
             "LEFT JOIN names USING (patient) ORDER BY beds.bed"
         )
+
         for bed in beds:
             bed["pulses"] = self._run(
                 "SELECT at_ms, per_minute FROM pulses WHERE admission = ?", bed["admission"]
@@ -80,7 +82,7 @@ class View:
         return beds
 
     def stays(self) -> dict[str, str]:
-        """Return the bed of each admission, also of past ones."""
+        """Return the bed for every admission, including past ones."""
         return {row["admission"]: row["bed"] for row in self._run("SELECT * FROM stays")}
 
     def close(self) -> None:
@@ -99,9 +101,11 @@ class View:
                 self._run("REPLACE INTO beds VALUES (?, NULL)", bed)
             case Pulse(admission, per_minute):
                 self._run("INSERT INTO pulses VALUES (?, ?, ?)", admission, at_ms, per_minute)
+
         if entry := _timeline_entry(event, at_ms):
-            # Laboratory and pharmacy work at least once. A repeated event has the same id, and replaces
-            # the first. So a result that is corrected back to an earlier value is the latest again.
+            # The laboratory and pharmacy deliver at least once. A duplicate event has the same id, so it
+            # replaces the original. This also means that a result corrected back to an earlier value becomes
+            # the latest entry again.
             self._run("REPLACE INTO timeline VALUES (?, ?, ?, ?, ?)", *entry[:2], at_ms, *entry[2:])
 
     def _run(self, statement: str, *values: object) -> list[dict[str, Any]]:
@@ -109,7 +113,7 @@ class View:
 
 
 def _timeline_entry(event: object, at_ms: int) -> tuple[str, str, str, str] | None:
-    """Return the admission, an id, the kind and the text."""
+    """Return an event's timeline entry as (admission, id, kind, text), or None if it has none."""
     match event:
         case Admitted(admission, _, bed):
             return admission, "admitted", "admissions", f"Admitted to bed {bed}"
