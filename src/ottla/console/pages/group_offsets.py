@@ -23,9 +23,8 @@ _SHIFT: Final = re.compile(r"[+-]?\d{1,18}", re.ASCII)
 
 async def preview(request: ConsoleRequest) -> Response:
     row = await find_group(request)
-    if (
-        "to" in request.query and not request.watcher.error
-    ):  # members may have committed and stopped meanwhile
+    if "to" in request.query and not request.watcher.error:
+        # Refetch the group, because its members may have committed and stopped since the last poll.
         row = row._replace(group=(await fetch_groups(request.cluster, row.name)).groups[0])
     topics = row.group.topics if request.watcher.error else await input_topics(request.cluster, row.group)
 

@@ -39,9 +39,8 @@ class RestService:
         self.urls: list[str] = getattr(config, f"{prefix}url".replace(".", "_"))
         """The service's URLs, or an empty list if it isn't configured."""
         self.keys = {key: text for key, text in config.properties.items() if key.startswith(prefix)}
-        if not any(
-            key.startswith(f"{prefix}ssl.") for key in self.keys
-        ):  # use the trust store of the Kafka clients
+        if not any(key.startswith(f"{prefix}ssl.") for key in self.keys):
+            # The service has no TLS settings of its own, so use the Kafka clients' trust store.
             trust = {
                 key: text
                 for key, text in config.properties.items()
