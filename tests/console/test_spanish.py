@@ -8,7 +8,7 @@ import pytest
 from jinja2 import Environment, nodes
 
 from ottla.console.rendering.language import spanish
-from ottla.server.config.descriptions import meanings
+from ottla.server.config.descriptions import descriptions
 from tests.support.paths import ROOT
 
 _SOURCE = ROOT / "src/ottla"
@@ -24,7 +24,7 @@ _INFORMAL_ADVICE = re.compile(
 
 @cache
 def english() -> set[str]:
-    found = set(meanings()["topic"].values())
+    found = set(descriptions()["topic"].values())
     for path in (*_SOURCE.glob("console/**/*.py"), *_SOURCE.glob("overview/**/*.py")):
         for node in ast.walk(ast.parse(path.read_text())):
             if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "Text":

@@ -101,7 +101,10 @@ def test_the_broker_page_shows_the_topic_defaults(visitor: Visitor) -> None:
 
 @pytest.mark.parametrize(
     ("language", "description"),
-    [("en", "Age at which segments are deleted"), ("es", "Edad a la que se borran los segmentos")],
+    [
+        ("en", "How long segments are kept before they are deleted"),
+        ("es", "Edad a la que se borran los segmentos"),
+    ],
 )
 def test_a_setting_shows_its_description(
     language: str, description: str, kafka: Kafka, visitor: Visitor

@@ -21,7 +21,7 @@ from ottla.server.config.definitions import (
     ConfigKey,
     Definitions,
 )
-from ottla.server.config.descriptions import meanings
+from ottla.server.config.descriptions import descriptions
 from ottla.server.config.support import Reasons
 from ottla.server.node.configuration.files import environment_properties
 from ottla.server.node.first_start.quick_start import Ports, alone_properties
@@ -36,7 +36,7 @@ class Kind(NamedTuple):
     title: str
     definitions: Definitions
     supported: Collection[str]
-    meanings: Mapping[str, str]
+    descriptions: Mapping[str, str]
     unsupported: Reasons
     ignored: Reasons
 
@@ -47,7 +47,7 @@ def configuration_page() -> str:
 
 
 def _kinds() -> tuple[Kind, ...]:
-    described = meanings()
+    described = descriptions()
     return (
         Kind(
             "Brokers",
@@ -109,7 +109,7 @@ def _section(kind: Kind) -> Iterator[str]:
 
 def _supported(kind: Kind) -> Iterator[str]:
     for key in kind.supported:
-        yield _row(*_properties(kind, key), kind.meanings[key])
+        yield _row(*_properties(kind, key), kind.descriptions[key])
 
 
 def _with_reasons(kind: Kind, reasons: Reasons) -> Iterator[str]:

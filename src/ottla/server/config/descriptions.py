@@ -13,15 +13,15 @@ _UNITS: Final = {1: "", 60_000: ", in minutes", 3_600_000: ", in hours"}
 
 
 @cache
-def meanings() -> Mapping[str, Mapping[str, str]]:
-    """Return the descriptions in meanings.toml, keyed by section and then by setting name.
+def descriptions() -> Mapping[str, Mapping[str, str]]:
+    """Return the descriptions in descriptions.toml, keyed by section and then by setting name.
 
     If a broker setting supplies the default for a topic setting, its description refers to that topic
     setting.
     """
-    sections = tomllib.loads(files(__package__).joinpath("meanings.toml").read_text(encoding="utf-8"))
+    sections = tomllib.loads(files(__package__).joinpath("descriptions.toml").read_text(encoding="utf-8"))
     defaults = {
-        broker: f"`{topic}` for topics that don't set it{_UNITS[factor]}"
+        broker: f"The default `{topic}` for topics that don't set it{_UNITS[factor]}"
         for topic, synonyms in TOPIC_SYNONYMS.items()
         if topic in sections["topic"]
         for broker, factor in synonyms

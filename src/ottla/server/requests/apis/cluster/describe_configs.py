@@ -45,7 +45,7 @@ _SECTIONS = {
     ConfigResourceType.BROKER: ("broker", "dynamic", "authorizer", "own"),
     ConfigResourceType.GROUP: ("group",),
 }
-"""The sections in meanings.toml that describe each resource type's settings."""
+"""The sections in descriptions.toml that describe each resource type's settings."""
 
 
 def describe_configs(
@@ -66,9 +66,9 @@ def describe_configs(
 
 
 def _documentation(type_: ConfigResourceType, key: str) -> str | None:
-    from ottla.server.config.descriptions import limitations, meanings
+    from ottla.server.config.descriptions import descriptions, limitations
 
-    sections = [meanings()[name] for name in _SECTIONS.get(type_, ())]
+    sections = [descriptions()[name] for name in _SECTIONS.get(type_, ())]
     return next((section[key] for section in sections if key in section), limitations().get(key))
 
 
