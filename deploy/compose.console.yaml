@@ -1,5 +1,5 @@
-# Extends compose.yaml with the web console, at http://localhost:9021. Like the brokers of that file, it has no login.
-# docs/operations/console.md shows how to protect it.
+# Adds the web console to compose.yaml, at http://localhost:9021. Like the brokers in that file, it doesn't require a
+# login. See docs/operations/console.md for how to secure it.
 #
 #   docker-compose -f compose.yaml -f deploy/compose.console.yaml up -d
 

@@ -1,5 +1,5 @@
-# Extends compose.yaml for durable data: a volume for each node, three replicas of each topic, and at least two
-# in-sync replicas for a write with acks=all. `down` keeps the data; `down --volumes` deletes it.
+# Makes the cluster in compose.yaml durable: each node gets a volume, topics get three replicas, and writes with
+# acks=all require two in-sync replicas. `down` keeps the data, and `down --volumes` deletes it.
 #
 #   docker-compose -f compose.yaml -f deploy/compose.durable.yaml up -d
 
@@ -9,8 +9,8 @@ x-node: &node
     KAFKA_LOG_DIRS: /var/lib/kafka/data
     KAFKA_DEFAULT_REPLICATION_FACTOR: 3
     KAFKA_MIN_INSYNC_REPLICAS: 2
-    KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1 # sync before acknowledging, so that a power cut loses nothing
-    # Smaller segments shorten crash recovery and coordinator failover.
+    KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1 # fsync before acknowledging, so that a power failure loses nothing
+    # Smaller segments speed up crash recovery and coordinator failover.
     KAFKA_LOG_SEGMENT_BYTES: 134217728
     KAFKA_OFFSETS_TOPIC_SEGMENT_BYTES: 16777216
     KAFKA_TRANSACTION_STATE_LOG_SEGMENT_BYTES: 16777216

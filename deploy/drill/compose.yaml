@@ -1,4 +1,4 @@
-# A restore drill: a temporary cluster that starts from your backup. docs/operations/restore-drill.md has the steps.
+# A temporary cluster for practising a restore from your backup. See docs/operations/restore-drill.md for the steps.
 # This file doesn't extend ../production/compose.yaml, so it can't inherit production's ports, credentials or services.
 # Don't add Connect: the restored connectors would write to your real databases and receivers.
 name: ottla-drill
@@ -15,15 +15,15 @@ x-node: &node
   <<: *container
   command: [/etc/kafka/production/run-node]
   env_file: [drill.env]
-  healthcheck: {start_period: 168h} # a node is healthy only after its restore
+  healthcheck: {start_period: 168h} # a node isn't healthy until its restore has finished
   depends_on:
     secrets: {condition: service_completed_successfully}
 
-# For a backup in a directory of this machine. Without the variable, nothing is mounted but /dev/null.
+# Mounts a backup from a local directory. If the variable isn't set, /dev/null is mounted instead.
 x-backup: &backup ${RESTORE_DIRECTORY:-/dev/null}:/backups:ro
 
 x-variables: &variables
-  # The drill's cluster id must differ from that of a real recovery to the same point, which may own the mirror.
+  # Use a different cluster id than a real recovery to the same point would, because that cluster may own the mirror.
   CLUSTER_ID: ottla-restore-drill-0A
   OTTLA_RESTORE_BROKERS: 1,2,3
   KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: controller-1:9093,controller-2:9093,controller-3:9093
@@ -114,7 +114,7 @@ services:
       - broker-3-secrets:/secrets/broker-3
       - admin-secrets:/secrets/admin
 
-  # Runs only for `docker compose run`.
+  # Only started by `docker compose run`.
   admin:
     <<: *container
     profiles: [admin]

@@ -1,15 +1,15 @@
-# A restore drill with the Helm chart. docs/operations/restore-drill.md has the steps.
+# Helm values for a restore drill. See docs/operations/restore-drill.md for the steps.
 # Pass this file last, so that it overrides your own values.
 
-# The restored connectors would write to your real databases and receivers.
+# Disable the services, because restored connectors would write to your real databases and receivers.
 connect: {replicas: 0}
 registry: {replicas: 0}
 console: {replicas: 0}
 
-# Without a backup of its own, the release mounts `restore.claim` read-only in every pod.
+# Disable the drill's own backup, which also makes every pod mount `restore.claim` read-only.
 backup: {url: "", secret: "", claim: ""}
 
-# Only pods in the drill's namespace can connect, and the drill triggers none of production's alerts.
+# Only let pods in the drill's namespace connect, and keep the drill from triggering production's alerts.
 external: {type: None, host: "", loadBalancerSourceRanges: []}
 networkPolicy:
   enabled: true
@@ -19,5 +19,5 @@ metrics: {podMonitor: false, rules: ""}
 pods:
   podAnnotations: {prometheus.io/scrape: "false"}
 
-# Racks need a ClusterRole, which would outlive the namespace.
+# Rack awareness needs a ClusterRole, which would be left behind when the namespace is deleted.
 zones: {asRacks: false}

@@ -1,44 +1,44 @@
-# README.md lists all values. docs/operations/kubernetes.md shows how to install, upgrade and grow a cluster.
+# See README.md for the full list of values, and docs/operations/kubernetes.md for how to install, upgrade and scale.
 
-# Ottla's image, with a new tag for each version. Only a released chart has a default.
+# The Ottla image. Use a new tag for each version. Only released charts come with a default.
 image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# One node that is broker and controller, with one copy of each record. It can't change later.
+# Run a single node as both broker and controller, without replication. This can't be changed later.
 development: false
 
-# The label app.kubernetes.io/name, and the start of each object's name. By default, the chart's and the release's name.
-# They can't change later.
+# Override the app.kubernetes.io/name label (default: the chart name) and the prefix for object names (default: the
+# release name). Neither can be changed later.
 nameOverride: ""
 fullnameOverride: ""
-# For all objects and pods.
+# Added to every object and pod.
 commonLabels: {}
 commonAnnotations: {}
 
-# Kafka's settings for all nodes, such as `log.retention.hours: 720`. They override ../docker/production/node.properties.
+# Kafka settings for all nodes, such as `log.retention.hours: 720`. They override ../docker/production/node.properties.
 config: {}
 
-# Values for all groups of pods, such as `priorityClassName` or `env`. Each group below takes them too.
+# Defaults for every group of pods, such as `priorityClassName` or `env`. You can also set these on each group below.
 pods: {}
 
-# A group's `config` has settings for only that group. `storage` can't change later: resize the claims.
+# A group's `config` applies only to that group. `storage` can't be changed later, so resize the claims instead.
 controller:
-  replicas: 3 # 3 or 5, with the ids 1000, 1001, ...
-  storage: {size: 5Gi} # and `className`, unless you want the default
+  replicas: 3 # 3 or 5; node ids start at 1000
+  storage: {size: 5Gi} # add `className` to use a non-default storage class
   resources:
     requests: {cpu: 100m, memory: 256Mi}
 
 broker:
-  replicas: 3 # with the ids 0, 1, ...
+  replicas: 3 # node ids start at 0
   storage: {size: 50Gi}
   resources:
     requests: {cpu: 250m, memory: 1Gi}
 
-# A service runs if it has replicas.
+# To enable a service, set its `replicas` to 1 or more.
 connect:
   replicas: 0
-  ports: {} # those on which connectors listen, such as {hl7: 2575}
+  ports: {} # the ports that connectors listen on, such as {hl7: 2575}
   resources:
     requests: {cpu: 100m, memory: 512Mi}
 
@@ -53,38 +53,40 @@ console:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
 
-# The pod for `ottla-admin`, which also creates the users, and the hooks.
+# Applies to the hooks, and to the pod that runs `ottla-admin` and creates the users.
 admin:
   resources:
     requests: {cpu: 10m, memory: 128Mi}
 
-# A continuous backup runs if it has a URL.
+# To enable continuous backups, set `url`.
 backup:
-  url: "" # s3://BUCKET/PREFIX, or /backups/NAME with a claim
-  secret: "" # a Secret with OTTLA_BACKUP_KEY, and AWS_* for S3
-  claim: "" # a PersistentVolumeClaim with ReadWriteMany, which is mounted at /backups
+  url: "" # s3://BUCKET/PREFIX, or /backups/NAME if you use a claim
+  secret: "" # a Secret that contains OTTLA_BACKUP_KEY, plus AWS_* for S3
+  claim: "" # a ReadWriteMany PersistentVolumeClaim to mount at /backups
   keep: 30d
   resources:
     requests: {cpu: 100m, memory: 384Mi}
 
 # Installs the cluster from a backup.
 restore:
-  # Runs a standby of `url` instead of the nodes, which holds a `window` of points. To promote it, replace these by `at`.
+  # Run a standby that follows `url` instead of running the nodes, and keep a `window` of restore points. To promote the
+  # standby, remove these two values and set `at`.
   follow: false
   window: ""
-  # These three determine the cluster id, so they must never change afterwards.
+  # These three values determine the cluster id, so never change them afterwards.
   at: "" # a restore point, exactly as `ottla backup list` shows it
-  brokers: 0 # broker.replicas at the time of the installation
+  brokers: 0 # the value of broker.replicas at installation time
   keepExpired: false # whether to set retention.ms=-1 on all topics
-  # As for `backup`. Remove these after the hand-over. Until then, `ottla-admin` uses them instead of those of `backup`.
+  # The same as in `backup`. `ottla-admin` uses these instead of the `backup` values, so remove them after the
+  # hand-over.
   url: ""
   secret: ""
   claim: ""
 
 zones:
-  # The label of machines that pods are spread over.
+  # The node label that identifies the zones to spread pods across.
   label: topology.kubernetes.io/zone
-  # Whether that label sets `broker.rack`, which spreads the replicas of each partition. It needs a ClusterRole.
+  # Whether to set `broker.rack` from that label, so that each partition's replicas span zones. Requires a ClusterRole.
   asRacks: true
 
 # Access for clients outside Kubernetes.
@@ -93,51 +95,51 @@ external:
   type: None
   host: ""
   firstPort: 30090
-  # For the Service of each broker, such as those that keep a load balancer in your private network.
+  # Annotations for each broker's Service, for example to keep a load balancer inside your private network.
   annotations: {}
-  # With LoadBalancer: the networks that may connect, such as [10.0.0.0/8]. Empty means all.
+  # For LoadBalancer, the networks that are allowed to connect, such as [10.0.0.0/8]. An empty list allows all.
   loadBalancerSourceRanges: []
 
 secrets:
-  # Whether the chart creates certificates and passwords. Use false with Argo CD or `helm template`.
+  # Whether the chart generates certificates and passwords. Set this to false for Argo CD or `helm template`.
   create: true
-  # Raise this number to renew the chart's certificates. Only a change of the authority revokes the old ones.
+  # Increment this to renew the chart's certificates. The old ones stay valid unless you also replace the authority.
   renewal: 0
-  # How long certificates are valid, in hours, such as 2160h. Default: 825 days, or that of cert-manager.
+  # How long certificates are valid, in hours, such as 2160h. Defaults to 825 days, or to cert-manager's own default.
   duration: ""
-  # Names for the chart's authorities. All are trusted, and the first signs the certificates.
+  # Names for the chart's certificate authorities. All of them are trusted, and the first one signs the certificates.
   authorities: [first]
-  # Lets cert-manager issue the certificates instead, such as {name: kafka, kind: Issuer}.
+  # Have cert-manager issue the certificates instead, using an issuer such as {name: kafka, kind: Issuer}.
   issuerRef: {}
-  # A ConfigMap whose `ca.crt` has the trusted authorities. By default, the `ca.crt` beside each certificate.
+  # A ConfigMap whose `ca.crt` contains the trusted authorities. Defaults to the `ca.crt` stored with each certificate.
   trust: ""
 
-# Closes the ports of controllers, of replication and of metrics to other pods. The lists take a policy's `from`.
+# Blocks other pods from the controller, replication and metrics ports. Both lists use a NetworkPolicy's `from` syntax.
 networkPolicy:
   enabled: true
-  # Who may reach the ports for clients, of brokers and services. Empty means everyone.
+  # Who can reach the client ports of the brokers and services. An empty list allows everyone.
   clients: []
-  # Who may read the metrics. Empty means nobody.
+  # Who can read the metrics. An empty list allows no one.
   metrics:
     - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}
 
 metrics:
-  # Whether to create a PodMonitor, for the Prometheus Operator.
+  # Whether to create a PodMonitor for the Prometheus Operator.
   podMonitor: false
-  # Creates a PrometheusRule: --set-file metrics.rules=deploy/monitoring/alerts.yml
+  # Alert rules for a PrometheusRule. Set them with --set-file metrics.rules=deploy/monitoring/alerts.yml
   rules: ""
-  # The labels by which your Prometheus selects these two.
+  # The labels that your Prometheus uses to select the PodMonitor and PrometheusRule.
   labels: {}
 
 upgrade:
-  # How long to wait until one node may stop, and until it is ready again.
+  # How long to wait for each node to be safe to stop, and then for it to become ready again.
   timeoutSeconds: 1800
-  # How long a pod may wait for a machine, its volumes and its image.
+  # How long a pod can wait to be scheduled, attach its volumes and pull its image.
   pendingSeconds: 180
-  # Whether to restart brokers although topics without a spare replica are then unavailable.
+  # Whether to restart brokers even if that makes topics without a spare replica unavailable.
   acceptOutage: false
 
-# On OpenShift, which chooses the ids, set podSecurityContext to null.
+# On OpenShift, which assigns the user and group ids itself, set podSecurityContext to null.
 podSecurityContext: {runAsUser: 1000, fsGroup: 1000}
 containerSecurityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 clusterDomain: cluster.local

@@ -1,6 +1,6 @@
-# Alert rules for Prometheus. All nodes of one cluster must have the same `job`.
-# The names of that job and of the jobs for services, standbys and applications must begin with "ottla".
-# docs/operations/monitoring.md explains each alert.
+# Prometheus alert rules. All of a cluster's nodes must share the same `job`. The name of that job, and of any jobs for
+# services, standbys and applications, must start with "ottla".
+# See docs/operations/monitoring.md for an explanation of each alert.
 groups:
   - name: ottla
     rules:
@@ -9,13 +9,14 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not respond."
+          summary: "{{ $labels.instance }} is not responding."
           description: >-
-            The process has exited, hangs, or can't be reached from Prometheus. Read the end of its log: a node
-            that halts says why. Fix the cause, and start it again with its data.
+            The process has exited, is hung, or can't be reached from Prometheus. Check the end of its log, where a node
+            that halts explains why. Fix the cause, then restart the process with its existing data.
 
-      # Service discovery drops a pod that is deleted or can't be scheduled, so its `up` never becomes 0. A new pod
-      # has another address, so the rule compares counts. The offset ignores pods that overlap during a rollout.
+      # Service discovery drops pods that are deleted or can't be scheduled, so their `up` never becomes 0. Because a
+      # replacement pod has a different address, this rule compares counts. The offset ignores pods that overlap during
+      # a rollout.
       - alert: OttlaTargetMissing
         expr: >-
           max_over_time(count by (job) (up{job=~"ottla.*"} and up{job=~"ottla.*"} offset 15m)[1d:5m])
@@ -23,10 +24,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The job {{ $labels.job }} had {{ $value }} targets, and now has fewer."
+          summary: "The job {{ $labels.job }} used to have {{ $value }} targets, but now has fewer."
           description: >-
-            Prometheus no longer finds a node, a standby or a service, so its other alerts can't fire. Look for a
-            pod that is pending or was deleted. If you removed it on purpose, silence this alert. It ends after a day.
+            Prometheus can no longer find a node, standby or service, so none of its other alerts can fire. Look for a
+            pod that is pending or was deleted. If you removed it on purpose, silence this alert, which clears after a
+            day.
 
       - alert: OttlaOneMoreFailureStopsWrites
         expr: >-
@@ -34,22 +36,22 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "One more failure stops writes to {{ $labels.topic }}."
+          summary: "One more failure will stop writes to {{ $labels.topic }}."
           description: >-
-            Partitions have only as many replicas in sync as min.insync.replicas demands. Do not stop or restart
-            any broker now. Start the broker that is down, or find out why it is behind, with `ottla status`.
-            If all brokers are in sync, the topic needs more replicas than its min.insync.replicas.
+            Some partitions have only as many in-sync replicas as min.insync.replicas requires. Do not stop or restart
+            any broker now. Use `ottla status` to find the broker that is down or behind, and bring it back. If every
+            broker is in sync, the topic needs more replicas than its min.insync.replicas.
 
       - alert: OttlaWritesStopped
         expr: count by (job, topic) (kafka_cluster_partition_underminisr == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Partitions of {{ $labels.topic }} refuse writes."
+          summary: "Partitions of {{ $labels.topic }} are rejecting writes."
           description: >-
-            Fewer replicas are in sync than min.insync.replicas. Producers with acks=all get NOT_ENOUGH_REPLICAS,
-            and consumers get no new records. Start the brokers that are down; `ottla status` names them.
-            Lowering min.insync.replicas also resumes writes, but one more failure can then lose them.
+            Fewer replicas are in sync than min.insync.replicas requires, so producers with acks=all get
+            NOT_ENOUGH_REPLICAS and consumers see no new records. Start the brokers that are down, which `ottla status`
+            lists. Lowering min.insync.replicas also lets writes resume, but one more failure could then lose them.
 
       - alert: OttlaPartitionsOffline
         expr: >-
@@ -60,31 +62,32 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no leader."
           description: >-
-            No client can read or write them, because all replicas with the newest records are down. Start these
-            brokers with their data; `ottla status` names them. Use an unclean election only if their disks are
-            lost for good, because it loses records.
+            Clients can't read or write these partitions, because every replica with the latest records is down. Start
+            those brokers with their existing data; `ottla status` lists them. An unclean election loses records, so use
+            one only if their disks are permanently lost.
 
       - alert: OttlaUnderReplicatedPartitions
         expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions have a replica that is not in sync."
+          summary: "{{ $value }} partitions have an out-of-sync replica."
           description: >-
-            A broker is down or too slow. `ottla status` names it. If it runs, look at its disk, its network and
-            its event-loop lag. After a restart the number must fall; wait for 0 before you stop the next broker.
+            A broker is down or too slow, and `ottla status` shows which one. If it is running, check its disk, network
+            and event-loop lag. The number should fall after a restart. Wait for it to reach 0 before you stop the next
+            broker.
 
       - alert: OttlaUncleanLeaderElection
         expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "A replica that was not known to be in sync has become a leader. Records may be lost."
+          summary: "A replica that wasn't known to be in sync has become the leader. Records may have been lost."
           description: >-
-            If all replicas had crashed, the last leader leads again. It has all acknowledged records, unless it lost
-            its disk, or lost power without log.flush.interval.messages=1. After any other unclean election, the new
-            leader may lack acknowledged records, whose offsets it then uses again. Before you start the old leader,
-            copy its log directories: it deletes these records when it returns. Set
-            unclean.leader.election.enable=false for topics that must not lose records.
+            If all replicas had crashed, the previous leader was re-elected. It has every acknowledged record, unless it
+            lost its disk or lost power without log.flush.interval.messages=1. After any other unclean election, the new
+            leader may be missing acknowledged records, and will reuse their offsets. Copy the old leader's log
+            directories before you start it, because it deletes those records when it rejoins. Set
+            unclean.leader.election.enable=false on topics that must not lose records.
 
       - alert: OttlaNoActiveController
         expr: >-
@@ -95,8 +98,8 @@ groups:
         annotations:
           summary: "The cluster has no active controller."
           description: >-
-            Leaders keep serving their partitions, but a failed broker is not replaced, and topics can't change.
-            Do not stop any broker now. Start controllers until more than half of them run and reach each other.
+            Leaders keep serving their partitions, but failed brokers won't be replaced and topics can't be changed. Do
+            not stop any broker now. Start controllers until a majority of them are running and can reach each other.
 
       - alert: OttlaOneMoreFailureStopsQuorum
         expr: >-
@@ -107,28 +110,29 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "One more failure of a controller stops the quorum."
+          summary: "One more controller failure will stop the quorum."
           description: >-
-            Only a bare majority of the controllers takes part in the quorum. Do not stop or restart any
-            controller now. Start the missing one; `ottla status` names it. A quorum needs at least three voters.
+            Only a bare majority of the controllers is taking part in the quorum. Do not stop or restart any controller
+            now. Start the missing one, which `ottla status` identifies. A quorum needs at least three voters to survive
+            a failure.
 
       - alert: OttlaReplicaShortened
         expr: ottla_log_shortened_replicas > 0 unless ottla_log_shortened_replicas offset 1h > 0
         labels: {severity: critical}
         annotations:
-          summary: "A log of {{ $labels.instance }} has lost records that were on disk."
+          summary: "A replica on {{ $labels.instance }} has lost records that were already on disk."
           description: >-
-            The log of the broker names the partition. If it has no leader, `ottla status` says how to elect an
-            intact replica. Check the disk. This alert ends after an hour.
+            The broker's log identifies the partition. If the partition has no leader, `ottla status` explains how to
+            elect an intact replica. Check the broker's disk. This alert clears after an hour.
 
       - alert: OttlaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         labels: {severity: critical}
         annotations:
-          summary: "A log directory of {{ $labels.instance }} has failed."
+          summary: "A log directory on {{ $labels.instance }} has failed."
           description: >-
-            The replicas in this directory are offline. The log of the broker names the directory and the error.
-            Free space or replace the disk, and then restart the broker. Format a new disk before the start.
+            The replicas in this directory are offline. Check the broker's log for the directory and the error. Free up
+            space or replace the disk, then restart the broker. If you use a new disk, format it first.
 
       - alert: OttlaCompactionStopped
         expr: kafka_log_logcleanermanager_uncleanable_partitions_count > 0
@@ -136,58 +140,60 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has stopped compacting a replica that contains a corrupt batch."
           description: >-
-            Erased values stay on its disk. Search the broker's log for "uncleanable" to find the partition. Repair
-            the replica on that broker, even if it is not the leader. If no replica is intact, delete the records up
-            to the end of the damaged segment, and then restart that broker.
+            Erased values will remain on this broker's disk. Search its log for "uncleanable" to find the partition, and
+            repair the replica on that broker even if it isn't the leader. If no replica is intact, delete the records
+            up to the end of the corrupt segment, then restart the broker.
 
       - alert: OttlaDiskAlmostFull
         expr: ottla_disk_usable_bytes / ottla_disk_total_bytes < 0.1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Less than a tenth of {{ $labels.directory }} is free on {{ $labels.instance }}."
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} has less than 10% free space."
           description: >-
-            When the free space falls below the broker's reserve, producers are refused. Enlarge the volume, lower
-            retention.ms or retention.bytes of the largest topics, or move partitions to other brokers. Never delete
-            single files of a log by hand.
+            Once free space falls below the broker's reserve, writes will be rejected. Enlarge the volume, lower
+            retention.ms or retention.bytes on the largest topics, or move partitions to other brokers. Never delete
+            individual log files by hand.
 
       - alert: OttlaDiskFull
         expr: max_over_time(ottla_disk_low_space[1m]) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.directory }} of {{ $labels.instance }} has only its reserve left."
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} has only its reserved space left."
           description: >-
-            Producers of its partitions get KAFKA_STORAGE_ERROR; consumers go on. If the cluster can spare this one
-            broker, writes go on instead, until it halts. Lower retention.ms or retention.bytes of the largest topics,
-            delete records or topics, or enlarge the volume. Writes then resume without a restart.
+            Producers to its partitions get KAFKA_STORAGE_ERROR, but consumers are unaffected. If the cluster can spare
+            this one broker, writes continue instead, until the broker halts. Lower retention.ms or retention.bytes on
+            the largest topics, delete records or topics, or enlarge the volume. Writes then resume without a restart.
 
       - alert: OttlaDiskHangs
         expr: max_over_time(ottla_disk_hanging[1m]) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has stepped down, because its disk completes no fsync."
+          summary: "{{ $labels.instance }} has stepped down, because fsyncs to its disk are hanging."
           description: >-
-            Other brokers lead its partitions. Those without another in-sync replica are offline. The log of the
-            broker names the directory. Repair the disk or its connection. The broker returns when the fsync ends.
+            Other brokers have taken over its partitions, and any without another in-sync replica are offline. Check the
+            broker's log for the directory, then repair the disk or its connection. The broker rejoins once the fsync
+            completes.
 
       - alert: OttlaBrokerRefusesClients
         expr: max_over_time(ottla_broker_refusing_clients[1m]) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} is fenced, and closes all connections of clients."
+          summary: "{{ $labels.instance }} is fenced, and is closing all client connections."
           description: >-
-            Other brokers lead its partitions. Those without another in-sync replica are offline. Unless
-            OttlaDiskHangs fires too, repair its network to the controllers. Its next heartbeat then brings it back.
+            Other brokers have taken over its partitions, and any without another in-sync replica are offline. Unless
+            OttlaDiskHangs is also firing, repair its network connection to the controllers. The broker rejoins with its
+            next heartbeat.
 
       - alert: OttlaUploadsBehind
         expr: ottla_tiering_due_bytes > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize1024 }}B of {{ $labels.topic }}-{{ $labels.partition }} wait for tiered storage."
+          summary: "{{ $labels.topic }}-{{ $labels.partition }} has {{ $value | humanize1024 }}B waiting to be uploaded to tiered storage."
           description: >-
-            The store is unavailable, full or too slow, or denies access. Segments stay on the disks until they
-            are copied. The log of the leader says what fails.
+            The remote store is unavailable, full, too slow, or denying access. Segments stay on local disk until they
+            have been uploaded. Check the leader's log for the error.
 
       - alert: OttlaDiskFillsWithoutUploads
         expr: >-
@@ -196,10 +202,10 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.directory }} of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}."
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}."
           description: >-
-            Uploads to tiered storage are behind, so segments can't leave the disk. Repair the store before then,
-            or enlarge the volume. A lower local.retention.ms does not help.
+            Uploads to tiered storage are behind, so segments can't be deleted from local disk. Repair the remote store
+            before the disk fills up, or enlarge the volume. Lowering local.retention.ms won't help.
 
       - alert: OttlaRemoteReadsFail
         expr: >-
@@ -208,41 +214,42 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} can't read the history of {{ $labels.topic }}."
+          summary: "{{ $labels.instance }} can't read {{ $labels.topic }} from tiered storage."
           description: >-
-            Tiered storage is unavailable, or a segment is missing, damaged or not listed. Consumers of old records wait
-            or get errors. The log of the broker names the cause.
+            Tiered storage is unavailable, or a segment is missing, corrupt or not listed in the remote log metadata.
+            Consumers that read old records will wait or get errors. Check the broker's log for the cause.
 
       - alert: OttlaCertificateExpiresSoon
         expr: min by (job, instance, connector, subject) (ottla_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The certificate {{ $labels.subject }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          summary: "The certificate {{ $labels.subject }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           description: >-
-            After that, no client and no other node can connect. Replace the file with a renewed certificate. The
-            node or connector needs no restart. If the alert stays, its log says why it rejects the new file.
+            Once it expires, clients and other nodes won't be able to connect. Replace the file with a renewed
+            certificate. You don't need to restart the node or connector. If the alert persists, its log explains why
+            the new file was rejected.
 
       - alert: OttlaNodeOverloaded
         expr: rate(ottla_event_loop_lag_seconds_sum[5m]) > 0.3
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Requests wait for the event loop of {{ $labels.instance }}."
+          summary: "Requests are waiting for the event loop on {{ $labels.instance }}."
           description: >-
-            A node serves all requests in one thread, and this thread is late for more than 30 % of the time. If
-            the node uses a whole processor, let producers send larger batches, set quotas, or add brokers. If it
-            does not, it waits for its disk, or the machine or a limit of its container withholds the processor.
+            A node serves all requests on one thread, and that thread is running late more than 30% of the time. If the
+            node is using a whole CPU core, have producers send larger batches, set quotas, or add brokers. Otherwise,
+            it is waiting for its disk, or is being starved of CPU by the machine or a container limit.
 
       - alert: OttlaNodeMemoryHigh
         expr: process_resident_memory_bytes > 1e9 and on (job, instance) ottla_node_info
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses more than 1 GB of memory."
+          summary: "{{ $labels.instance }} is using more than 1 GB of memory."
           description: >-
-            The node needs more memory than the sizing guide plans for, not counting the page cache. If usage
-            follows the number of partitions or clients, add memory or brokers. If it keeps rising under a steady
-            load, check `ottla status`, and restart one node at a time before memory runs out.
+            The node is using more memory than the sizing guide allows for, not counting the page cache. If usage grows
+            with the number of partitions or clients, add memory or brokers. If it keeps rising under a steady load,
+            check `ottla status`, and restart the nodes one at a time before memory runs out.
 
       - alert: OttlaTransactionOpenTooLong
         expr: ottla_transactions_oldest_age_seconds > 60
@@ -251,10 +258,11 @@ groups:
         annotations:
           summary: "A transaction has been open for {{ $value | humanizeDuration }}."
           description: >-
-            Consumers with read_committed can't read beyond its first record. `ottla transactions` names its
-            producer. Restart this producer, which aborts the transaction, and lower its transaction.timeout.ms.
+            Consumers that use read_committed can't read past the transaction's first record. Find its producer with
+            `ottla transactions`. Restart that producer to abort the transaction, and lower its transaction.timeout.ms.
 
-      # The same transaction has held a partition for longer than any that a coordinator knows.
+      # Fires when one transaction has blocked a partition for longer than any transaction known to a coordinator has
+      # been open.
       - alert: OttlaTransactionHanging
         expr: >-
           ottla_transactions_held_offset == ottla_transactions_held_offset offset 5m
@@ -262,13 +270,13 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A transaction hangs in {{ $labels.topic }}-{{ $labels.partition }} at offset {{ $value | printf \"%.0f\" }}."
+          summary: "A transaction is hanging in {{ $labels.topic }}-{{ $labels.partition }} at offset {{ $value | printf \"%.0f\" }}."
           description: >-
-            No running coordinator knows it, so no timeout ends it. Consumers with read_committed can't read beyond
-            it, and compaction stops there. If a broker is down, start it first. Otherwise `ottla status` prints
-            the command that aborts the transaction.
+            No running coordinator knows about this transaction, so it will never time out. Consumers that use
+            read_committed can't read past it, and compaction stops there too. If a broker is down, start it first.
+            Otherwise, `ottla status` prints the command to abort the transaction.
 
-      # The next two rules need the metrics of the console, or those of a lag exporter.
+      # The next two rules require metrics from the console or from a lag exporter.
       - alert: OttlaGroupBehind
         expr: max by (job, group) (kafka_consumergroup_group_lag_seconds) > 300
         for: 5m
@@ -276,9 +284,9 @@ groups:
         annotations:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind."
           description: >-
-            Its consumers are slower than the producers, or do not run. Add consumers, up to one for each
-            partition, or make them faster. Records that retention deletes before the group reads them are lost
-            to it, so raise retention.ms meanwhile. Delete a group that is no longer used.
+            The group's consumers are slower than the producers, or aren't running. Add consumers (up to one per
+            partition), or make them faster. Raise retention.ms in the meantime, because the group will miss any records
+            that expire before it reads them. If the group is no longer used, delete it.
 
       - alert: OttlaGroupStuck
         expr: >-
@@ -288,11 +296,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The group {{ $labels.consumergroup }} does not advance in {{ $labels.topic }}."
+          summary: "The group {{ $labels.consumergroup }} is not advancing in {{ $labels.topic }}."
           description: >-
-            Records wait, but the group commits nothing, and does not report why. Its consumers are down, keep
-            rebalancing, or are blocked at a record. Run `ottla status`, and read the log of the consumer that
-            owns the partition. Only a consumer with a dead-letter topic reports such a record, and can skip it.
+            Records are waiting, but the group isn't committing offsets and hasn't reported why. Its consumers are down,
+            keep rebalancing, or are blocked on a record. Run `ottla status`, and check the log of the consumer that
+            owns the partition. Only consumers with a dead-letter topic can report and skip a blocking record.
 
       - alert: OttlaConnectTaskFailed
         expr: max_over_time(kafka_connect_connector_task_status{status="failed"}[2m]) == 1
@@ -301,19 +309,20 @@ groups:
         annotations:
           summary: "Task {{ $labels.task }} of the connector {{ $labels.connector }} has failed."
           description: >-
-            It moves no records, and restarts have not helped. `ottla connect` shows its error. Fix the
-            connector's configuration or the other system. The task then continues where it has stopped.
+            The task isn't moving any records, and restarting it hasn't helped. Run `ottla connect` to see the error,
+            then fix the connector's configuration or the external system. The task will resume where it left off.
 
       - alert: OttlaConnectTaskWarning
         expr: ottla_connect_task_warning == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Task {{ $labels.task }} of the connector {{ $labels.connector }} needs an operator."
+          summary: "Task {{ $labels.task }} of the connector {{ $labels.connector }} needs attention."
           description: >-
-            It runs, but its job is not done. {{ $labels.warning }} `ottla connect` shows the whole warning.
+            The task is running, but isn't doing all of its work. {{ $labels.warning }} Run `ottla connect` to see the
+            full warning.
 
-      # These rules need the metrics of the console.
+      # These rules require metrics from the console.
       - alert: OttlaBackupFailing
         expr: >-
           ottla_backup_age_seconds > ottla_backup_age_max_seconds or ottla_backup_omissions > 0
@@ -323,10 +332,10 @@ groups:
         annotations:
           summary: The latest restore point is overdue, incomplete or unknown.
           description: >-
-            A restore would lose data. Check that the backup runs. Its log says what it waits for, and what the
-            restore point lacks.
+            Restoring now would lose data. Check that the backup is running. Its log shows what it is waiting for, and
+            what is missing from the restore point.
 
-      # If one Prometheus watches several clusters, copy this rule for each, and add its `job` to the metric.
+      # If one Prometheus monitors several clusters, copy this rule for each one and add its `job` to the selector.
       - alert: OttlaBackupMissing
         expr: absent(ottla_backup_age_seconds)
         for: 1h
@@ -334,22 +343,23 @@ groups:
         annotations:
           summary: No backup has been reported for an hour.
           description: >-
-            Either the cluster has no restore point, or Prometheus can't see it. Check that the backup runs, that
-            Prometheus scrapes the console, and that its user may read the topic _backup-status. Silence this alert
-            at a standby site, during a long first copy, or if the cluster needs no backup.
+            Either the cluster has no restore point, or Prometheus can't see it. Check that the backup is running, that
+            Prometheus is scraping the console, and that its user can read the _backup-status topic. Silence this alert
+            at a standby site, during a long first copy, or if the cluster doesn't need a backup.
 
       - alert: OttlaStandbyBehind
         expr: ottla_standby_age_seconds > ottla_standby_age_max_seconds or ottla_standby_ready == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The standby {{ $labels.instance }} is not ready for a promotion.
+          summary: The standby {{ $labels.instance }} is not ready to be promoted.
           description: >-
-            A promotion would take long, or lose data. Check that the backup runs, and read the log of the standby.
+            Promoting it now would be slow or would lose data. Check that the backup is running, and read the standby's
+            log.
 
       - alert: OttlaConsumerStalled
-        # Connect reports the same waits, and also those of sinks without a dead-letter topic. The gauges
-        # of stalls name no record, so they count only for a consumer that reports no wait.
+        # Connect reports the same waits, plus those for sinks without a dead-letter topic. The stall gauges don't
+        # identify a record, so they are only used for consumers that haven't reported a wait.
         expr: >-
           max by (job, consumer, consumergroup, topic, partition, offset, error_class) (
           ottla_consumer_waiting_since_seconds or on (consumer, topic, partition) label_replace(label_replace(
@@ -363,23 +373,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.consumer }} {{ if $labels.offset }}waits at
+            {{ $labels.consumer }} {{ if $labels.offset }}has been blocked at
             {{ if eq $labels.offset "-1" }}a timer or a held-back result{{ else }}offset {{ $labels.offset }}{{ end }} of
             {{ $labels.topic }}-{{ $labels.partition }} since {{ $value | humanizeTimestamp }}, after
-            {{ or $labels.error_class "a call that has not ended" }}{{ else }}is stalled{{ end }}.
+            {{ or $labels.error_class "a call that hasn't returned" }}{{ else }}is stalled{{ end }}.
           description: >-
             {{ if $labels.offset -}}
-            Later records of its key or its partition wait too. Correct the cause, and the consumer goes on. If the
+            Later records with the same key or partition are also blocked until you fix the cause. If the
             consumer has a dead-letter topic, you can skip the record instead. Use the console, or run
             `ottla groups skip '{{ reReplaceAll "'" "'\\''" $labels.consumer }}'
             --at={{ $labels.topic }}-{{ $labels.partition }}{{ if ne $labels.offset "-1" }}@{{ $labels.offset }}{{ end }}`.
             {{- else -}}
-            It has work, and makes no progress. For a connector, `ottla connect` says what it waits for. For a
-            Streams application, read its log or `app.health`. Correct the cause, and the consumer goes on.
+            It has work to do, but isn't making progress. For a connector, `ottla connect` shows why. For a
+            Streams application, check its log or `app.health`. The consumer resumes once you fix the cause.
             {{- end }}
 
       - alert: OttlaLateRecordsLost
-        # A process can lose records before its first scrape, so the first samples count too.
+        # A process can lose records before it is first scraped, so count the value of new series too.
         expr: >-
           sum by (job, application_id) (
           increase(kafka_streams_stream_metrics_late_records_lost_total[1h]) > 0
@@ -389,18 +399,18 @@ groups:
         annotations:
           summary: "{{ $labels.application_id }} has dropped late records in the last hour."
           description: >-
-            Its windows or joins lack these records. Give the step a longer grace period, set dead_letter_topic to
-            keep such records, or say late="drop" if they do not matter.
+            These records are missing from its windows or joins. Give the step a longer grace period, set
+            dead_letter_topic to keep late records, or pass late="drop" if they don't matter.
 
       - alert: OttlaDeadLettersOpen
         expr: max by (job, topic, consumer) (ottla_dead_letters_open) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} dead letters of {{ $labels.consumer }} are open in {{ $labels.topic }}."
+          summary: "{{ $labels.consumer }} has {{ $value }} open dead letters in {{ $labels.topic }}."
           description: >-
-            These records were not processed. `ottla dead-letters` and the console show the reasons. Correct the
-            cause, and replay or discard them before the retention of their topic ends.
+            These records weren't processed. Use `ottla dead-letters` or the console to see why. Fix the cause, then
+            replay or discard them before the topic's retention deletes them.
 
       - alert: OttlaDeadLetterExpiring
         expr: min by (job, topic, consumer) (ottla_dead_letters_expiry_seconds) < time() + 3 * 86400
@@ -408,8 +418,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            An open dead letter of {{ $labels.consumer }} in {{ $labels.topic }} may be deleted from
-            {{ $value | humanizeTimestamp }} on.
+            An open dead letter from {{ $labels.consumer }} in {{ $labels.topic }} may be deleted as early as
+            {{ $value | humanizeTimestamp }}.
           description: >-
-            Its record would never be processed. Replay or discard it, or raise `retention.ms` of the topic. Without
-            the ACL DescribeConfigs on the topic, the console can't read the retention, and reports every open letter.
+            If that happens, its record will never be processed. Replay or discard the dead letter, or raise the topic's
+            `retention.ms`. Without the DescribeConfigs ACL on the topic, the console can't read the retention, so it
+            reports every open dead letter.

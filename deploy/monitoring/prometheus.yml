@@ -1,4 +1,5 @@
-# Prometheus for the cluster of compose.yaml. It must run in the network of these containers: see docs/operations/monitoring.md.
+# Prometheus configuration for the cluster in compose.yaml. Prometheus must run on the same network as those containers.
+# See docs/operations/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -10,8 +11,8 @@ scrape_configs:
     static_configs:
       - targets: [controller-1:9404, controller-2:9404, controller-3:9404, broker-1:9404, broker-2:9404, broker-3:9404]
 
-  # The console of deploy/compose.console.yaml has the lag of groups. Without the console, remove this job.
-  # Add your workers of Connect, registries and Streams applications here too.
+  # Consumer lag comes from the console in deploy/compose.console.yaml. Remove this job if you don't run the console.
+  # Add your Connect workers, schema registries and Streams applications here too.
   - job_name: ottla-services
     static_configs:
       - targets: [console:9021]

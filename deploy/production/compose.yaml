@@ -1,6 +1,6 @@
-# A cluster that is durable, secure and monitored. docs/operations/docker.md shows how to run, upgrade and grow it.
+# A durable, secure and monitored cluster. See docs/operations/docker.md for how to run, upgrade and scale it.
 # The settings that it shares with the Helm chart are in ../docker/production/.
-# A copy of this file controls the same containers and volumes. For a restore drill, use ../drill/compose.yaml.
+# Any copy of this file controls the same containers and volumes, so use ../drill/compose.yaml for restore drills.
 name: ottla-production
 
 x-container: &container
@@ -9,7 +9,7 @@ x-container: &container
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  logging: {driver: local} # which rotates its files
+  logging: {driver: local} # this driver rotates its log files
 
 x-node: &node
   <<: *container
@@ -17,11 +17,11 @@ x-node: &node
   restart: unless-stopped
   env_file: [{path: tiering.env, required: false}, {path: restore.env, required: false}]
   stop_grace_period: 2m
-  healthcheck: {start_period: 1h} # a broker is healthy only when it has caught up
+  healthcheck: {start_period: 1h} # a broker isn't healthy until it has caught up
   depends_on:
     secrets: {condition: service_completed_successfully}
 
-# `docker compose down` stops the brokers first, because their shutdown needs a controller.
+# These dependencies make `docker compose down` stop the brokers first, since they need a controller to shut down.
 x-broker-node: &broker-node
   <<: *node
   depends_on:
@@ -47,16 +47,17 @@ x-admin: &admin
     REGISTRY_URL: https://registry:8081
     APPLIED_DIRECTORY: /var/lib/kafka/data
 
-# For backups in a directory of this machine. Without the variables, nothing is mounted but /dev/null.
+# Mount backups from a local directory. If the variables aren't set, /dev/null is mounted instead.
 x-backup-directory: &backup-directory ${BACKUP_DIRECTORY:-/dev/null}:/backups
 x-restore-directory: &restore-directory ${RESTORE_DIRECTORY:-/dev/null}:/backups:ro
-# During a recovery, ./ottla lists the old backup and hands it over.
+# During a recovery, ./ottla needs the old backup in order to list it and hand it over.
 x-admin-directory: &admin-directory ${RESTORE_DIRECTORY:-${BACKUP_DIRECTORY:-/dev/null}}:/backups
 
 # Add your settings for all nodes here, such as KAFKA_LOG_RETENTION_HOURS.
 x-variables: &variables
   KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: controller-1:9093,controller-2:9093,controller-3:9093
-  # After a change of PUBLIC_HOST, only the public listener keeps its old certificate until the node restarts.
+  # When PUBLIC_HOST changes, the public listener keeps its old certificate until the node restarts. The other listeners
+  # switch immediately.
   KAFKA_SSL_ALLOW_SAN_CHANGES: "true"
   KAFKA_LISTENER_NAME_EXTERNAL_SSL_ALLOW_SAN_CHANGES: "false"
 
@@ -151,7 +152,7 @@ services:
     <<: *service
     ports: ["8081:8081"]
     volumes: ["registry-secrets:/etc/kafka/secrets:ro"]
-    labels: {host: "${REGISTRY_HOST:-${PUBLIC_HOST:-}}"} # another name needs a restart
+    labels: {host: "${REGISTRY_HOST:-${PUBLIC_HOST:-}}"} # forces a restart when the host name changes
     command: [/etc/kafka/production/run-service, registry, /etc/kafka/production/registry.properties, *bootstrap]
 
   connect:
@@ -164,10 +165,10 @@ services:
 
   backup:
     <<: *service
-    scale: 0${BACKUP_URL:+1} # it runs if it has a URL
+    scale: 0${BACKUP_URL:+1} # runs only if BACKUP_URL is set
     volumes: ["backup-secrets:/etc/kafka/secrets:ro", *backup-directory]
     command: [/etc/kafka/production/run-backup, "${BACKUP_URL:-}", --follow, "--keep=${BACKUP_KEEP:-30d}"]
-    healthcheck: {start_period: 24h} # it is healthy only after its first full copy
+    healthcheck: {start_period: 24h} # not healthy until its first full copy is complete
     env_file: [{path: backup.env, required: false}, {path: mirror.env, required: false}]
     environment:
       OTTLA_BROKERS: *brokers
@@ -176,7 +177,7 @@ services:
     <<: *container
     image: prom/prometheus:v3.5.0
     restart: unless-stopped
-    ports: ["127.0.0.1:9090:9090"] # it has no login
+    ports: ["127.0.0.1:9090:9090"] # local only, because it doesn't require a login
     volumes:
       - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
       - ../monitoring/alerts.yml:/etc/prometheus/alerts.yml:ro
@@ -185,7 +186,8 @@ services:
     depends_on:
       users: {condition: service_completed_successfully}
 
-  # Runs before the nodes. Only this container has the key of the certificate authority, and it has no network.
+  # Runs before the nodes. This is the only container with the certificate authority's key, and it has no network
+  # access.
   secrets:
     <<: *container
     user: root # new volumes belong to root
@@ -214,7 +216,7 @@ services:
       - connect-secrets:/secrets/connect
       - prometheus-secrets:/secrets/prometheus
 
-  # Runs after the brokers, and before the services.
+  # Creates the users once the brokers are up, and before the services start.
   users:
     <<: *admin
     volumes: ["admin-secrets:/etc/kafka/secrets:ro", "users:/var/lib/kafka/data"]
@@ -224,7 +226,7 @@ services:
       broker-2: {condition: service_healthy}
       broker-3: {condition: service_healthy}
 
-  # Runs only for ./ottla.
+  # Only started by ./ottla.
   admin:
     <<: *admin
     profiles: [admin]

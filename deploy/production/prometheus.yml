@@ -4,7 +4,7 @@ global:
 
 rule_files: [alerts.yml]
 
-# To get messages, name your Alertmanager:
+# To receive notifications, add your Alertmanager:
 # alerting: {alertmanagers: [{static_configs: [{targets: [alertmanager.example:9093]}]}]}
 
 scrape_configs:

@@ -1,9 +1,9 @@
-# Creates the named users, and gives each its new password whenever the mounted Secret changes.
-# /tmp/users-are-current exists while Kafka has all passwords of the Secret.
+# Creates the named users, and updates their passwords whenever the mounted Secret changes.
+# /tmp/users-are-current exists as long as every password in the Secret has been applied to Kafka.
 set -u
 declare -A applied
 
-# With fewer than three brokers, the registry would create its topic with fewer replicas.
+# Wait for the brokers first. With fewer than three, the registry would create its topic with too few replicas.
 for broker in ${OTTLA_BROKERS//,/ }; do
   until ottla health "$broker" --command-config /etc/kafka/production/admin.properties; do sleep 3; done
 done
@@ -12,7 +12,7 @@ while true; do
   is_current=true
   for user; do
     file=/etc/kafka/secrets/$user.password
-    password=$([ ! -e "$file" ] || cat "$file") # CN=backup has none
+    password=$([ ! -e "$file" ] || cat "$file") # CN=backup has no password
     [[ -v applied[$user] && ${applied[$user]} == "$password" ]] && continue
     if /etc/kafka/production/create-users "$user"; then applied[$user]=$password; else is_current=false; fi
   done

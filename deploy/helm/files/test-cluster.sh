@@ -1,4 +1,5 @@
-# For `helm test`: log in at the address $1 as an application does, write a record to a new topic, and read it.
+# Run by `helm test`. Logs in at the address in $1 like an application, writes a record to a new topic, and reads it
+# back.
 set -euo pipefail
 
 cat >/tmp/client.properties <<END

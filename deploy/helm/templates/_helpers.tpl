@@ -1,13 +1,14 @@
-{{/* Unless noted, these take a dict with `root` (the chart's context) and `role` (such as "broker"). */}}
+{{/* Unless noted otherwise, these templates take a dict with `root` (the chart's context) and `role` (such as
+"broker"). */}}
 
-{{/* Takes the chart's context. The start of the name of each object. */}}
+{{/* The prefix for every object's name. Takes the chart's context. */}}
 {{- define "ottla.fullname" -}}
 {{- $name := .Values.fullnameOverride | default .Release.Name }}
-{{- if gt (len $name) 40 }}{{ fail "The release's name has more than 40 characters. Set a shorter fullnameOverride." }}{{ end }}
+{{- if gt (len $name) 40 }}{{ fail "The release name is longer than 40 characters. Set a shorter fullnameOverride." }}{{ end }}
 {{- $name }}
 {{- end }}
 
-{{/* The values of a role on top of those of `pods`, as JSON. */}}
+{{/* A role's values merged over the shared `pods` values, as JSON. */}}
 {{- define "ottla.group" -}}
 {{- $own := get .root.Values .role | default dict | deepCopy }}
 {{- $group := mergeOverwrite (.root.Values.pods | default dict | deepCopy) $own }}
@@ -26,7 +27,7 @@
 {{ (include "ottla.group" . | fromJson).image | default .root.Values.image | required "Set `image` to Ottla's image in your registry." }}
 {{- end }}
 
-{{/* Takes the chart's context. The roles that have pods, separated by spaces. */}}
+{{/* A space-separated list of the roles that have pods. Takes the chart's context. */}}
 {{- define "ottla.roles" -}}
 broker admin
 {{- range list "controller" "connect" "registry" "console" }}
@@ -35,14 +36,15 @@ broker admin
 {{- if .Values.backup.url }} backup{{ end }}
 {{- end }}
 
-{{/* The labels that select the pods of a role, or without a role those of the release. */}}
+{{/* The labels that select a role's pods, or all of the release's pods if no role is given. */}}
 {{- define "ottla.selector" -}}
 {{- $labels := dict "app.kubernetes.io/name" (.root.Values.nameOverride | default .root.Chart.Name) "app.kubernetes.io/instance" .root.Release.Name }}
 {{- with .role }}{{ $_ := set $labels "app.kubernetes.io/component" . }}{{ end }}
 {{- toJson $labels }}
 {{- end }}
 
-{{/* The metadata of an object. Its name ends in `suffix`, by default the role. Optional: `labels`, `annotations`. */}}
+{{/* An object's metadata. Its name ends in `suffix`, which defaults to the role. Optional: `labels`,
+`annotations`. */}}
 {{- define "ottla.metadata" -}}
 {{- $chart := .root.Chart }}
 {{- $standard := dict "helm.sh/chart" (print $chart.Name "-" $chart.Version | replace "+" "_") "app.kubernetes.io/version" $chart.AppVersion "app.kubernetes.io/managed-by" .root.Release.Service }}
@@ -52,19 +54,19 @@ broker admin
 {{- toJson $metadata }}
 {{- end }}
 
-{{/* The full name of a role's Service. Its pods have names below it. */}}
+{{/* The fully qualified name of a role's Service. Each pod's host name is a subdomain of it. */}}
 {{- define "ottla.host" -}}
 {{ include "ottla.fullname" .root }}-{{ .role }}.{{ .root.Release.Namespace }}.svc.{{ .root.Values.clusterDomain }}
 {{- end }}
 
-{{/* The first `count` pods of a role, each with `port`, separated by commas. */}}
+{{/* A comma-separated list of the addresses of a role's first `count` pods, using `port`. */}}
 {{- define "ottla.addresses" -}}
 {{- range $index := until (min .count (include "ottla.replicas" .) | int) }}
 {{- if $index }},{{ end }}{{ include "ottla.fullname" $.root }}-{{ $.role }}-{{ $index }}.{{ include "ottla.host" $ }}:{{ $.port }}
 {{- end }}
 {{- end }}
 
-{{/* Takes the value of a setting. Helm itself would print 604800000 as 6.048e+08. */}}
+{{/* Formats the setting value that it is given. Left to itself, Helm would print 604800000 as 6.048e+08. */}}
 {{- define "ottla.setting" -}}
 {{ kindIs "string" . | ternary . (toJson .) }}
 {{- end }}
@@ -73,12 +75,13 @@ broker admin
 {connect: 8083, registry: 8081, console: 9021}
 {{- end }}
 
-{{/* Takes the chart's context. The Kafka users whose passwords are in the Secret. */}}
+{{/* The Kafka users whose passwords are stored in the Secret. Takes the chart's context. */}}
 {{- define "ottla.users" -}}
 admin connect registry console prometheus
 {{- end }}
 
-{{/* The values of a role's nodes that can't change one node at a time, as JSON. Refuses a change of them. */}}
+{{/* The values that can't be changed by a rolling restart of a role's nodes, as JSON. Fails if any of them has
+changed. */}}
 {{- define "ottla.fixedValues" -}}
 {{- $values := .root.Values }}
 {{- $storage := (include "ottla.group" . | fromJson).storage }}
@@ -92,8 +95,8 @@ admin connect registry console prometheus
 {{- if and (hasKey $fixed $key) (ne (toJson $old) (get $fixed $key | toJson)) }}
 {{- $remedy := "" }}
 {{- if hasSuffix ".size" $key }}{{ $remedy = " To enlarge a disk, edit its PersistentVolumeClaim." }}{{ end }}
-{{- if hasPrefix "external." $key }}{{ $remedy = " It would cut off all external clients at once. If you accept that, first upgrade with external.type=None." }}{{ end }}
-{{- fail (printf "%s can't change in a running release. Set it to %s again.%s" $key (toJson $old) $remedy) }}
+{{- if hasPrefix "external." $key }}{{ $remedy = " Changing it would disconnect all external clients at once. If you accept that, first upgrade with external.type=None." }}{{ end }}
+{{- fail (printf "%s can't be changed in a running release. Set it back to %s.%s" $key (toJson $old) $remedy) }}
 {{- end }}
 {{- end }}
 {{- toJson $fixed }}

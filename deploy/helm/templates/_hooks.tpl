@@ -1,5 +1,6 @@
-{{/* The metadata of an object of a hook. Takes `root`, `when` ("pre" or "post"), `weight`, and optionally `suffix`
-and `events`. Argo CD would run a post hook only when all pods are ready, but that hook is what repairs them. */}}
+{{/* The metadata for a hook's objects. Takes `root`, `when` ("pre" or "post"), `weight`, and optionally `suffix` and
+`events`. In Argo CD, the post hook runs during the sync: a PostSync hook would wait for every pod to be ready, but it
+is this hook that repairs them. */}}
 {{- define "ottla.hookMetadata" -}}
 {{- $waveOfOtherObjects := get (.root.Values.commonAnnotations | default dict) "argocd.argoproj.io/sync-wave" | atoi }}
 {{- $annotations := dict
@@ -14,20 +15,20 @@ and `events`. Argo CD would run a post hook only when all pods are ready, but th
 {{- include "ottla.metadata" (dict "root" .root "role" "upgrade" "suffix" (.suffix | default (print .when "-upgrade")) "annotations" $annotations) }}
 {{- end }}
 
-{{/* The spec of a hook's Job, which runs a script. Takes `root`, `when`, `args`, and optionally `image`. */}}
+{{/* The spec for the Job that runs a hook's script. Takes `root`, `when`, `args`, and optionally `image`. */}}
 {{- define "ottla.hookJob" -}}
 {{- $hook := print .when "-upgrade" }}
 {{- $account := print (include "ottla.fullname" .root) "-" $hook }}
 {{- $this := dict "root" .root "role" "admin" "component" "upgrade" "hook" $hook "account" $account "callsKubernetes" true "image" .image -}}
 backoffLimit: 0
 {{- if eq .when "pre" }}
-activeDeadlineSeconds: {{ add .root.Values.upgrade.pendingSeconds 120 }} # its own pod may never start
+activeDeadlineSeconds: {{ add .root.Values.upgrade.pendingSeconds 120 }} # in case its pod never starts
 {{- end }}
 template:
   metadata: {{ include "ottla.podMetadata" $this }}
   spec:
     {{- include "ottla.pod" $this | nindent 4 }}
-    terminationGracePeriodSeconds: 0 # a Job that is replaced must delete no more pods
+    terminationGracePeriodSeconds: 0 # a replaced Job must stop deleting pods immediately
     restartPolicy: Never
     containers:
       - name: upgrade
@@ -36,7 +37,7 @@ template:
         args: {{ toJson .args }}
 {{- end }}
 
-{{/* The labels of the release's pods whose component is among `components`, as `kubectl -l` takes them. */}}
+{{/* A `kubectl -l` selector for the release's pods whose component is in `components`. */}}
 {{- define "ottla.labelQuery" -}}
 {{- range $key, $value := include "ottla.selector" (dict "root" .root) | fromJson }}{{ $key }}={{ $value }},{{ end -}}
 app.kubernetes.io/component in ({{ join "," .components }})

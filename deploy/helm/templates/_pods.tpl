@@ -1,9 +1,9 @@
-{{/* The parts that all pods share. These take a dict with `root`, `role`, and optionally:
-  users      the users whose passwords the pod gets
-  store      the values `backup` or `restore`: the pod gets the Secret and the claim of that backup. The claim is
+{{/* Templates shared by all pods. They take a dict with `root`, `role`, and optionally:
+  users      the users whose passwords are mounted in the pod
+  store      the `backup` or `restore` values, whose Secret and claim the pod should use. The claim is
              read-only unless `writesToStore` is set
-  hook       the name of a hook. It gets none of the role's extras, which may not exist yet, or may never exit
-  component  the pod's label, if that is not the role
+  hook       the name of a hook. Hooks omit the role's extras, which may not exist yet or may never exit
+  component  the pod's component label, if it differs from the role
 */}}
 
 {{- define "ottla.podValues" -}}
@@ -12,16 +12,19 @@
 {{- toJson $group }}
 {{- end }}
 
-{{/* Has no label with a version, so that a new chart alone restarts no node. Optional: `podAnnotations`. */}}
+{{/* A pod's metadata. It omits version labels, so that a new chart version doesn't by itself restart the nodes.
+Optional: `podAnnotations`. */}}
 {{- define "ottla.podMetadata" -}}
 {{- $group := include "ottla.podValues" . | fromJson }}
 {{- $values := .root.Values }}
 {{- $selector := include "ottla.selector" (dict "root" .root "role" (.component | default .role)) | fromJson }}
 {{- $labels := merge $selector (dict "app.kubernetes.io/managed-by" .root.Release.Service) ($group.podLabels | default dict) ($values.commonLabels | default dict) }}
 {{- $annotations := merge dict ($group.podAnnotations | default dict) (.podAnnotations | default dict) ($values.commonAnnotations | default dict) }}
-{{- /* A restart proves that a pod trusts a new authority, and ends the connections of a removed one. */}}
+{{- /* Restart pods when the CAs change, to ensure that they trust a new CA and drop connections that rely on a removed
+one. */}}
 {{- $_ := set $annotations "ottla/authorities" (sortAlpha $values.secrets.authorities | join ",") }}
-{{- /* A running pod would get its new certificate only after a minute, when the old authority may be gone. */}}
+{{- /* Restart these pods for a new certificate. They would otherwise see it a minute later, when the old CA may be
+gone. */}}
 {{- if has .role (list "admin" "backup") }}
 {{- $_ := set $annotations "ottla/certificate" (print (first $values.secrets.authorities) "/" (int $values.secrets.renewal)) }}
 {{- end }}
@@ -32,11 +35,11 @@
 {{ ((include "ottla.group" . | fromJson).serviceAccount).name | default (print (include "ottla.fullname" .root) "-" .role) }}
 {{- end }}
 
-{{/* The spec of a pod without its containers and volumes. With `callsKubernetes`, it gets a token. */}}
+{{/* A pod's spec, without its containers and volumes. Set `callsKubernetes` to mount a service account token. */}}
 {{- define "ottla.placement" -}}
 {{- $group := include "ottla.podValues" . | fromJson }}
 {{- $selector := include "ottla.selector" . -}}
-enableServiceLinks: false # a Service named kafka would add KAFKA_* variables
+enableServiceLinks: false # a Service named kafka would inject KAFKA_* variables
 serviceAccountName: {{ .account | default (include "ottla.serviceAccount" .) }}
 automountServiceAccountToken: {{ .callsKubernetes | default false }}
 imagePullSecrets: {{ toJson .root.Values.imagePullSecrets }}
@@ -50,7 +53,7 @@ topologySpreadConstraints:
   {{- end }}
 {{- end }}
 {{- if not (hasKey $group "affinity") }}
-affinity: # the scheduler ignores the constraints above on machines without a zone
+affinity: # the scheduler ignores the constraints above on machines that have no zone label
   podAntiAffinity:
     preferredDuringSchedulingIgnoredDuringExecution:
       - weight: 100
@@ -58,11 +61,11 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
 {{- end }}
 {{- end }}
 
-{{/* The volumes of a pod, with the certificate of its role. */}}
+{{/* A pod's volumes, including its role's certificate. */}}
 {{- define "ottla.volumes" -}}
 {{- $name := include "ottla.fullname" .root }}
 {{- $tls := print $name "-" .role "-tls" }}
-{{- /* Argo CD runs hooks also before it has created any Secret. */}}
+{{- /* Hooks must tolerate missing Secrets, because Argo CD also runs them before it has created any. */}}
 {{- $optional := not (empty .hook) -}}
 - {name: ottla-tmp, emptyDir: {}}
 - {name: ottla-scripts, configMap: {name: {{ $name }}-{{ .hook | default "scripts" }}}}
@@ -84,8 +87,9 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
       {{- end }}
 {{- with (.store).claim }}
 {{- /*
-The kubelet changes a writable volume's files to match fsGroup, even if the mount is read-only. That must not happen to
-another cluster's backup. The release's own claim needs it in every pod, because it may happen only on the first mount.
+The kubelet changes the ownership of a writable volume's files to match fsGroup, even if the mount is read-only. That
+must not happen to another cluster's backup. The release's own claim, however, must be writable in every pod, because
+the kubelet may only do this on the first mount.
 */}}
 {{- $isWritable := or $.writesToStore (eq . $.root.Values.backup.claim) }}
 - {name: ottla-backups, persistentVolumeClaim: {claimName: {{ quote . }}, readOnly: {{ not $isWritable }}}}
@@ -93,13 +97,14 @@ another cluster's backup. The release's own claim needs it in every pod, because
 {{- $group := include "ottla.podValues" . | fromJson }}
 {{- range $group.volumes }}
 {{- if or (hasPrefix "ottla-" .name) (and $group.storage (eq .name "data")) }}
-{{- fail (printf "Rename the volume %s of %s. The chart uses the names ottla-*, and data for nodes." .name $.role) }}
+{{- fail (printf "Rename the volume %s in %s. The chart reserves the names ottla-*, as well as data on nodes." .name $.role) }}
 {{- end }}
 - {{ toJson . }}
 {{- end }}
 {{- end }}
 
-{{/* The spec of a pod up to its own container, which must follow. `initContainers` run before the role's. */}}
+{{/* A pod's spec, except for its containers, which the caller must add. `initContainers` run before the role's
+own. */}}
 {{- define "ottla.pod" -}}
 {{- $group := include "ottla.podValues" . | fromJson -}}
 {{ include "ottla.placement" . }}
@@ -109,12 +114,12 @@ initContainers: {{ toJson . }}
 {{- end }}
 {{- end }}
 
-{{/* The role's `extraContainers`, which follow its own. */}}
+{{/* The role's `extraContainers`, which go after its main container. */}}
 {{- define "ottla.extraContainers" -}}
 {{- with (include "ottla.podValues" . | fromJson).extraContainers }}{{ toYaml . }}{{ end }}
 {{- end }}
 
-{{/* What a container needs to start. `image` replaces the role's. */}}
+{{/* The minimum that a container needs in order to start. `image` overrides the role's image. */}}
 {{- define "ottla.bareContainer" -}}
 image: {{ .image | default (include "ottla.image" .) | quote }}
 imagePullPolicy: {{ .root.Values.imagePullPolicy }}
@@ -122,7 +127,7 @@ resources: {{ (include "ottla.group" . | fromJson).resources | toJson }}
 securityContext: {{ toJson .root.Values.containerSecurityContext }}
 {{- end }}
 
-{{/* The common part of all containers. It ends with the list `env`, which the caller can continue. */}}
+{{/* The settings common to all containers. They end with the `env` list, so that the caller can append to it. */}}
 {{- define "ottla.container" -}}
 {{- $group := include "ottla.podValues" . | fromJson -}}
 {{ include "ottla.bareContainer" . }}
@@ -159,7 +164,7 @@ env:
   {{- end }}
 {{- end }}
 
-{{/* Takes the chart's context. Not empty if zones are racks. */}}
+{{/* Non-empty if zones are used as racks. Takes the chart's context. */}}
 {{- define "ottla.hasRacks" -}}
 {{ if and .Values.zones.asRacks (not .Values.development) }}true{{ end }}
 {{- end }}

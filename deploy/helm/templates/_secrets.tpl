@@ -1,4 +1,4 @@
-{{/* The names in the certificate of a role, as JSON. No name is valid for another role. */}}
+{{/* The names in a role's certificate, as JSON. Roles never share a name. */}}
 {{- define "ottla.certificateNames" -}}
 {{- $hosts := list }}
 {{- $addresses := list }}
@@ -21,13 +21,13 @@
 {{- dict "dnsNames" $hosts "ipAddresses" $addresses | toJson }}
 {{- end }}
 
-{{/* Takes the chart's context. Not empty if the chart signs the certificates itself. */}}
+{{/* Non-empty if the chart signs the certificates itself. Takes the chart's context. */}}
 {{- define "ottla.issuesCertificates" -}}
 {{ if and .Values.secrets.create (not .Values.secrets.issuerRef) }}true{{ end }}
 {{- end }}
 
-{{/* Takes the chart's context. The data of the Secret with its authorities, as JSON: NAME.crt and NAME.key for each,
-and the name of the `signer`. Refuses a change after which running pods would not trust each other. */}}
+{{/* The data for the Secret that holds the chart's CAs, as JSON: NAME.crt and NAME.key for each CA, plus the name of
+the `signer`. Fails if a change would stop running pods from trusting each other. Takes the chart's context. */}}
 {{- define "ottla.authorities" -}}
 {{- $secret := print (include "ottla.fullname" .) "-authority" }}
 {{- $old := (lookup "v1" "Secret" .Release.Namespace $secret).data | default dict }}
@@ -41,9 +41,9 @@ and the name of the `signer`. Refuses a change after which running pods would no
 {{- fail (printf "Running pods don't trust the authority %s yet. First upgrade with secrets.authorities: [%s, %s]" (first $names) $signer (first $names)) }}
 {{- end }}
 {{- if not (has $signer $names) }}
-{{- fail (printf "Running pods have certificates of the authority %s. First upgrade with secrets.authorities: [%s, %s]" $signer (first $names) $signer) }}
+{{- fail (printf "Running pods have certificates signed by the authority %s. First upgrade with secrets.authorities: [%s, %s]" $signer (first $names) $signer) }}
 {{- end }}
-{{- if lt (len $names) (div (len $old) 2) }}{{/* a broker whose names have changed keeps its certificate until it restarts */}}
+{{- if lt (len $names) (div (len $old) 2) }}{{/* a broker whose host names changed keeps its old certificate until it restarts */}}
 {{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace (print (include "ottla.fullname" .) "-broker")).status }}
 {{- if ne (int .updatedReplicas) (int .replicas) }}{{ fail "Brokers may still use the old authority. Finish the last upgrade before you remove it." }}{{ end }}
 {{- end }}

@@ -5,7 +5,7 @@ apiVersion: v1
 kind: Service
 metadata: {{ include "ottla.metadata" (dict "root" . "role" "broker" "suffix" "bootstrap") }}
 spec:
-  publishNotReadyAddresses: true # without a quorum, no broker is ready, but all serve their partitions
+  publishNotReadyAddresses: true # without a quorum, brokers aren't ready but still serve their partitions
   selector: {{ include "ottla.selector" $this }}
   ports: [{name: clients, port: 9092}]
 {{- if ne $external.type "None" }}
@@ -24,7 +24,7 @@ spec:
   {{- if ne $external.type "LoadBalancer" }}{{ fail "external.loadBalancerSourceRanges needs external.type=LoadBalancer." }}{{ end }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
-  publishNotReadyAddresses: true # a broker can lead some partitions while it catches up with others
+  publishNotReadyAddresses: true # a broker may be leading some partitions while catching up on others
   selector: {statefulset.kubernetes.io/pod-name: {{ $name }}-broker-{{ $index }}}
   ports:
     - port: 9094

@@ -12,7 +12,7 @@ metadata: {{ include "ottla.metadata" (dict "root" $ "role" $role "annotations" 
 {{- $metadata := omit (include "ottla.metadata" $this | fromJson) "namespace" }}
 {{- $_ := set $metadata "name" (print .Release.Namespace ":" $metadata.name) }}
 ---
-# Lets brokers read the zone of their machine.
+# Allows brokers to look up which zone their machine is in.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {{ toJson $metadata }}

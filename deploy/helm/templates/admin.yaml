@@ -1,20 +1,21 @@
 {{- $users := include "ottla.users" . | splitList " " }}
 {{- $restore := .Values.restore }}
 {{- $this := dict "root" . "role" "admin" "users" $users "store" (empty $restore.url | ternary .Values.backup $restore) }}
-{{- /* `backup hand-over` writes to the old backup. A standby must not, nor a drill, which has no backup of its own. */}}
+{{- /* `backup hand-over` needs to write to the old backup. Standbys must never do that, and neither must drills, which
+are recognized by having no backup of their own. */}}
 {{- $_ := set $this "writesToStore" (and $restore.url $restore.at .Values.backup.url) }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {{ include "ottla.metadata" (dict "root" . "suffix" "scripts") }}
 data: {{- (.Files.Glob "files/*").AsConfig | nindent 2 }}
 ---
-# Keeps the users' passwords equal to their Secret. The administrator's commands run here too, with `kubectl exec`,
-# so no node needs the administrator's key.
+# Keeps the users' passwords in sync with their Secret. Administrators also run commands here with `kubectl exec`, so
+# that the nodes never need the administrator's key.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{ include "ottla.metadata" $this }}
 spec:
-  progressDeadlineSeconds: 86400 # it is ready only after the brokers, which may restore a backup first
+  progressDeadlineSeconds: 86400 # it waits for the brokers, which may be restoring a backup
   selector: {matchLabels: {{ include "ottla.selector" $this }}}
   template:
     metadata: {{ include "ottla.podMetadata" $this }}

@@ -7,8 +7,8 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: {{ include "ottla.metadata" $this }}
 spec:
-  strategy: {type: Recreate} # only one backup may write to a URL
-  progressDeadlineSeconds: 86400 # it is ready only after its first full copy
+  strategy: {type: Recreate} # only one backup process may write to a URL at a time
+  progressDeadlineSeconds: 86400 # it isn't ready until its first full copy is complete
   selector: {matchLabels: {{ include "ottla.selector" $this }}}
   template:
     metadata: {{ include "ottla.podMetadata" $this }}

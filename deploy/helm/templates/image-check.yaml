@@ -1,5 +1,5 @@
-{{- /* Before an upgrade changes anything, a pod tries each new image. A Job with an image that already runs watches
-that pod, because a Job with a wrong image could not report the reason. */}}
+{{- /* Before an upgrade changes anything, start a pod to try out each new image. The Job that watches this pod uses the
+image that is already running, because a Job with a bad image couldn't report what went wrong. */}}
 {{- $name := include "ottla.fullname" . }}
 {{- $admin := lookup "apps/v1" "Deployment" .Release.Namespace (print $name "-admin") }}
 {{- if and .Release.IsUpgrade (dig "status" "availableReplicas" 0 $admin) (not $admin.status.unavailableReplicas) }}

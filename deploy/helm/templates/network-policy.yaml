@@ -1,4 +1,5 @@
-{{- /* A pod that a policy selects accepts only what the policy lists. Kubernetes' own probes always pass. */}}
+{{- /* Once a policy selects a pod, the pod accepts only the traffic listed. Kubernetes' own probes are always
+allowed. */}}
 {{- $policy := .Values.networkPolicy }}
 {{- if $policy.enabled }}
 {{- $release := include "ottla.selector" (dict "root" .) }}

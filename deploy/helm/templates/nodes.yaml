@@ -3,12 +3,12 @@
 {{- $selector := include "ottla.selector" (dict "root" . "role" "broker") }}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
 {{- if and (eq (toJson .spec.selector.matchLabels) $selector) (ne .metadata.name (print $name "-broker")) }}
-{{- fail (print "Another name would replace the cluster by an empty one. Set fullnameOverride to " (trimSuffix "-broker" .metadata.name) ", or install another release.") }}
+{{- fail (print "Changing the name would replace the cluster with an empty one. Set fullnameOverride to " (trimSuffix "-broker" .metadata.name) ", or install another release.") }}
 {{- end }}
 {{- end }}
 {{- end }}
 {{- if and .Values.development (or .Values.restore.at .Values.restore.follow) }}
-{{- fail "A cluster for development can't be installed from a backup. Remove `development` or `restore`." }}
+{{- fail "A development cluster can't be installed from a backup. Remove `development` or `restore`." }}
 {{- end }}
 {{- $config := .Values.config | default dict | deepCopy }}
 {{- if .Values.development }}
@@ -18,7 +18,7 @@
 {{- $config = merge $config (dict "min.insync.replicas" 1 "transaction.state.log.min.isr" 1 "share.coordinator.state.topic.min.isr" 1) }}
 {{- end }}
 {{- if and .Values.restore.url (gt (int .Values.restore.brokers) (int .Values.broker.replicas)) }}
-{{- fail "restore.brokers is more than broker.replicas. If the restore is complete, remove restore.url." }}
+{{- fail "restore.brokers is greater than broker.replicas. If the restore is complete, remove restore.url." }}
 {{- end }}
 {{- range $role := .Values.development | ternary (list "broker") (list "controller" "broker") }}
 {{- $this := dict "root" $ "role" $role "store" $.Values.restore }}
@@ -54,7 +54,7 @@ spec:
   serviceName: {{ $name }}-{{ $role }}
   replicas: {{ $group.replicas }}
   podManagementPolicy: Parallel
-  updateStrategy: {type: OnDelete} # upgrade.yaml deletes each pod when the cluster can do without it
+  updateStrategy: {type: OnDelete} # upgrade.yaml deletes each pod once it is safe to stop
   selector: {matchLabels: {{ include "ottla.selector" $this }}}
   template:
     metadata: {{ include "ottla.podMetadata" $this }}
@@ -64,7 +64,7 @@ spec:
       containers:
         - name: {{ $role }}
           {{- include "ottla.container" $this | nindent 10 }}
-            - name: CLUSTER_ID # the same after a new installation, which finds the old volumes
+            - name: CLUSTER_ID # stays the same on a reinstall, which reuses the old volumes
               value: {{ print $.Release.Namespace "/" $name ($.Values.development | ternary "/development" "") | sha256sum | trunc 16 | b64enc | trimSuffix "==" }}
             {{- with $.Values.restore }}
             {{- if or .at .follow }}

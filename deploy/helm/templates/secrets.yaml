@@ -1,4 +1,4 @@
-{{- /* Each secret is created once. `lookup` finds it again in later upgrades. */}}
+{{- /* Each secret is generated only once. Later upgrades retrieve it with `lookup`. */}}
 {{- $name := include "ottla.fullname" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $secrets := .Values.secrets }}
@@ -6,17 +6,17 @@
 
 {{- with and .Release.IsUpgrade (lookup "v1" "Secret" $namespace (print $name "-broker-tls")) }}
 {{- if ne (dig "metadata" "annotations" "checksum/request" "" . | empty) (include "ottla.issuesCertificates" $ | empty) }}
-{{- fail "A running release can't change between the chart's certificates and your own, because its nodes would not trust each other. Restore secrets.create and secrets.issuerRef, or install another release." }}
+{{- fail "A running release can't switch between the chart's certificates and your own, because its nodes would not trust each other. Restore secrets.create and secrets.issuerRef, or install another release." }}
 {{- end }}
 {{- end }}
 
 {{- if $secrets.create }}
-{{- /* With access to a cluster, even an empty list is an object. */}}
+{{- /* Detect whether Helm can reach a cluster. If it can, `lookup` returns an object even for an empty list. */}}
 {{- if not (lookup "v1" "ServiceAccount" $namespace "") }}
-{{- fail "Without access to the cluster, as in Argo CD or `helm template`, each run would create other passwords and keys. Set secrets.create=false, and provide the Secrets that the chart's README lists. For a dry run, use --dry-run=server." }}
+{{- fail "Without access to the cluster, as in Argo CD or `helm template`, every run would generate different passwords and keys. Set secrets.create=false, and provide the Secrets that the chart's README lists. For a dry run, use --dry-run=server." }}
 {{- end }}
 {{- if not (lookup "v1" "Secret" $namespace (print $name "-passwords")) }}
-# A hook, so that it is no part of the release: no upgrade or rollback brings an old password back.
+# This is a hook, and so not part of the release, which stops upgrades and rollbacks from restoring old passwords.
 apiVersion: v1
 kind: Secret
 metadata: {{ include "ottla.metadata" (dict "root" . "suffix" "passwords" "annotations" (dict "helm.sh/hook" "pre-install,pre-upgrade")) }}
@@ -57,7 +57,7 @@ spec:
 {{- $trusted := "" }}
 {{- range $secrets.authorities }}{{ $trusted = print $trusted (get $authorities (print . ".crt") | b64dec) }}{{ end }}
 ---
-# No pod mounts this secret. Like the volumes, it outlives the release.
+# This Secret isn't mounted in any pod. Like the volumes, it is kept when the release is uninstalled.
 apiVersion: v1
 kind: Secret
 metadata: {{ include "ottla.metadata" (dict "root" . "suffix" "authority" "annotations" (dict "helm.sh/resource-policy" "keep")) }}

@@ -10,7 +10,7 @@ kind: Service
 metadata: {{ include "ottla.metadata" $this }}
 spec:
   {{- if eq $role "connect" }}
-  clusterIP: None # workers call each other by name
+  clusterIP: None # workers address each other by host name
   {{- else }}
   sessionAffinity: ClientIP
   {{- end }}
@@ -26,7 +26,7 @@ kind: PodDisruptionBudget
 metadata: {{ include "ottla.metadata" $this }}
 spec:
   maxUnavailable: 1
-  unhealthyPodEvictionPolicy: AlwaysAllow # a service has no data, so a broken one must not block a drain
+  unhealthyPodEvictionPolicy: AlwaysAllow # these pods are stateless, so a broken one shouldn't block a drain
   selector: {matchLabels: {{ include "ottla.selector" $this }}}
 ---
 apiVersion: apps/v1
@@ -83,12 +83,12 @@ spec:
             {{- end }}
           readinessProbe:
             {{- if eq $role "registry" }}
-            httpGet: {scheme: HTTPS, path: /, port: registry} # it serves known schemas even without brokers
+            httpGet: {scheme: HTTPS, path: /, port: registry} # can serve known schemas even without brokers
             {{- else }}
             exec: {command: [ottla, health]}
             {{- end }}
             timeoutSeconds: 6
-          livenessProbe: # a service reads its password when it starts
+          livenessProbe: # restart when the password changes, because it is only read at startup
             exec: {command: [sha256sum, --check, /tmp/password.sha256]}
             timeoutSeconds: 10
             periodSeconds: 5

@@ -1,4 +1,4 @@
-{{- /* Each hook brings its own account and scripts, because Argo CD runs it before anything else exists. */}}
+{{- /* Each hook has its own service account and scripts, because Argo CD runs hooks before anything else exists. */}}
 {{- $name := include "ottla.fullname" . }}
 {{- $upgrade := .Values.upgrade }}
 {{- $counts := dict }}

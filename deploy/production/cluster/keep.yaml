@@ -1,4 +1,4 @@
-# The users of the production set-ups, which `ottla apply --prune` must not delete.
+# The production deployments' own users and ACLs, which `ottla apply --prune` must not delete.
 keep:
   - user admin
   - user connect

@@ -10,7 +10,7 @@ from tests.system.monitoring.prometheus import rules
 
 pytestmark = pytest.mark.needs("promtool")
 PLACE = 'topic="adt", partition="0", offset="17", error_class="TimeoutError"'
-WAITS = "waits at offset 17 of adt-0 since 1970-01-01 00:00:01 +0000 UTC, after TimeoutError."
+WAITS = "has been blocked at offset 17 of adt-0 since 1970-01-01 00:00:01 +0000 UTC, after TimeoutError."
 STREAMS_STALLED = 'kafka_streams_stream_metrics_processing_stalled{application_id="ward", instance="a"}'
 STREAMS_WAITS = f'ottla_consumer_waiting_since_seconds{{consumer="streams:ward", {PLACE}}}'
 TASK_STALLED = 'ottla_connect_task_stalled{connector="lab", task="0"}'
