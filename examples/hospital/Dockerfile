@@ -1,7 +1,7 @@
-# One image for all programs of the hospital. compose.yaml says where the context `ottla` is.
+# A single image for all of the hospital's programs. The `ottla` build context is defined in compose.yaml.
 FROM python:3.13-slim
 
-# For health checks, and for networks whose proxy replaces TLS certificates.
+# Install curl for health checks, and extra CA certificates for networks whose proxy intercepts TLS.
 COPY --from=ottla deploy/docker/certificates /usr/local/share/ca-certificates/
 RUN apt-get update && apt-get install -y --no-install-recommends curl && rm -r /var/lib/apt/lists/* \
  && update-ca-certificates

@@ -1,5 +1,5 @@
-# The hospital in containers: `docker compose up --build -d`. Only this machine can reach its ports, and nothing has a
-# login. README.md has the commands that break it.
+# Runs the hospital in containers: `docker compose up --build -d`. Nothing requires a login, so the ports are only
+# reachable from this machine. See README.md for commands that break it.
 
 include:
   - path: [../../compose.yaml, ../../deploy/compose.durable.yaml, compose/cluster.yaml]
@@ -60,7 +60,7 @@ services:
       UVICORN_PORT: 8000
       CONSOLE_URL: http://localhost:8401
 
-  # What they stand on
+  # Infrastructure
 
   postgres:
     image: postgres:15
@@ -120,7 +120,7 @@ services:
       - --override=listeners=http://:9021
     ports: ["127.0.0.1:8401:9021"]
 
-  # Steps that run at each start, and end
+  # One-off steps that run at every startup
 
   topics:
     <<: *service

@@ -1,16 +1,18 @@
-# Changes to Ottla's cluster of six. Its brokers have patients' data and no login, so only this machine may reach them.
+# Overrides for Ottla's six-node cluster. The brokers hold patient data and don't require a login, so they must only be
+# reachable from this machine.
 
 x-tier: &tier {KAFKA_OTTLA_REMOTE_LOG_STORAGE_URL: /files/tier}
-# All brokers share the volume with the older vital signs. The image lets its user write to /files.
+# All brokers share this volume for the older vital signs. It is mounted at /files, which the image's user can write to.
 x-volumes: &volumes ["tier:/files"]
 
 x-variables: &variables
   <<: *tier
-  KAFKA_LOG_SEGMENT_BYTES: "1073741824" # the metadata of tiered segments never expires
+  KAFKA_LOG_SEGMENT_BYTES: "1073741824" # use large segments, because tiered segment metadata never expires
   KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
-  # By default, Kafka forgets a group after a week without members. Billing would then bill everyone again.
+  # By default, Kafka deletes a group's offsets once it has been empty for a week, and billing would then bill everyone
+  # again.
   KAFKA_OFFSETS_RETENTION_MINUTES: "2147483647"
-  # Lets the console draw the steps of monitoring.
+  # Lets the console draw the monitoring service's topology.
   KAFKA_GROUP_STREAMS_TOPOLOGY_DESCRIPTION_PLUGIN_CLASS: org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin
 
 services:

@@ -1,4 +1,4 @@
-# `REPLICAS=3 TIERED=false ottla apply topics.yaml` creates these topics on any cluster, and can be repeated.
+# To create these topics on any cluster, run `REPLICAS=3 TIERED=false ottla apply topics.yaml`. It is safe to repeat.
 
 x-topic: &topic {partitions: 1, replication_factor: !env REPLICAS}
 x-forever: &forever {min.insync.replicas: 2, retention.ms: -1}
@@ -8,16 +8,17 @@ x-minutes: &minutes {min.insync.replicas: 2, retention.ms: 600000, segment.ms: 3
 topics:
   patients:
     <<: *topic
-    # An erased name leaves the disks within a minute. A real hospital would allow days, and save the work.
+    # An erased name is gone from disk within a minute. A real hospital would allow days, and compact far less often.
     config: {min.insync.replicas: 2, cleanup.policy: compact, max.compaction.lag.ms: 20000, file.delete.delay.ms: 1000}
   admissions: {<<: *topic, partitions: 3, config: *forever}
   vitals:
     <<: *topic
-    partitions: 3  # is joined with admissions, and so needs as many partitions
-    # With tiered storage, the disks keep only the last minutes. A real hospital would keep a day there, and years in all.
+    partitions: 3  # must match admissions, because the two topics are joined
+    # With tiered storage, only the last few minutes stay on local disk. A real hospital would keep a day locally, and
+    # years in total.
     config:
       min.insync.replicas: 2
-      message.timestamp.type: LogAppendTime  # one fast clock would close the windows of all beds in its partition
+      message.timestamp.type: LogAppendTime  # or one fast clock would close every bed's window in its partition
       retention.ms: 86400000
       remote.storage.enable: !env TIERED
       local.retention.ms: 60000
@@ -37,7 +38,7 @@ topics:
   board-dead-letters: {<<: *topic, config: *week}
   connect-dead-letters: {<<: *topic, config: *week}
 
-# The brokers keep the position of a share group, so they also have its settings.
+# The brokers track a share group's position, so its settings are stored on the brokers too.
 groups:
   pharmacy:
     config: {share.auto.offset.reset: earliest, share.isolation.level: read_committed}

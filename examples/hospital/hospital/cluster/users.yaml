@@ -1,4 +1,4 @@
-# With `--secure`, each program has its own user with the least permissions. A star at the end marks a prefix.
+# With `--secure`, each program has its own least-privilege user. A trailing * matches any name with that prefix.
 
 users:
   admissions: {password: !env PASSWORD_ADMISSIONS}
@@ -11,7 +11,7 @@ users:
   connect: {password: !env PASSWORD_CONNECT}
 
 acls:
-  admissions:  # writes no records itself, but needs `write` to register its schemas
+  admissions:  # doesn't write records itself, but needs `write` to register its schemas
     - {allow: [read, write], topic: [patients, admissions, prescriptions]}
     - {allow: read, group: admissions}
   monitoring:

@@ -1,4 +1,4 @@
-// Builds a connector's JSON configuration from the form, both to post it and to fill the JSON view.
+// Builds a connector's JSON configuration from the form, both for submitting it and for the JSON view.
 
 const form = document.getElementById("connector-form");
 const { name, additional } = form.elements;

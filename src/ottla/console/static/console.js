@@ -1,12 +1,13 @@
-// Pages come complete from the server. This script keeps them current, and posts forms without losing their input.
+// Pages are fully rendered on the server. This script keeps them up to date, and submits forms without losing input.
 
 const UPDATE_MS = 5000;
 const updates = document.getElementById("updates");
 let newestUpdate = 0;
 
 /**
- * Send a request to the console. Only a proxy redirects these requests, when its session has ended. A script can't follow
- * that redirect to the identity provider, so reload the page. The promise then never settles, which stops the caller.
+ * Send a request to the console. These requests are only ever redirected by a proxy whose session has expired. A script
+ * can't follow that redirect to the identity provider, so reload the page instead. In that case the returned promise
+ * never settles, which stops the caller.
  */
 export async function request(url, options) {
   const response = await fetch(url, { ...options, redirect: "manual" });
@@ -15,13 +16,13 @@ export async function request(url, options) {
   return new Promise(() => {});
 }
 
-/** Request a page of the console, and return the response with its parsed document. */
+/** Fetch a console page, and return the response along with its parsed document. */
 export async function load(url, options = {}) {
   const response = await request(url, { ...options, headers: { Accept: "text/html", "X-Ottla-Script": "1" } });
   if (response.status === 401) location.reload();
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   localize(page);
-  // The errors of a proxy have only a status.
+  // A proxy's error page has no message for us to show, so fall back on its status.
   const ofProxy = response.status >= 502 ? document.body.dataset.offline : page.title || `HTTP ${response.status}`;
   return { response, page, error: response.ok ? "" : page.getElementById("error")?.textContent || ofProxy };
 }
@@ -30,7 +31,7 @@ export function note(text) {
   return Object.assign(document.createElement("p"), { className: "note bad", role: "alert", textContent: text });
 }
 
-/** Pages and addresses have times in UTC. The user reads and types them in the browser's time zone. */
+/** Convert times to the browser's time zone. Pages and URLs use UTC, but users read and type local times. */
 function localize(root) {
   for (const name of root.querySelectorAll("[data-zone]")) name.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
   for (const input of root.querySelectorAll("[data-ms]")) {
@@ -39,7 +40,7 @@ function localize(root) {
   for (const time of root.querySelectorAll("time")) time.textContent = new Date(time.dateTime).toLocaleString("sv");
 }
 
-/** Replace the parts that have `data-live`, except those that the user is working with. */
+/** Refresh the `data-live` elements, except for any that the user is interacting with. */
 async function update(isAsked) {
   const number = ++newestUpdate;
   const { page, error } = await load(location.href).catch(() => ({ error: document.body.dataset.offline }));
@@ -81,7 +82,7 @@ async function post(form, button) {
   showFieldErrors(form, page);
 }
 
-/** Show the errors that an error page lists next to their inputs, and focus the first invalid input. */
+/** Show each error from the error page next to its input, and focus the first invalid input. */
 function showFieldErrors(form, page) {
   for (const previous of form.querySelectorAll(".field > [role=alert]")) previous.remove();
   for (const input of form.querySelectorAll("[data-field]")) {

@@ -1,6 +1,7 @@
-// Reads further steps of a list, a search, the live view and an export. The server keeps no state: each step has a cursor.
+// Fetches the next steps of a message list, search, live view or export. The server is stateless, so each step passes a
+// cursor.
 
-// The same address as in the page, or the browser would run that script twice.
+// Use exactly the same URL as the page does, or the browser would run console.js twice.
 const { load, note, request } = await import(`./console.js${new URL(import.meta.url).search}`);
 
 const POLL_MS = 1000;
@@ -21,7 +22,7 @@ function addNotices(box, notices) {
   box.append(...notices.filter((notice) => !known.includes(notice.textContent)));
 }
 
-/** Read until a page of rows has been added, the range has ended, or the user stops. */
+/** Keep reading until a page's worth of rows has been added, the range is exhausted, or the user clicks Stop. */
 async function read(wanted) {
   const { signal } = (reading = new AbortController());
   const hadFocus = document.activeElement === byId("more");
@@ -77,13 +78,13 @@ function stop() {
   showRunning(false);
 }
 
-/** Show or hide the whole message below its row. */
+/** Expand or collapse the full message below its row. */
 async function toggle(row) {
   const button = row.querySelector(".toggle");
   const isOpen = button.ariaExpanded === "true";
   button.ariaExpanded = String(!isOpen);
   if (isOpen) return row.nextElementSibling.remove();
-  if (isLive) stop(); // or the message would move away
+  if (isLive) stop(); // otherwise new rows would push the message out of view
   const opened = Object.assign(document.createElement("tr"), { className: "opened" });
   const cell = Object.assign(opened.insertCell(), { colSpan: row.cells.length, textContent: "…" });
   row.after(opened);
@@ -93,7 +94,7 @@ async function toggle(row) {
   cell.replaceChildren(message);
 }
 
-/** Collect the steps in blobs. A browser has limited room for them, so a large export ends early. */
+/** Export messages by collecting each step in a blob. Browsers limit blob storage, so large exports are cut short. */
 async function exportAll({ url, name }) {
   const [dialog, save, parts, exporting] = [byId("exporting"), byId("save"), [], new AbortController()];
   let [cursor, total, size] = ["", 0, 0];
@@ -133,7 +134,10 @@ function download(parts, name) {
   setTimeout(URL.revokeObjectURL, 60_000, href);
 }
 
-/** Update the filter `exclude`. A pattern may cover a topic that is ticked again, so names then replace the patterns. */
+/**
+ * Update the `exclude` filter. When a topic is ticked again, a pattern might still exclude it, so replace the patterns
+ * with explicit names.
+ */
 function chooseTopic(exclude, box) {
   const unticked = [...byId("topic-choices").querySelectorAll("input:not(:checked)")].map(({ value }) => value);
   exclude.value = (box.checked ? unticked : [exclude.value, box.value]).filter(Boolean).join(",");

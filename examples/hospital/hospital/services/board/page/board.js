@@ -1,4 +1,4 @@
-// Asks the board for its state each second, and draws it. All values become text, never HTML.
+// Polls the board's state every second and draws it. Values are always inserted as text, never as HTML.
 
 import { language, translate } from "./language.js";
 
@@ -15,10 +15,10 @@ function copyOf(template) {
   return $(template).content.firstElementChild.cloneNode(true);
 }
 
-/** Return the bed's current alert. A missing pulse comes before all other alerts. */
+/** Return the bed's current alert. A "no pulse" alert takes priority over all others. */
 function alertOf(bed) {
   const last = bed.pulses.at(-1);
-  const isRecent = (at_ms) => state.now_ms - at_ms < 22000; // until the next window has closed
+  const isRecent = (at_ms) => state.now_ms - at_ms < 22000; // long enough for the next window to close
   const isCurrent = {
     "no pulse": (at_ms) => isRecent(at_ms) || last?.per_minute === 0,
     "slow pulse": isRecent,
@@ -29,7 +29,7 @@ function alertOf(bed) {
   return alerts.find(({ kind }) => kind === "no pulse") ?? alerts.at(-1);
 }
 
-/** The curve has a gap where the monitor was silent. */
+/** Build the pulse curve, leaving a gap wherever the monitor was silent. */
 function curveOf(pulses) {
   return pulses.map(({ at_ms, per_minute }, at) =>
     `${at_ms - pulses[at - 1]?.at_ms < 5000 ? "L" : "M"}${60 - (state.now_ms - at_ms) / 1000},${Math.max(0, 180 - per_minute)}`).join("");
@@ -90,7 +90,7 @@ async function update() {
   setTimeout(update, 1000);
 }
 
-// The panel has another origin, so it has to report its height. Its border takes 2 px.
+// The panel is on another origin, so it has to report its own height. Add 2 px for its border.
 addEventListener("message", ({ source, data }) => {
   if (source === $("#panel").contentWindow) $("#panel").height = data.height + 2;
 });

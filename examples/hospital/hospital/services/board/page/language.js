@@ -1,14 +1,14 @@
-// Chooses English or Spanish, from `?lang=` or else from the browser, and translates the page's strings.
+// Translates the page into English or Spanish, according to `?lang=` or the browser's preferences.
 
 const wishes = [new URLSearchParams(location.search).get("lang") ?? "", ...navigator.languages];
 export const language = wishes.map((tag) => tag.split("-")[0]).find((code) => ["en", "es"].includes(code)) ?? "en";
 
-// In the catalogue, {} stands for any value. The first entry that matches is used.
+// In the catalogue, {} matches any value. The first matching entry wins.
 const catalogue = language === "es" ? await (await fetch("spanish.json")).json() : {};
 const entries = Object.entries(catalogue).map(([english, translation]) =>
   [new RegExp(`^${english.replace(/[.()?*+]/g, "\\$&").replaceAll("{}", "(.*)")}$`, "s"), translation]);
 
-/** A string without a translation stays in English. */
+/** Translate a string, or return it unchanged if there is no translation. */
 export function translate(text) {
   const entry = entries.find(([pattern]) => pattern.test(text));
   return entry ? text.replace(...entry) : text;
