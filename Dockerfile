@@ -1,14 +1,14 @@
-# A replacement for the image apache/kafka, with the same paths, variables, log lines and exit codes.
+# A drop-in replacement for the apache/kafka image, with the same paths, variables, log lines and exit codes.
 ARG BASE=python:3.13-slim
 FROM ${BASE} AS base
 
-# For networks whose proxy replaces TLS certificates: see deploy/docker/certificates/README.md.
+# Support networks whose proxy intercepts TLS. See deploy/docker/certificates/README.md.
 COPY deploy/docker/certificates /usr/local/share/ca-certificates/
 COPY requirements/image.txt requirements/image-build.txt /opt/kafka/requirements/
 RUN update-ca-certificates \
  && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/image.txt
 
-# The compiler stays in this stage. The image gets only the compiled modules.
+# Compile in a separate stage, so that the final image contains the compiled modules but not the compiler.
 FROM base AS compiler
 RUN { command -v gcc || { apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev; }; } \
  && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/image-build.txt
@@ -17,10 +17,10 @@ COPY tools/compile.py /opt/kafka/tools/
 RUN cd /opt/kafka && PYTHONPATH=src python3 -m tools.compile build/compiled
 
 FROM base
-# Many health checks of compose files run `nc -z`.
+# Many Compose files use `nc -z` in their health checks.
 RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd && rm -rf /var/lib/apt/lists/*
-# The official image has no bytecode for the standard library, and the container's user can't write any.
-# Some of Python's own tests are invalid on purpose, and pip has already compiled site-packages.
+# Precompile the standard library, because the official image ships without bytecode and the container's user can't
+# write any. Skip Python's own tests (some are deliberately invalid) and site-packages, which pip has already compiled.
 RUN python3 -m compileall -q -x '/(tests?|site-packages)/' "$(python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
 COPY --from=compiler /opt/kafka/build/compiled /opt/kafka/build/compiled
 COPY LICENSE NOTICE pyproject.toml /opt/kafka/
@@ -30,11 +30,11 @@ COPY deploy/docker/run deploy/docker/bash-config deploy/docker/server.properties
 COPY deploy/docker/production /etc/kafka/production
 COPY deploy/docker/confluent deploy/docker/bash-config /etc/confluent/docker/
 
-# The checkout's file modes depend on its umask and its system, so they are replaced.
-# Kafka's tools are in /usr/bin without the suffix .sh, as in Confluent's image, and with it, as on Bitnami's PATH.
-# A compose file's `command` may call another image's start script.
-# Any user id may write the data, also on a new volume at another image's path, and Connect's /files.
-# With a read-only root, Python falls back to /usr/tmp.
+# Reset the file modes, because a checkout's modes depend on its umask and operating system.
+# Link Kafka's tools into /usr/bin both without .sh (as in Confluent's image) and with it (as in Bitnami's).
+# Link other images' start scripts too, because a Compose file's `command` may call them.
+# Let any user id write to Connect's /files and to the data directories, including new volumes at other images' paths.
+# Provide /usr/tmp, which Python falls back to when the root file system is read-only.
 RUN chmod -R a=rX,u+w /opt/kafka /etc/kafka /etc/confluent /usr/local/share/ca-certificates \
  && grep -rl '^#!/' /opt/kafka/bin /etc/kafka /etc/confluent | xargs chmod a+x \
  && python3 -m compileall -q /opt/kafka/src \
@@ -53,7 +53,7 @@ RUN chmod -R a=rX,u+w /opt/kafka /etc/kafka /etc/confluent /usr/local/share/ca-c
  && ln -s /dev/shm /usr/tmp
 
 ENV OTTLA_CONTAINER=ottla
-# A number, because Kubernetes can't verify runAsNonRoot for a name.
+# Use a numeric id, because Kubernetes can't verify runAsNonRoot for a user name.
 USER 1000
 EXPOSE 9092
 VOLUME ["/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"]

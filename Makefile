@@ -1,5 +1,5 @@
-# `make start` runs a node on localhost:9092, `make test` runs the tests. Both install what they need.
-# `make help` lists the other targets. It prints the comments that start with two hash signs.
+# `make start` runs a node on localhost:9092, and `make test` runs the tests. Both install whatever they need.
+# `make help` lists the other targets, by printing the comments that start with two hash signs.
 VENV := .venv
 RUN := $(VENV)/bin/python
 # $(call constant,NAME,FILE) is the value of a string constant in a Python file.
@@ -7,10 +7,10 @@ constant = $(shell sed -n 's/^$(1) = "\(.*\)"$$/\1/p' $(2))
 # $(call is_at_least,COMMAND,11) succeeds if the command runs Python 3.11 or newer.
 is_at_least = "$(1)" -c 'import sys; sys.exit(sys.version_info < (3, $(2)))' 2>/dev/null
 ifdef PYTHON
-# `make test PYTHON=python3.14` creates the environment again with that Python. Later commands keep using it.
+# `make test PYTHON=python3.14` recreates the environment with that Python, and later commands keep using it.
 INSTALL := "$(PYTHON)" -m tools.environment
 else
-# Any Python from 3.9 on can find a tested one, or download it.
+# Any Python 3.9 or newer is enough to find or download a tested version.
 CANDIDATES := $(RUN) python3 $(addprefix python,$(call constant,TESTED,tools/bootstrap.py) 3.15 3.10 3.9) python
 ANY_PYTHON := $(shell for name in $(CANDIDATES); do $(call is_at_least,$$name,9) && echo $$name && break; done)
 INSTALL := $(ANY_PYTHON) -m tools.bootstrap
@@ -26,11 +26,11 @@ MINISEARCH := tools/docs/theme/assets/minisearch
 JOURNAL := build/nightly$(EFFORT)$(SHARD:%=-%).jsonl
 PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
-# If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
+# Without Python's bytecode cache, half of every startup would be spent compiling.
 unexport PYTHONDONTWRITEBYTECODE
-# These would hide tools/, remove assertions or change pytest's options. tests/conftest.py removes all others.
+# These would hide tools/, disable assertions or change pytest's options. tests/conftest.py clears the rest.
 unexport PYTHONSAFEPATH PYTHONOPTIMIZE $(filter PYTEST_%,$(.VARIABLES))
-# These would install outside the checkout, or hide pip's settings from uv.
+# These would install packages outside the checkout, or hide pip's settings from uv.
 unexport PIP_TARGET PIP_PREFIX PIP_ROOT PIP_QUIET
 
 .PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
@@ -48,25 +48,26 @@ help:
 	@awk -F: 'text { printf "  %-12s %s\n", $$1, text; text = "" } sub(/^## /, "") { text = $$0 }' Makefile
 	@echo && echo "For example: make test ARGS=tests/protocol. See CONTRIBUTING.md for details."
 
-# The example in examples/hospital/. `make hospital ARGS=--help` lists its commands.
+# The example is in examples/hospital/. Run `make hospital ARGS=--help` to list its commands.
 ## Run the example hospital
 hospital: python
 	@$(INSTALL) hospital --compile=background
 	@PYTHONPATH=src:examples/hospital exec $(RUN) -m hospital $(ARGS)
 
-# Many tests wait for a broker, so more of them run at once than a small machine has cores.
-# They don't wait for the compiler, except in `make compiled test`.
+# Many tests spend their time waiting for a broker, so use more workers than a small machine has cores.
+# The tests don't wait for the modules to be compiled, unless you run `make compiled test`.
 ## Run the quick tests
 test: $(VENV)/test
 	$(RUN) $(PYTEST) -n 3 $(ARGS)
 
-# Tests that compare with Apache Kafka, use clients in other languages, kill nodes of clusters or take long.
+# These tests compare Ottla with Apache Kafka, use clients in other languages, kill cluster nodes, or are slow.
 ## Run the integration tests, or one shard of them: SHARD=client
 integration: $(VENV)/integration compiled $(VENV)/kerberos peers
 	$(RUN) $(PYTEST) -n 4 --integration $(SHARD:%=--shard=%) $(ARGS)
 
-# All tests, and then the page of results. After an interruption or a failure, the next call runs only the tests
-# that have not passed. ARGS selects tests, without the page. CONTRIBUTING.md explains its other options.
+# Runs every test, then generates the results page. After an interruption or failure, the next run skips the tests that
+# have already passed. Use ARGS to select tests, in which case no page is generated. See CONTRIBUTING.md for more
+# options.
 ## Run all tests, including the slow ones (takes hours)
 nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)
@@ -90,7 +91,7 @@ else
 endif
 endif
 
-# Branch coverage of the quick tests by folder. After `make integration`, ARGS=--integration measures those tests.
+# To measure the integration tests instead, run `make integration` first and then pass ARGS=--integration.
 ## Show the quick tests' branch coverage by folder
 coverage: $(VENV)/test
 	rm -rf build/coverage
@@ -180,26 +181,27 @@ endurance: $(VENV)/test compiled
 buttons: $(VENV)/integration compiled
 	$(RUN) -m tests.system.hospital $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-# Send valid and damaged requests of every API and version. `make fuzz SECONDS=3600` runs for an hour.
+# Covers every version of every API. `make fuzz SECONDS=3600` runs for an hour.
 ## Send valid and malformed requests to every API
 fuzz: $(VENV)/integration compiled
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-# By default, the cases that users ask about. Only the other cases need Aiven's plug-in.
+# By default, this runs the cases that users ask about most. Aiven's plug-in is only needed for the others.
 BENCH_PEERS = debezium avro-converter apicurio $(if $(filter-out --docs --quick --again,$(ARGS)),aiven)
 ## Benchmark Ottla against Apache Kafka and other peers
 bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(BENCH_PEERS:%=build/peers/%/complete)
 	@$(if $(findstring --before,$(ARGS)),$(INSTALL) compile)
 	@$(RUN) -m bench $(ARGS)
 
-# Count calls and modules (bench/budgets/counts.toml), and check a node's memory. Needs the image's version of Python.
+# Counts calls and modules (bench/budgets/counts.toml), and checks a node's memory. Requires the image's Python version.
 ## Check the performance budgets
 budgets: $(VENV)/test
 	@OTTLA_INTERPRETED=1 $(RUN) -m bench.budgets $(ARGS)
 
-# Pin the packages of pyproject.toml. Pinned versions stay where possible; ARGS=--upgrade takes the latest.
+# Pins the packages in pyproject.toml. Existing pins are kept where possible, unless you pass ARGS=--upgrade.
 PIN = $(RUN) -m tools.uv compile --quiet --universal --python-version=3.11.2 --no-annotate --custom-compile-command='make lock' $(ARGS)
-# Prints each "NAME>=VERSION" as NAME==VERSION. The other packages of lowest.txt start from constraints.txt.
+# Prints each "NAME>=VERSION" as NAME==VERSION. The other packages in lowest.txt start from their pins in
+# constraints.txt.
 LOWER_BOUNDS = grep -oE '[^" ]+>=[0-9.]+' pyproject.toml | sed 's/>=/==/'
 # Later releases only have wheels for macOS 15 and newer.
 MACOS_BOUND = printf '%s\n' "google-re2<1.1.20261208; sys_platform == 'darwin'" "google-re2>=1.1.20261208; sys_platform != 'darwin'"
@@ -231,16 +233,16 @@ else
 	  echo "Elsewhere, install Python 3.13 from your package manager or python.org."; exit 1; } >&2
 endif
 
-# Install a dependency group of pyproject.toml, such as `make .venv/run`.
+# Installs a dependency group from pyproject.toml. For example: `make .venv/run`.
 $(VENV)/%: python
 	@$(INSTALL) $*
 
-# The modules that touch every record. If they can't be compiled, they run interpreted.
+# If the modules can't be compiled, they are interpreted instead.
 ## Compile the modules that touch every record
 compiled: python
 	@$(INSTALL) run --compile=now
 
-# This package is compiled during its installation. Without the files of the system's library, tests are skipped.
+# This package is built from source, so it needs the system's Kerberos headers. Without them, its tests are skipped.
 $(VENV)/kerberos: python
 	@if command -v krb5-config >/dev/null 2>&1; then $(INSTALL) run --extra=kerberos; \
 	else echo "krb5-config is missing: tests of Kerberos are skipped"; fi
@@ -249,15 +251,15 @@ $(VENV)/kerberos: python
 $(FRAMEWORKS)/frameworks: python
 	@$(INSTALL) frameworks --into $(@D)
 
-# Download the jars of one version of Apache Kafka, for the message definitions and for tests that compare with it.
-# Without Java and Maven nothing is downloaded, and these tests are skipped.
+# Downloads the jars for one Apache Kafka version, which provide the message definitions and are used by the comparison
+# tests. Without Java and Maven, nothing is downloaded and those tests are skipped.
 build/kafka/%/complete: tools/kafka/pom.xml
 	@if command -v mvn >/dev/null 2>&1 && command -v java >/dev/null 2>&1; then \
 	  rm -rf $(@D) && echo "Downloading $(@D) …" && mvn -q -B -f $< dependency:copy-dependencies -Dkafka.version=$* -DoutputDirectory="$(CURDIR)/$(@D)" \
 	    && touch $@; \
 	else echo "Maven or Java is missing: tests with Apache Kafka are skipped"; fi
 
-# Other Java programs that tests run.
+# Other Java programs that the tests run.
 build/peers/%/complete: tools/peers/%/pom.xml
 	@if command -v mvn >/dev/null 2>&1 && command -v java >/dev/null 2>&1; then \
 	  rm -rf $(@D) && echo "Downloading $(@D) …" && mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$(@D)" && touch $@; \
@@ -268,30 +270,30 @@ build/peers/nestjs/complete: tools/peers/nestjs/package-lock.json
 	  rm -rf $(@D) && mkdir -p $(@D) && cp -R $(<D)/. $(@D) && (cd $(@D) && npm ci --silent) && touch $@; \
 	else echo "npm is missing: tests with NestJS are skipped"; fi
 
-# Wine with Windows' Python, for the tests of applications on Windows.
+# Wine and Python for Windows, for testing applications on Windows.
 build/wine/complete: tools/wine/install constraints.txt | $(VENV)/bin/uv
 	@if command -v mmdebstrap >/dev/null 2>&1 && command -v micromamba >/dev/null 2>&1; then \
 	  echo "Downloading $(@D) …" && $< && touch $@; \
 	else echo "mmdebstrap or micromamba is missing: tests under Wine are skipped"; fi
 
-# The test driver of Kafka Streams, to compare topologies with.
+# The Kafka Streams test driver, for comparing topologies.
 build/kafka/streams-test-utils/complete: $(KAFKA)/complete
 	@if command -v mvn >/dev/null 2>&1; then \
 	  rm -rf $(@D) && mvn -q -B dependency:copy -Dartifact=org.apache.kafka:kafka-streams-test-utils:$(notdir $(KAFKA)) \
 	    -DoutputDirectory="$(CURDIR)/$(@D)" && touch $@; \
 	else echo "Maven is missing: tests with Kafka Streams are skipped"; fi
 
-# Install the JavaScript clients. Without npm their tests are skipped.
+# Installs the JavaScript clients. Without npm, their tests are skipped.
 $(NODE_MODULES)/complete: tests/system/clients/node/package-lock.json
 	@if command -v npm >/dev/null 2>&1; then npm ci --silent --prefix $(dir $<) && touch $@; \
 	else echo "npm is missing: tests of JavaScript clients are skipped"; fi
 
 oracle: $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete build/kafka/streams-test-utils/complete
 
-# Download and compile the Go clients, so that no test has to. Without Go their tests are skipped.
+# Downloads and compiles the Go clients ahead of the tests. Without Go, their tests are skipped.
 build/go/complete: $(GO_CLIENTS)/go.sum
 	@if command -v go >/dev/null 2>&1; then (cd $(GO_CLIENTS) && go build ./...) && mkdir -p $(@D) && touch $@; \
 	else echo "Go is missing: tests of Go clients are skipped"; fi
 
-# The other systems that integration tests run.
+# The external systems that the integration tests run.
 peers: oracle $(NODE_MODULES)/complete build/go/complete

@@ -1,11 +1,11 @@
-# Three controllers and three brokers. Clients on this machine connect to localhost:29092, 39092 and 49092,
-# containers to broker-1:19092, broker-2:19092 and broker-3:19092. Each node has /metrics at port 9404, for
-# containers only: see deploy/monitoring/.
+# A cluster with three controllers and three brokers. Clients on this machine connect to localhost:29092, 39092 and
+# 49092, and other containers connect to broker-1:19092, broker-2:19092 and broker-3:19092. Each node also serves
+# /metrics on port 9404, which only containers can reach: see deploy/monitoring/.
 #
-# Without volumes, `docker-compose down` deletes the data; `stop` and `start` keep it. Add deploy/compose.durable.yaml to
-# keep it in volumes.
+# This file defines no volumes, so `docker-compose down` deletes the data, although `stop` and `start` preserve it. To
+# keep the data in volumes, add deploy/compose.durable.yaml.
 
-# No `image:` here: Docker fails if it builds one tag for several services at the same time.
+# Don't set `image:` here, because Docker fails when it builds the same tag for several services at once.
 x-node: &node
   build: .
 
@@ -85,7 +85,8 @@ services:
       KAFKA_NODE_ID: 6
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker-3:19092,PLAINTEXT_HOST://localhost:49092
 
-  # Does nothing, but starts last. So `docker-compose up -d` returns only when all brokers serve.
+  # This container does nothing. It starts last, so that `docker-compose up -d` doesn't return until every broker is
+  # ready.
   ready:
     <<: *node
     command: [sleep, infinity]
