@@ -31,7 +31,7 @@ COPY deploy/docker/production /etc/kafka/production
 COPY deploy/docker/confluent deploy/docker/bash-config /etc/confluent/docker/
 
 # Reset the file modes, because a checkout's modes depend on its umask and operating system.
-# Link Kafka's tools into /usr/bin both without .sh (as in Confluent's image) and with it (as in Bitnami's).
+# Link Kafka's tools into /usr/bin both without .sh (as in Confluent's image) and with it (as on Bitnami's PATH).
 # Link other images' start scripts too, because a Compose file's `command` may call them.
 # Let any user id write to Connect's /files and to the data directories, including new volumes at other images' paths.
 # Provide /usr/tmp, which Python falls back to when the root file system is read-only.

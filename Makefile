@@ -186,7 +186,7 @@ buttons: $(VENV)/integration compiled
 fuzz: $(VENV)/integration compiled
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-# By default, this runs the cases that users ask about most. Aiven's plug-in is only needed for the others.
+# By default, `make bench` runs the cases that users ask about. Aiven's plug-in is only needed for the others.
 BENCH_PEERS = debezium avro-converter apicurio $(if $(filter-out --docs --quick --again,$(ARGS)),aiven)
 ## Benchmark Ottla against Apache Kafka and other peers
 bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(BENCH_PEERS:%=build/peers/%/complete)

@@ -43,7 +43,7 @@ class Node(NamedTuple):
         return self.status().get("started", False) and not is_standby
 
     def refresh_secrets(self) -> None:
-        """Touch an annotation, so that Kubernetes updates the pod's files now, not a minute later."""
+        """Touch an annotation to update the pod's files now, since Kubernetes can take up to a minute."""
         annotations = {"ottla/refreshed-by": os.environ["POD"]}  # unique to each run of the hook
         call("PATCH", f"{PODS}/{self.name}", {"metadata": {"annotations": annotations}})
 

@@ -97,7 +97,7 @@ the kubelet may only do this on the first mount.
 {{- $group := include "ottla.podValues" . | fromJson }}
 {{- range $group.volumes }}
 {{- if or (hasPrefix "ottla-" .name) (and $group.storage (eq .name "data")) }}
-{{- fail (printf "Rename the volume %s in %s. The chart reserves the names ottla-*, as well as data on nodes." .name $.role) }}
+{{- fail (printf "Rename the volume %s in %s. The chart reserves the names ottla-* and, on nodes, the name data." .name $.role) }}
 {{- end }}
 - {{ toJson . }}
 {{- end }}

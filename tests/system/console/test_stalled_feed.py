@@ -48,7 +48,7 @@ def test_an_operator_unblocks_a_feed_from_the_console(page: Page, tmp_path: Path
         prometheus.expect("OttlaConsumerStalled")
         wait_until(  # a slow start of the task can raise the alert before the message does
             lambda: [text.partition(" since 20")[0] for text in prometheus.summaries("OttlaConsumerStalled")],
-            equals=["sink:lab waits at offset 1 of adt-0"],
+            equals=["sink:lab has been blocked at offset 1 of adt-0"],
             interval_s=0.3,
         )
         command = [sys.executable, "-m", "ottla", "connect", "--connect", deployment.worker.url]

@@ -18,7 +18,7 @@ topics:
     # years in total.
     config:
       min.insync.replicas: 2
-      message.timestamp.type: LogAppendTime  # or one fast clock would close every bed's window in its partition
+      message.timestamp.type: LogAppendTime  # otherwise one fast clock closes every bed's window in its partition
       retention.ms: 86400000
       remote.storage.enable: !env TIERED
       local.retention.ms: 60000

@@ -1,4 +1,7 @@
-"""Ways to break the hospital. The panel shows each docstring as a button label and its explanation."""
+"""Ways to break the hospital.
+
+The panel uses the first sentence of each fault's docstring as its button label, and the rest to explain it.
+"""
 
 import asyncio
 import random

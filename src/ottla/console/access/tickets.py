@@ -1,4 +1,4 @@
-"""Browser sessions. The cookie holds only a random ticket, so credentials never leave this process."""
+"""Browser sessions. The cookie holds only a random ticket, and the credentials stay in this process."""
 
 import secrets
 from collections.abc import Mapping

@@ -73,9 +73,9 @@ class Connector(Struct):
 
     @property
     def overall_state(self) -> str:
-        """The state, taking tasks into account.
+        """The connector's state, taking its tasks into account.
 
-        Connect says RUNNING even if they have all failed or stalled.
+        Connect reports RUNNING even if all of the tasks have failed or stalled.
         """
         states = {task.overall_state for task in self.tasks}
         return next((state for state in ("FAILED", "STALLED") if state in states), self.state)
