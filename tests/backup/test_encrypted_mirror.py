@@ -77,7 +77,7 @@ class Stores:
         with new.on_disk() as nodes, clock_off_by((self.point_ms - wall_ms()) / 1000):
             process = Standby(partial(open_backup, str(self.backup), None), nodes, new.brokers)
             await process.catch_up()
-            await process.rehearse()
+            await process.scrub_next()
             await process.close()
             return process.problem()
 

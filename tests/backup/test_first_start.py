@@ -12,7 +12,7 @@ from ottla.backup.restoring.new_cluster import BROKER_EPOCH, NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.nodes import restore_nodes
 from ottla.client import Consumer, Producer
-from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.administering.topic_descriptions import fetch_topic_descriptions
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.features import FeatureUpgradeType, update_features
 from ottla.server.core.metadata.features import ELR_VERSION
@@ -154,5 +154,5 @@ async def test_the_status_topic_is_assigned_to_a_broker_that_has_not_started_yet
     await start(*members.controllers, *members.brokers[1:])
     async with Producer(**members.settings("backup")) as producer:
         await StatusReporter(producer, follows=True).report_replacement()
-        [topic] = await described_topics(cluster_of(producer), ["_backup-status"])
+        [topic] = await fetch_topic_descriptions(cluster_of(producer), ["_backup-status"])
     assert len(topic.partitions[0].replicas) == len(members.brokers)

@@ -14,7 +14,7 @@ from ottla.backup.mirror.hand_over import HandOver
 from ottla.backup.mirror.mirror import MirrorStores
 from ottla.backup.mirror.stores import open_tier
 from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.points import find_point, time_text
+from ottla.backup.repository.points import find_point, format_point_time
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
@@ -389,7 +389,7 @@ async def test_an_earlier_point_with_missing_history_is_not_reported_as_intact(s
     await site.back_up()
     [series] = await verify(await site.repository(), mirror=site.mirror)
     assert series.restore_points == 1
-    assert time_text(early.point_ms) in series.gaps[0]
+    assert format_point_time(early.point_ms) in series.gaps[0]
     assert is_restorable([series])
 
 
@@ -497,7 +497,7 @@ async def test_segments_newer_than_the_restore_point_are_never_read_and_eventual
 @with_history
 async def test_a_backup_run_by_the_recovered_old_site_changes_nothing(site: TieredSite) -> None:
     await site.back_up()
-    await (await site.repository()).name_successor("restored")
+    await (await site.repository()).set_successor("restored")
     before = site.store.objects | site.mirror.objects
     await site.admit("Rosa")
     with pytest.raises(ClusterReplaced):
@@ -512,7 +512,7 @@ async def test_a_standby_is_ready_only_while_it_can_read_the_mirror(site: Tiered
     for store in (site.mirror, site.tier, SimStore()):
         standby = SecondSite(site).process(object_store=store)
         await standby.catch_up()
-        await standby.rehearse()
+        await standby.scrub_next()
         problems.append(bool(standby.problem()))
     assert problems == [False, True, True]
 

@@ -411,7 +411,7 @@ def test_a_standby_is_not_ready_until_it_has_rebuilt_a_corrupt_log(is_missing: b
         else:
             disk.flip(path, content.index(b"Luis"), bit=0)
         for _ in range(2):
-            await standby.rehearse()
+            await standby.scrub_next()
         assert "vitals-0" in str(standby.problem())
         await standby.catch_up()
         assert standby.problem() is None

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.number import LONG, is_number, number
 from ottla.cli.java.split import split
-from ottla.cli.java.time import date_time_ms, duration_ms
+from ottla.cli.java.time import duration_ms, parse_date_time_ms
 from ottla.cli.java.uuid import uuid_argument
 from ottla.cli.shared.bootstrap_list import bootstrap_error
 from ottla.cli.shared.topic_filter import IncludeList
@@ -61,7 +61,7 @@ def test_trailing_empty_list_items_are_dropped(text: str, parts: list[str]) -> N
     ],
 )
 def test_a_date_is_parsed_to_milliseconds(text: str, milliseconds: int) -> None:
-    assert date_time_ms(text) == milliseconds
+    assert parse_date_time_ms(text) == milliseconds
 
 
 @pytest.mark.parametrize(
@@ -79,7 +79,7 @@ def test_a_date_is_parsed_to_milliseconds(text: str, milliseconds: int) -> None:
 )
 def test_invalid_dates_are_rejected(text: str) -> None:
     with pytest.raises(JavaException) as raised:
-        date_time_ms(text)
+        parse_date_time_ms(text)
     assert raised.value.thrown == "java.text.ParseException"
 
 

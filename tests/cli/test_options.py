@@ -98,7 +98,7 @@ def test_an_option_can_require_another_one() -> None:
 
 def test_an_error_is_printed_with_the_usage(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(ToolExit) as ended:
-        USAGE.parse_or_end(["--bogus"])
+        USAGE.parse_or_exit(["--bogus"])
     assert ended.value.code == 1
     assert capsys.readouterr().err == f"bogus is not a recognized option\n{USAGE.text}"
 

@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.cli.commands.status.cluster import as_json, screen
-from ottla.cli.toolkit.output import render, size_text, styled, table
+from ottla.cli.toolkit.output import format_size, render, styled, table
 from ottla.ottla_command import ottla_command
 from tests.overview.states import cluster
 
@@ -30,7 +30,7 @@ def test_terminal_control_characters_in_a_cell_are_escaped() -> None:
     ("size", "text"), [(0, "0 B"), (999, "999 B"), (1_000, "1.0 kB"), (99_960, "100 kB"), (999_600, "1.0 MB")]
 )
 def test_a_size_has_three_digits_and_a_unit(size: int, text: str) -> None:
-    assert size_text(size) == text
+    assert format_size(size) == text
 
 
 def test_a_healthy_cluster_shows_no_problems() -> None:

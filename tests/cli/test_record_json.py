@@ -5,7 +5,7 @@ import json
 import pytest
 
 from ottla.cli.shared.record_json.coordinator_record import UnknownType, Unreadable, read_record
-from ottla.cli.shared.record_json.message_json import json_text, message_json
+from ottla.cli.shared.record_json.message_json import format_json, message_json
 from ottla.protocol.wire.messages.offset_commit_key import OffsetCommitKey
 from ottla.protocol.wire.messages.offset_commit_value import OffsetCommitValue
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
@@ -16,7 +16,7 @@ KEY = bytes.fromhex("0001") + b"\0\1g\0\1t" + bytes.fromhex("00000003")
 
 def test_field_names_and_order_match_kafka() -> None:
     value = OffsetCommitValue(offset=5, leader_epoch=2, metadata="m", commit_timestamp=9)
-    assert json_text(message_json(value, 3)) == (
+    assert format_json(message_json(value, 3)) == (
         '{"offset":5,"leaderEpoch":2,"metadata":"m","commitTimestamp":9}'
     )
 
@@ -38,8 +38,8 @@ def test_a_tagged_field_with_its_default_value_is_omitted() -> None:
 
 
 def test_text_is_not_escaped() -> None:
-    assert json_text({"a": "ä\n"}) == '{"a":"ä\\n"}'
-    assert json.loads(json_text({"a": "ä\n"})) == {"a": "ä\n"}
+    assert format_json({"a": "ä\n"}) == '{"a":"ä\\n"}'
+    assert json.loads(format_json({"a": "ä\n"})) == {"a": "ä\n"}
 
 
 def test_a_coordinator_record_has_a_key_and_a_value() -> None:

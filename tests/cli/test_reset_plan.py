@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text, read_plan
+from ottla.cli.shared.group_tools.csv_plan import Plan, format_plan, read_plan
 from ottla.protocol.ids import TopicPartition
 
 some_offsets = st.dictionaries(
@@ -24,13 +24,13 @@ def test_a_multi_group_plan_survives_a_round_trip(
     tmp_path_factory: pytest.TempPathFactory, plan: Plan
 ) -> None:
     path = tmp_path_factory.mktemp("plan") / "plan.csv"
-    path.write_text(plan_text(plan, with_group=True), encoding="utf-8")
+    path.write_text(format_plan(plan, with_group=True), encoding="utf-8")
     assert read_plan(str(path), None) == plan
 
 
 def test_a_single_group_plan_may_omit_the_group(tmp_path: Path) -> None:
     plan = {"g": {TopicPartition("t", 0): 7, TopicPartition("t", 1): 8}}
-    text = plan_text(plan, with_group=False)
+    text = format_plan(plan, with_group=False)
     assert text == "t,0,7\nt,1,8\n"
     (tmp_path / "plan.csv").write_text(text)
     assert read_plan(str(tmp_path / "plan.csv"), "g") == plan

@@ -15,7 +15,7 @@ from ottla.cli.toolkit.cluster_access import run_connected
 from ottla.cli.toolkit.output import render
 from ottla.client.blocking import Admin
 from ottla.net.channel import Channel
-from ottla.overview.explanations.explanation import Explanation, explain_command, option
+from ottla.overview.explanations.explanation import Explanation, option, status_command
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch_builder import build_batch
@@ -116,7 +116,7 @@ def test_suggested_commands_work_with_names_that_look_like_options(
     with Admin(bootstrap_servers=node.bootstrap) as admin:
         admin.alter_group_offsets(name, {TopicPartition(node.topic(), 0): 0})
     for words in (
-        explain_command(node.bootstrap, "group", name),
+        status_command(node.bootstrap, "group", name),
         (
             "transactions",
             "--bootstrap-server",

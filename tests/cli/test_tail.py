@@ -14,7 +14,7 @@ import pytest
 
 from ottla.cli.main import run
 from ottla.client import Admin, blocking
-from ottla.client.administering.groups import all_groups
+from ottla.client.administering.groups import list_all_groups
 from ottla.testing import Kafka, broker
 from tests.overview.records.topics import T0, with_cluster, write
 
@@ -175,7 +175,7 @@ def test_tail_follows_until_ctrl_c_and_leaves_no_group_behind(kafka: Kafka) -> N
         finally:
             tail.send_signal(signal.SIGINT)
     assert tail.returncode == 0
-    assert not with_cluster(kafka.bootstrap, all_groups)
+    assert not with_cluster(kafka.bootstrap, list_all_groups)
 
 
 @contextmanager

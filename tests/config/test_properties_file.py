@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ottla.config.properties_file import parse_properties, properties_text
+from ottla.config.properties_file import format_properties, parse_properties
 
 TEXT = st.text(st.characters(max_codepoint=0xFFFF, exclude_categories=["Cs"]), min_size=1, max_size=12)
 
@@ -41,10 +41,10 @@ def test_a_malformed_escape_is_rejected() -> None:
 
 @given(st.dictionaries(TEXT, TEXT))
 def test_properties_survive_a_round_trip(properties: dict[str, str]) -> None:
-    assert parse_properties(properties_text(properties, 0)) == properties
+    assert parse_properties(format_properties(properties, 0)) == properties
 
 
 def test_the_file_starts_with_an_empty_comment_and_a_timestamp() -> None:
-    assert properties_text({"b": "2", "a": "1"}, 1_772_668_800_000) == (
+    assert format_properties({"b": "2", "a": "1"}, 1_772_668_800_000) == (
         b"#\n#Thu Mar 05 00:00:00 UTC 2026\na=1\nb=2\n"
     )

@@ -39,7 +39,7 @@ os._exit(0)
 async def time_out(*_: object, **__: object) -> None:
     attempt = Attempt(0)
     attempt.tries = 1
-    raise attempt.timed_out("listTransactions")
+    raise attempt.timeout_error("listTransactions")
 
 
 def test_a_page_timeout_does_not_mention_a_change(visitor: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 import yaml
 
-from ottla.server.node.configuration.files import environment_properties, file_properties
+from ottla.server.node.configuration.files import environment_properties, read_properties_file
 from tests.docs import rolling_changes as changes
 from tests.docs.deployment import BACKUP_KEY, Load, shell
 from tests.docs.release import NODES, Release
@@ -29,7 +29,7 @@ _ADMIN = "kubectl exec deploy/kafka-admin -- ottla-admin"
 
 
 def test_every_docker_variable_and_setting_is_covered_by_a_test_case() -> None:
-    settings = file_properties(str(ROOT / "deploy/docker/production/node.properties"))
+    settings = read_properties_file(str(ROOT / "deploy/docker/production/node.properties"))
     settings |= environment_properties(dict.fromkeys(re.findall(r"(KAFKA_\w+):", _COMPOSE), ""))
     assert set(settings) <= {
         *changes.HARMLESS_SETTINGS,

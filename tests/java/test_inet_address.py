@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.java.inet_address import java_text
+from ottla.java.inet_address import format_java_address
 from ottla.server.config.broker_checks import connections_per_ip
 from ottla.server.config.broker_values import BrokerValues
 
@@ -18,7 +18,7 @@ from ottla.server.config.broker_values import BrokerValues
     ],
 )
 def test_ipv6_addresses_are_not_abbreviated(address: str, text: str) -> None:
-    assert java_text(address) == text
+    assert format_java_address(address) == text
 
 
 def test_connection_limits_match_any_spelling_of_an_address() -> None:

@@ -12,7 +12,7 @@ from ottla.overview.cluster.findings import findings, unchecked
 from ottla.overview.cluster.state import ClusterState, Setup
 from ottla.overview.disks import Disk, DiskSurvey
 from ottla.overview.findings import Verdict, verdict_of
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.node.configuration.node_config import node_config
 from ottla.sim.cluster.members import CONTROLLER_PORT
 from ottla.sim.world import SimWorld
@@ -29,7 +29,7 @@ def verdict(state: ClusterState) -> Verdict:
 def diagnosis_of(*roles: str, offsets_replicas: int = 1, transactions_replicas: int = 1) -> ClusterState:
     """Diagnose new nodes with these roles. The first node is the only voter."""
     world = SimWorld(1)
-    cluster_id = uuid_text(world.entropy.uuid())
+    cluster_id = format_uuid(world.entropy.uuid())
     states: list[ClusterState] = []
 
     async def live() -> None:

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.integration
 
 
 async def behind_ms(cluster: SmallCluster, times: LagTimes) -> int | None:
-    (group,) = (await times.added_to(cluster.client, await fetch_groups(cluster.client, None))).groups
+    (group,) = (await times.attach_to(cluster.client, await fetch_groups(cluster.client, None))).groups
     return group.behind_ms
 
 

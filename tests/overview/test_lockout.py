@@ -5,7 +5,7 @@ import pytest
 from ottla.client.core.settings import ClientSettings
 from ottla.operations.apply.acls import acls_of
 from ottla.operations.apply.declarations import AclRule
-from ottla.overview.lockout import acl_lockout
+from ottla.overview.lockout import acl_lockout_reason
 
 EXISTING = [
     *acls_of("User:eva", AclRule(allow="alter", cluster=True)),
@@ -28,7 +28,7 @@ ANA = ClientSettings(
 )
 def test_denying_a_vital_permission_is_a_lockout(name: str, operation: str, victim: str) -> None:
     acls = acls_of(f"User:{name}", AclRule(deny=operation, cluster=True))
-    assert victim in str(acl_lockout(acls, EXISTING, ANA))
+    assert victim in str(acl_lockout_reason(acls, EXISTING, ANA))
 
 
 @pytest.mark.parametrize(
@@ -41,8 +41,8 @@ def test_denying_a_vital_permission_is_a_lockout(name: str, operation: str, vict
 )
 def test_other_permissions_can_be_revoked(name: str, rule: AclRule) -> None:
     acls = acls_of(f"User:{name}", rule)
-    assert acl_lockout(acls, EXISTING, ANA) is None
+    assert acl_lockout_reason(acls, EXISTING, ANA) is None
 
 
 def test_every_administrator_is_protected_if_the_current_principal_is_unknown() -> None:
-    assert "lock you out" in str(acl_lockout(EXISTING[:1], EXISTING, ClientSettings()))
+    assert "lock you out" in str(acl_lockout_reason(EXISTING[:1], EXISTING, ClientSettings()))

@@ -16,9 +16,9 @@ from ottla.overview.reader_requests import (
     OffsetSelection,
     TimeSelection,
     cancel_requests,
+    execute_resend,
     plan_resend,
     plan_skip,
-    send_again,
     skip,
 )
 from ottla.overview.readers import Readers, ResendStatus
@@ -79,7 +79,7 @@ class Scene:
 
     async def send(self, first: int, last: int, timeout_s: float = 30) -> ResendStatus:
         plan = await plan_resend(self.readers, self.name, "t", [OffsetSelection(0, first, last)])
-        (status,) = await send_again(self.readers, plan, timeout_s)
+        (status,) = await execute_resend(self.readers, plan, timeout_s)
         return status
 
     async def open_letters(self) -> int:
@@ -144,7 +144,7 @@ def test_a_skip_request_survives_a_restart_and_ends_when_its_record_is_committed
         assert (sorted(scene.handled), await scene.open_letters()) == ([1, 2], 1)
         await asyncio.sleep(70)
         await scene.readers.refresh()
-        entries = scene.readers.states_of(scene.name).entries
+        entries = scene.readers.state_topic_of(scene.name).entries
         assert not entries.of(WaitReport) | entries.of(SkipRequest)
 
     play(script, kind)
@@ -186,7 +186,7 @@ def test_a_large_range_resumes_after_a_restart_and_needs_few_entries() -> None:
         await scene.start()
         await scene.readers.refresh()
         assert scene.handled == list(range(5, 250))
-        assert len(scene.readers.states_of(scene.name).entries.of(ResendReceipt)) == RESEND_WINDOW
+        assert len(scene.readers.state_topic_of(scene.name).entries.of(ResendReceipt)) == RESEND_WINDOW
 
     play(script, count=260)
 

@@ -4,7 +4,7 @@ delay them."""
 import pytest
 
 from ottla.overview.disks import Disk
-from ottla.overview.tier_findings import forecast
+from ottla.overview.tier_findings import forecast_full_disk
 from ottla.overview.tiering.copies import Copy, PartitionCopies
 from ottla.overview.tiering.tiers import STALLED_MS, is_behind
 from ottla.protocol.ids import TopicPartition
@@ -44,7 +44,7 @@ def test_the_forecast_names_the_disk_that_fills_first() -> None:
         Disk(2, "/two", False, None, 36_000_000, {first: 1, second: 1}),
         Disk(3, "/full", False, None, 1, {}),
     ]
-    assert forecast(disks, {first: 1, second: 1}) == [
+    assert forecast_full_disk(disks, {first: 1, second: 1}) == [
         "Without uploads, they will fill the disk for /two on broker 2 in about 5 h."
     ]
-    assert forecast(disks, {}) == []
+    assert forecast_full_disk(disks, {}) == []

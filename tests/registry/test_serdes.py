@@ -118,7 +118,7 @@ def test_streams_reads_and_writes_schema_ids_in_headers() -> None:
     app.stream(vitals).map_values(lambda each: Moved(str(each.pulse))).to(moves)
     driver = TopologyTestDriver(app)
     vitals.register_blocking()
-    value, _, headers = schemas_of(vitals).ids_to_headers(*vitals.serialize(Vital(72), None), ())
+    value, _, headers = schemas_of(vitals).move_ids_to_headers(*vitals.serialize(Vital(72), None), ())
     driver.send(Topic("in"), value, headers=headers)
     assert driver.read(moves) == [(None, Moved("72"))]
 

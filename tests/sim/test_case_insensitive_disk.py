@@ -9,7 +9,7 @@ import pytest
 
 from ottla.host.ports import Done
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.alter_replica_log_dirs_request import (
     AlterReplicaLogDir,
@@ -52,7 +52,7 @@ def run(
     world = SimWorld(1)
     machine = single_node(world, {"log.dirs": log_dirs})
     machine.disk = disk(world.loop, world.random, world.trace)
-    machine.format(uuid_text(world.entropy.uuid()), standalone=True)
+    machine.format(format_uuid(world.entropy.uuid()), standalone=True)
 
     async def live() -> None:
         await machine.start()

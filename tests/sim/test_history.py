@@ -24,28 +24,28 @@ def test_an_offset_is_acknowledged_for_only_one_record() -> None:
 def test_a_record_is_read_with_its_acknowledged_value() -> None:
     history = History()
     acknowledged(history, 5, b"a")
-    history.note_read(NAME, 5, b"a", 6)
+    history.record_read(NAME, 5, b"a", 6)
     with pytest.raises(Violation, match="CONSISTENT_READS"):
-        history.note_read(NAME, 5, b"b", 6)
+        history.record_read(NAME, 5, b"b", 6)
 
 
 def test_consumers_read_only_below_the_high_watermark() -> None:
     with pytest.raises(Violation, match="ISOLATION"):
-        History().note_read(NAME, 5, b"a", 5)
+        History().record_read(NAME, 5, b"a", 5)
 
 
 def test_a_high_watermark_decreases_only_after_a_power_loss() -> None:
     history = History()
-    history.note_high_watermark("client", NAME, 9)
+    history.record_high_watermark("client", NAME, 9)
     with pytest.raises(Violation, match="HIGH_WATERMARK"):
-        history.note_high_watermark("client", NAME, 8)
+        history.record_high_watermark("client", NAME, 8)
     history.of(NAME).forget(range(8, 100))
-    history.note_high_watermark("client", NAME, 8)
+    history.record_high_watermark("client", NAME, 8)
 
 
 def test_a_committed_offset_decreases_only_after_a_power_loss() -> None:
     history = History()
-    history.note_commit("group", NAME, 7)
+    history.record_commit("group", NAME, 7)
     history.check_commit("group", NAME, 7)
     with pytest.raises(Violation, match="COMMITTED_OFFSETS"):
         history.check_commit("group", NAME, 6)
@@ -55,7 +55,7 @@ def test_a_committed_offset_decreases_only_after_a_power_loss() -> None:
 
 def test_a_partition_has_only_one_owner_per_generation() -> None:
     history = History()
-    history.note_owner("group", 1, NAME, "a")
-    history.note_owner("group", 2, NAME, "b")
+    history.record_owner("group", 1, NAME, "a")
+    history.record_owner("group", 2, NAME, "b")
     with pytest.raises(Violation, match="EXCLUSIVE_ASSIGNMENT"):
-        history.note_owner("group", 1, NAME, "b")
+        history.record_owner("group", 1, NAME, "b")

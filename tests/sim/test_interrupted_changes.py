@@ -52,7 +52,7 @@ class _Tripwire(Trace):
     def note(self, what: str, *details: object) -> None:
         self._on_operation(self._machine)
 
-    def note_bytes(self, what: str, data: bytes | bytearray | memoryview) -> None:
+    def record_bytes(self, what: str, data: bytes | bytearray | memoryview) -> None:
         self._on_operation(self._machine)
 
 

@@ -9,7 +9,7 @@ from ottla.client.core.admin.topics import create_topic
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
-from ottla.server.core.raft.election_state import is_of_dynamic_quorum
+from ottla.server.core.raft.election_state import is_dynamic_quorum_state
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
 
 pytestmark = pytest.mark.integration
@@ -91,6 +91,6 @@ def test_the_quorum_state_shows_the_upgrade_before_the_next_election() -> None:
             each.disk.read_all(f"{each.running.config.metadata_log_dir}/__cluster_metadata-0/quorum-state")
             for each in cluster.members.controllers
         ]
-        assert any(map(is_of_dynamic_quorum, states))
+        assert any(map(is_dynamic_quorum_state, states))
 
     in_a_cluster(check, controllers=3)

@@ -11,7 +11,7 @@ from ottla.protocol.authorization import Operation
 from ottla.web.listeners import Listener
 from ottla.web.messages import Request, Response, json_response
 from ottla.web.routes import Route
-from ottla.web.server import serving
+from ottla.web.server import serve_http
 from ottla.web.service import Service
 
 
@@ -51,7 +51,7 @@ def service_at(scheme: str = "http", host: str = "127.0.0.1", **settings: Any) -
 
     async def serve() -> None:
         try:
-            async with serving(service, _ROUTES) as listeners:
+            async with serve_http(service, _ROUTES) as listeners:
                 started.set_result(listeners[0].url)
                 await asyncio.wrap_future(stop)
         except ValueError as error:

@@ -16,7 +16,7 @@ import pytest
 
 from ottla.connect.herder.herder import Herder
 from ottla.connect.hosts.host import InlineHost
-from ottla.connect.rest.server import serving
+from ottla.connect.rest.server import serve_rest_api
 from ottla.console.config import ConsoleConfig
 from ottla.console.service import running_console
 from ottla.registry.config import RegistryConfig
@@ -78,7 +78,7 @@ def prefixed(keys: Mapping[str, str], prefix: str) -> dict[str, str]:
 async def connect(keys: dict[str, str], folder: Path) -> AsyncIterator[str]:
     config = worker_config(keys=prefixed(keys, "") | {"offset.storage.file.filename": f"{folder}/offsets"})
     herder = Herder(config, InlineHost(config))
-    async with serving(herder) as url, herder.running(url):
+    async with serve_rest_api(herder) as url, herder.running(url):
         yield url
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from ottla.web.http_client import HttpClient, PeerUnreachable
 from ottla.web.listeners import Listener
-from ottla.web.server import serving
+from ottla.web.server import serve_http
 from ottla.web.service import Service
 
 SERVICE = Service(name="The service", listeners=[Listener("http", "127.0.0.1", 0)])
@@ -19,7 +19,7 @@ SERVICE = Service(name="The service", listeners=[Listener("http", "127.0.0.1", 0
 @pytest.mark.parametrize("iterations", range(6))
 def test_shutdown_closes_a_connection_at_any_stage_of_being_accepted(iterations: int) -> None:
     async def connect_and_end(client: socket.socket) -> None:
-        async with serving(SERVICE, []) as [listener]:
+        async with serve_http(SERVICE, []) as [listener]:
             client.connect((listener.host, listener.port))
             for _ in range(iterations):
                 await asyncio.sleep(0)

@@ -12,7 +12,7 @@ from ottla.web import connections
 from ottla.web.listeners import Listener
 from ottla.web.messages import Request, Response
 from ottla.web.routes import Route
-from ottla.web.server import serving
+from ottla.web.server import serve_http
 from ottla.web.service import Service
 from tests.support.http_calls import call
 from tests.web.serving import service_at
@@ -173,7 +173,7 @@ def test_pipelined_requests_are_all_served_but_do_not_delay_another_client() -> 
 
     async def run() -> None:
         service = Service(name="The service", listeners=[Listener("http", "127.0.0.1", 0)])
-        async with serving(service, [Route("GET", "/{name}", record)]) as (listener,):
+        async with serve_http(service, [Route("GET", "/{name}", record)]) as (listener,):
             with connect(listener.url) as greedy, connect(listener.url) as other:
                 greedy.sendall(b"GET /greedy HTTP/1.1\r\nHost: localhost\r\n\r\n" * 30)
                 other.sendall(b"GET /other HTTP/1.1\r\nHost: localhost\r\n\r\n")

@@ -24,7 +24,7 @@ from ottla.server.config.definitions import (
 from ottla.server.config.descriptions import descriptions
 from ottla.server.config.support import Reasons
 from ottla.server.node.configuration.files import environment_properties
-from ottla.server.node.first_start.quick_start import Ports, alone_properties
+from ottla.server.node.first_start.quick_start import Ports, single_node_properties
 
 _HERE: Final = Path(__file__).parent
 _VARIABLES: Final = ("KAFKA_LOG_RETENTION_MS", "KAFKA_NODE_ID", "KAFKA_MY__OWN_KEY", "KAFKA_MY___OWN_KEY")
@@ -81,7 +81,7 @@ def _kinds() -> tuple[Kind, ...]:
 
 
 def _head() -> str:
-    quick_start = alone_properties("/path/to/data", Ports(9092, 9093))
+    quick_start = single_node_properties("/path/to/data", Ports(9092, 9093))
     names_by_variable = {name: next(iter(environment_properties({name: ""}))) for name in _VARIABLES}
     template = (_HERE / "configuration.head.md").read_text(encoding="utf-8")
     return template.format(

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from ottla import connect, testing
-from ottla.config.config_exception import java_text
+from ottla.config.config_exception import format_java_value
 from ottla.config.settings import Definition, definitions, documentation
 from ottla.connect.api.connector import Connector, SinkExtras
 from ottla.connect.api.plugin import Plugin
@@ -120,7 +120,7 @@ def _table(class_: type, base: type | None = None) -> str:
 
 
 def _row(key: Definition, meaning: str) -> str:
-    default = ",".join(key.default) if isinstance(key.default, list) else java_text(key.default)
+    default = ",".join(key.default) if isinstance(key.default, list) else format_java_value(key.default)
     shown = "required" if key.is_required else "none" if key.default is None else default and f"`{default}`"
     meaning += f" Also accepted as `{key.other_key}`." if key.other_key else ""
     kind = ", ".join(f"`{each}`" for each in key.choices) or key.type.lower()

@@ -10,7 +10,7 @@ from ottla.backup.mirror.claims import is_mirror_of
 from ottla.backup.mirror.stores import keys_of, mirror_owner, segment_keys
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Manifest, MirroredHistory
-from ottla.backup.repository.points import time_text
+from ottla.backup.repository.points import format_point_time
 from ottla.backup.repository.repository import Repository
 from ottla.host.ports import ObjectStore
 from ottla.server.core.tiering.spans import Span
@@ -157,6 +157,6 @@ async def _verify_series(
         result.restore_points -= holes.point_count
         result.gaps.append(
             f"Earlier restore points not counted because of missing history: {holes.point_count}, the last "
-            f"at {time_text(holes.last_point_ms)}."
+            f"at {format_point_time(holes.last_point_ms)}."
         )
     return result

@@ -181,8 +181,8 @@ class Admin:
     alter_configs = from_function(configs.alter_configs)
     list_config_resources = from_call(config_calls.list_config_resources)
 
-    list_groups = from_function(groups.all_groups)
-    describe_group = from_function(groups.described_group)
+    list_groups = from_function(groups.list_all_groups)
+    describe_group = from_function(groups.fetch_group_description)
     delete_group = from_call(group_calls.delete_group)
     remove_group_members = from_call(group_calls.remove_members)
     fetch_group_offsets = from_call(committed_offsets.fetch_offsets)
@@ -198,9 +198,9 @@ class Admin:
     find_offsets = from_function(offsets.find_offsets)
     delete_records = from_function(offsets.delete_before)
 
-    list_transactions = from_function(transactions.all_transactions)
+    list_transactions = from_function(transactions.list_all_transactions)
     describe_transaction = from_call(transaction_calls.describe_transaction)
-    describe_producers = from_function(transactions.producers_of)
+    describe_producers = from_function(transactions.fetch_active_producers)
     abort_transaction = from_call(transaction_calls.abort_transaction)
     fence_producer = from_call(transaction_calls.fence_producer)
 

@@ -12,7 +12,7 @@ from ottla.client.configuring.arguments import check_offsets, check_ranges, chec
 from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.assigned_partitions import AssignedPartitions
-from ottla.client.consuming.dead_letters import DeadLetters, dead_letters_to
+from ottla.client.consuming.dead_letters import DeadLetters, open_dead_letters
 from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.group_replays import GroupReplays
@@ -30,11 +30,11 @@ from ottla.client.consuming.record_processor import (
     by_partition,
 )
 from ottla.client.consuming.record_reader import RecordReader, by_name
-from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.consuming.stop_signals import handle_stop_signals
 from ottla.client.consuming.stored_offsets import OffsetLoader, load_positions
 from ottla.client.consuming.subscription import Subscription
 from ottla.client.consuming.transactional_processor import TransactionalProcessor
-from ottla.client.consuming.user_code import Exit, raising_exits
+from ottla.client.consuming.user_code import Exit, unwrap_exits
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.backlog import Backlog
 from ottla.client.core.consumer.fetcher import Fetcher
@@ -166,7 +166,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._background.start(self._open_transactions.watch())
         self._telemetry.start()
         if wait:
-            await self._subscription.find_start()
+            await self._subscription.resolve_start_offsets()
 
     async def close(self, *, leave: bool = True) -> None:
         """Stop consuming, and leave the group.
@@ -190,11 +190,11 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         async with closing(self._telemetry.close, self._cluster.close, self._port.close) as stack:
             stack.callback(lambda: self._fetch_sender.remove(self.assignment))
             await self._background.stop()
-            self._stream.read_again(self._stream.queue.handled())  # in case a listener calls `commit`
+            self._stream.rewind_to(self._stream.queue.handled())  # in case a listener calls `commit`
             with suppress(ClusterRestored):  # the sessions and the membership belonged to the lost cluster
                 await self._fetch_sender.close()
                 if self._membership is not None and leave:
-                    with raising_exits():
+                    with unwrap_exits():
                         await self._membership.leave()
 
     async def __aenter__(self) -> Self:
@@ -366,7 +366,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         timeout_ms = handler_timeout_ms or self._settings.max_poll_interval_ms
 
         with self._state.active(concurrency, timeout_ms), self._stream.processing():
-            async with dead_letters_to(dead_letter_topic, self._settings, self._reader_name) as dead_letters:
+            async with open_dead_letters(
+                dead_letter_topic, self._settings, self._reader_name
+            ) as dead_letters:
                 await RecordProcessor(
                     self._stream,
                     self._state,
@@ -443,7 +445,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         membership.commits_automatically = False  # only the transactions commit offsets
         self._fetcher.read_only_committed()
         # The queued records may belong to aborted transactions.
-        self._stream.read_again(self._stream.queue.returned())
+        self._stream.rewind_to(self._stream.queue.returned())
 
         letters = (
             None if dead_letter_topic is None else DeadLetters(dead_letter_topic, producer, self._reader_name)
@@ -479,7 +481,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         Use it if the consumer is the process's main job. Do not use it inside a web server, which handles
         these signals itself. It has no effect outside the main thread.
         """
-        return stopped_by_signals(self.stop, asyncio.get_running_loop())
+        return handle_stop_signals(self.stop, asyncio.get_running_loop())
 
     # --- committed offsets -----------------------------------------------------------------------
 

@@ -429,9 +429,9 @@ class Producer(TransactionMethods):
 
 
 def _producing_spans() -> Callable[[str, str, Headers], AbstractContextManager[Headers]]:
-    from ottla.client.tracing import producing  # needs an optional dependency
+    from ottla.client.tracing import producer_span  # needs an optional dependency
 
-    return producing
+    return producer_span
 
 
 def serialized(
@@ -441,6 +441,6 @@ def serialized(
     if isinstance(topic, Topic):
         value, key = topic.serialize(value, key)
         if (schemas := schemas_of(topic)).id_headers:
-            value, key, headers = schemas.ids_to_headers(value, key, as_headers(headers))
+            value, key, headers = schemas.move_ids_to_headers(value, key, as_headers(headers))
         return topic.name, value, key, headers
     return topic, _RAW.serialize(value), _RAW.serialize(key), headers

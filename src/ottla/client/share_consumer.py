@@ -9,7 +9,7 @@ from typing import Any, Generic, Self
 from ottla.client.configuring.arguments import checked
 from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.consuming.dead_letters import dead_letters_to
+from ottla.client.consuming.dead_letters import open_dead_letters
 from ottla.client.consuming.last_deliveries import LastDeliveries
 from ottla.client.consuming.processing_state import HANDLED_RECORDS, ProcessingState
 from ottla.client.consuming.record_processor import (
@@ -24,8 +24,8 @@ from ottla.client.consuming.share_deliveries import (
 from ottla.client.consuming.share_deliveries import ShareDeliveries
 from ottla.client.consuming.share_membership import ShareMembership
 from ottla.client.consuming.share_replays import ShareReplays
-from ottla.client.consuming.stop_signals import stopped_by_signals
-from ottla.client.consuming.user_code import check_plain
+from ottla.client.consuming.stop_signals import handle_stop_signals
+from ottla.client.consuming.user_code import check_synchronous
 from ottla.client.core.backlog import Backlog
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.consumer.settings import ConsumerSettings
@@ -165,7 +165,7 @@ class ShareConsumer(Generic[Key, Value]):
     @on_acknowledged.setter
     def on_acknowledged(self, callback: AcknowledgementCallback | None) -> None:
         if callback is not None:
-            check_plain("on_acknowledged", callback)
+            check_synchronous("on_acknowledged", callback)
         self._deliveries.on_acknowledged = callback
 
     def metrics(self) -> dict[MetricName, float]:
@@ -203,7 +203,7 @@ class ShareConsumer(Generic[Key, Value]):
                 # Keep partial results on error.
                 records.append(await decode(self._topics, record))  # noqa: PERF401
         except BaseException as error:
-            if self._deliveries.end_decoding(polled, len(records), error):
+            if self._deliveries.handle_decode_error(polled, len(records), error):
                 raise
         return records
 
@@ -301,7 +301,7 @@ class ShareConsumer(Generic[Key, Value]):
         """
         policy = FailurePolicy(retry_delays_ms, outage_errors, permanent_errors)
         with self._state.active(concurrency, handler_timeout_ms or ConsumerSettings.max_poll_interval_ms):
-            async with dead_letters_to(
+            async with open_dead_letters(
                 dead_letter_topic, self._settings, self._replays.reader
             ) as dead_letters:
                 self._replays.use_topic(dead_letter_topic)
@@ -319,7 +319,7 @@ class ShareConsumer(Generic[Key, Value]):
                 )
 
                 acknowledging = Background(self._deliveries.fail)
-                acknowledging.start(self._deliveries.acknowledge_regularly(processor.pending_records))
+                acknowledging.start(self._deliveries.acknowledge_periodically(processor.pending_records))
                 saving = dead_letters and LastDeliveries(self._deliveries, dead_letters, self._replays)
                 try:
                     async with saving or nullcontext():
@@ -331,7 +331,7 @@ class ShareConsumer(Generic[Key, Value]):
                     # Releasing a replayed record would end its replay request. Put it back instead, so that
                     # the next member receives it after this one stops.
                     pending = filter(self._deliveries.owns, processor.pending_records())
-                    self._deliveries.put_back([record for record in pending if record.is_replay])
+                    self._deliveries.requeue([record for record in pending if record.is_replay])
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                     await acknowledging.stop()
 
@@ -344,4 +344,4 @@ class ShareConsumer(Generic[Key, Value]):
 
     def stop_on_signals(self) -> AbstractContextManager[None]:
         """Return a context manager in which SIGINT and SIGTERM call `stop`, as for `Consumer`."""
-        return stopped_by_signals(self.stop, asyncio.get_running_loop())
+        return handle_stop_signals(self.stop, asyncio.get_running_loop())

@@ -8,8 +8,8 @@ from typing import Any, Self
 
 from ottla.client.configuring.arguments import check_ranges
 from ottla.client.consumer import Consumer
-from ottla.client.consuming.dead_letters import loggable
-from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.consuming.dead_letters import format_safe_error
+from ottla.client.consuming.stop_signals import handle_stop_signals
 from ottla.client.consuming.user_code import Exit, call_in_loop
 from ottla.client.core.health import Health
 from ottla.client.diagnostics.status_port import GroupMetrics, StatusPort
@@ -74,7 +74,7 @@ class Supervisor:
     def health(self) -> Health:
         """The worst health status among the consumers."""
         if isinstance(self._failure, Exception):
-            return Health("failed", loggable(self._failure))
+            return Health("failed", format_safe_error(self._failure))
         healths = [consumer.health for consumer in self._work] or [Health("starting")]
         return min(healths, key=lambda health: _WORST_FIRST.index(health.status))
 
@@ -83,7 +83,7 @@ class Supervisor:
 
     async def run(self) -> None:
         """Run the consumers until `stop`, SIGINT or SIGTERM. Raises the first consumer error."""
-        with stopped_by_signals(self.stop, asyncio.get_running_loop()):
+        with handle_stop_signals(self.stop, asyncio.get_running_loop()):
             self._exit_on_failure = False  # the error that we raise already ends the process
             async with self:
                 await self._stopped.wait()
@@ -136,7 +136,7 @@ class Supervisor:
         except Exit as carrier:
             self._fail(carrier.error)
         except Exception as error:  # noqa: BLE001  # re-raised when the `async with` block exits
-            _log.error("Stopping all consumers because one of them failed: %s", loggable(error))
+            _log.error("Stopping all consumers because one of them failed: %s", format_safe_error(error))
             self._fail(error)
         self.stop()
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 from ottla.client.configuring.arguments import check_argument
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.serdes.invalid_data import describe_error
-from ottla.client.serdes.schema_ids import ids_from_headers
+from ottla.client.serdes.schema_ids import move_ids_from_headers
 from ottla.client.serdes.serde import (
     RawBytes,
     RegistryError,
@@ -107,7 +107,7 @@ class Topic(Generic[Key, Value]):
         """Decode the key and value. Raises UndecodableRecord or RegistryError."""
         part = "key"
         id_headers = self._schemas.id_headers
-        whole = ids_from_headers(record, id_headers) if id_headers and record.headers else record
+        whole = move_ids_from_headers(record, id_headers) if id_headers and record.headers else record
 
         try:
             key = self.key.deserialize(whole.key)

@@ -64,7 +64,7 @@ def traced(handler: Handler) -> Handler:
 
 
 @contextmanager
-def producing(operation: str, topic: str, headers: Headers) -> Iterator[Sequence[Header]]:
+def producer_span(operation: str, topic: str, headers: Headers) -> Iterator[Sequence[Header]]:
     """Open a producer span for a `send` or `create` operation.
 
     Yields the headers with the span's trace context added, replacing any earlier context.

@@ -41,20 +41,20 @@ class RequirementFailed(ConfigException):
 
 def invalid(name: str, value: object, message: str | None = None) -> ConfigException:
     """Return the exception to raise when the setting `name` has an invalid value."""
-    text = f"Invalid value {java_text(value)} for configuration {name}"
+    text = f"Invalid value {format_java_value(value)} for configuration {name}"
     return ConfigException(text if message is None else f"{text}: {message}")
 
 
-def java_text(value: object) -> str:
+def format_java_value(value: object) -> str:
     """Format a parsed value like Java's `toString`, for error messages."""
     if value is None:
         return "null"
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, tuple):
-        return "[" + ", ".join(java_text(item) for item in value) + "]"
+        return "[" + ", ".join(format_java_value(item) for item in value) + "]"
     if isinstance(value, float):
-        from ottla.java.double import double_text
+        from ottla.java.double import format_double
 
-        return double_text(value)
+        return format_double(value)
     return str(value)

@@ -16,7 +16,7 @@ def parse_properties(content: bytes, encoding: str = "latin-1") -> dict[str, str
     return dict(_split(line) for line in _logical_lines(content.decode(encoding)))
 
 
-def properties_text(properties: Mapping[str, str], wall_ms: int) -> bytes:
+def format_properties(properties: Mapping[str, str], wall_ms: int) -> bytes:
     """Return a properties file's content: a timestamp comment, followed by the keys in sorted order."""
     lines = ["#", f"#{_date(wall_ms)}"]
     lines += [f"{escape(key, key=True)}={escape(value)}" for key, value in sorted(properties.items())]

@@ -130,7 +130,7 @@ class Definition:
         """The allowed strings, or () if the annotation is not a `Literal`."""
         return get_args(self.annotation) if get_origin(self.annotation) is Literal else ()
 
-    def as_given(self, properties: Mapping[str, str]) -> Self:
+    def with_key_in_use(self, properties: Mapping[str, str]) -> Self:
         """Return this definition under whichever key `properties` uses, preferring `key` to `other_key`."""
         if self.other_key is not None and self.other_key in properties and self.key not in properties:
             return replace(self, key=self.other_key)
@@ -195,7 +195,7 @@ class Configurable:
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
         """Create an instance from the settings in `properties`. Raises ConfigException."""
-        keyed = (definition.as_given(properties) for definition in definitions(cls))
+        keyed = (definition.with_key_in_use(properties) for definition in definitions(cls))
         return cls(
             **{definition.attribute: definition.parse(properties.get(definition.key)) for definition in keyed}
         )
@@ -243,7 +243,7 @@ def documentation(configurable: Any) -> dict[str, str]:
     return texts
 
 
-def not_empty(text: str) -> None:
+def check_not_empty(text: str) -> None:
     """Reject an empty string. Use this as a setting's `check`."""
     if not text:
         raise ValueError("String must be non-empty")

@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable
 from typing import Any, Final
 
-from ottla.config.config_exception import ConfigException, invalid, java_text
+from ottla.config.config_exception import ConfigException, format_java_value, invalid
 from ottla.config.quorum_addresses import quorum_bootstrap_servers, quorum_voters
 from ottla.config.value_types import Value
 from ottla.java.duration import duration_ms
@@ -22,9 +22,9 @@ def _range(name: str, value: Any, least: float | None, most: float | None) -> No
     if value is None:
         raise invalid(name, None, "Value must be non-null")
     if least is not None and value < least:
-        raise invalid(name, value, f"Value must be at least {java_text(least)}")
+        raise invalid(name, value, f"Value must be at least {format_java_value(least)}")
     if most is not None and value > most:
-        raise invalid(name, value, f"Value must be no more than {java_text(most)}")
+        raise invalid(name, value, f"Value must be no more than {format_java_value(most)}")
 
 
 def _one_of(name: str, value: Any, allowed: tuple[str, ...]) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Final
 
-from ottla.config.config_exception import invalid, java_text
+from ottla.config.config_exception import format_java_value, invalid
 
 Value = bool | int | float | str | tuple[str, ...] | None
 
@@ -20,11 +20,11 @@ def parse_type(name: str, text: str, type_: str) -> Value:
     return _PARSERS[type_](name, text, text.strip(_JAVA_BLANK), type_)
 
 
-def value_text(value: Value) -> str | None:
+def format_value(value: Value) -> str | None:
     """Format a parsed value for clients, in a form that `parse_type` accepts."""
     if value is None:
         return None
-    return ",".join(value) if isinstance(value, tuple) else java_text(value)
+    return ",".join(value) if isinstance(value, tuple) else format_java_value(value)
 
 
 def _boolean(name: str, text: str, trimmed: str, type_: str) -> Value:

@@ -17,7 +17,7 @@ from ottla.connect.core.config_state import TargetState
 from ottla.connect.herder.catalog import Catalog
 from ottla.connect.herder.herder import Herder
 from ottla.connect.hosts.process_host import ProcessHost
-from ottla.connect.rest.server import serving
+from ottla.connect.rest.server import serve_rest_api
 from ottla.connect.tasks.clients import check_worker_settings
 from ottla.web.cluster_wait import serve_when_cluster_is_ready
 
@@ -57,7 +57,7 @@ async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callabl
     rules = config.key_rules() | await _converter_rules(config, herder.state.plugins)
     check_keys(config.title, config.properties, rules)
 
-    async with serving(herder) as url, herder.running(url):
+    async with serve_rest_api(herder) as url, herder.running(url):
         for properties, target in connectors:
             await herder.put_connector(properties["name"], properties, may_replace=True, target=target)
 

@@ -16,14 +16,14 @@ from ottla.console.access.single_sign_on import forwarded_credentials
 from ottla.console.access.tickets import Tickets
 from ottla.console.config import ConsoleConfig
 from ottla.console.rendering.language import preferred_language
-from ottla.console.rendering.templates import Templates, name_in_path
+from ottla.console.rendering.templates import Templates, decode_path_segment
 from ottla.console.watching.watcher import Watcher, Watchers
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response
-from ottla.web.tokens import person_of
+from ottla.web.tokens import token_owner
 from ottla.web.users import Credentials
 
 
@@ -95,7 +95,7 @@ class ConsoleRequest:
         self.console = console
         self.http = http
         self.config = console.config
-        self.parts = {key: name_in_path(part) for key, part in http.parts.items()}
+        self.parts = {key: decode_path_segment(part) for key, part in http.parts.items()}
         self.query = dict(http.parameters)
         self.credentials = http.credentials
         """The user's verified credentials. The login and logout pages are public, so they set this
@@ -128,7 +128,7 @@ class ConsoleRequest:
         """Return all non-empty values of a repeatable query parameter."""
         return [value for key, value in self.http.parameters if key == name and value]
 
-    def whole_number(self, name: str, default: int | None = None) -> int:
+    def int_parameter(self, name: str, default: int | None = None) -> int:
         """Return a form field or query parameter as a non-negative integer. Raises HttpError if invalid."""
         text = (self.form if self.http.method == "POST" else self.query).get(name, "").strip()
         if not text and default is not None:
@@ -164,7 +164,7 @@ class ConsoleRequest:
         `details` must not contain record contents or secrets. If the handler fails afterwards, a second entry
         records the error. Raises HttpError if the entry can't be written.
         """
-        person = person_of(self.credentials) if self.console.verifies_names else None
+        person = token_owner(self.credentials) if self.console.verifies_names else None
         entry = {"sub": person.sub, **details} if person else details
         await self.console.audit.write(self.user_name or "ANONYMOUS", self.http.address, action, entry)
         self.audited = action, details

@@ -28,7 +28,7 @@ from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response, error_response
 from ottla.web.routes import Route
 from ottla.web.tokens import has_expired
-from ottla.web.users import unauthenticated
+from ottla.web.users import unauthenticated_error
 
 _PUBLIC_BODY_BYTES_MAX: Final = 2**16
 _STATUSES: Final = (
@@ -128,7 +128,7 @@ def _token_rejection(
 
 async def _respond(console: Console, page: Page, http: Request) -> Response:
     if http.user.settings is not None and has_expired(http.credentials):
-        raise unauthenticated("The token has expired.")  # the server caches logins for a few seconds
+        raise unauthenticated_error("The token has expired.")  # the server caches logins for a few seconds
 
     request = ConsoleRequest(console, http)
     IS_POLLING.set(page.method == "GET" and ("X-Ottla-Script" in http.headers or page.path == "/metrics"))

@@ -15,9 +15,9 @@ from ottla.console.rendering.templates import Templates
 from ottla.console.request import Console
 from ottla.console.routes import error_page, routes
 from ottla.console.watching.watcher import Watchers
-from ottla.host.health_socket import reporting_health
+from ottla.host.health_socket import serve_health_checks
 from ottla.web.cluster_authenticator import has_http_credentials
-from ottla.web.server import serving
+from ottla.web.server import serve_http
 from ottla.web.service import Service
 from ottla.web.setup import http_service
 
@@ -43,8 +43,8 @@ async def running_console(config: ConsoleConfig, sockets: Sequence[socket.socket
         )
 
         async with (
-            serving(_service(console, sockets), routes(console)) as listeners,
-            reporting_health(_find_problem),
+            serve_http(_service(console, sockets), routes(console)) as listeners,
+            serve_health_checks(_find_problem),
         ):
             yield listeners[0].url + config.base_path
 
@@ -61,7 +61,7 @@ def _service(console: Console, sockets: Sequence[socket.socket]) -> Service:
         sockets=sockets,
         browser_credentials=console.browser_credentials,
         allows_navigation=bool(config.sso_token_header),
-        on_refused_credentials=console.audit.write_refused_login,
+        on_refused_credentials=console.audit.write_failed_login,
         error_page=partial(error_page, console),
         host_names=[
             *map(str.lower, [*config.host_names, socket.gethostname()]),

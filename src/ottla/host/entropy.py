@@ -2,7 +2,7 @@
 
 import os
 
-from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid, is_reserved
 
 
 class SystemEntropy:
@@ -15,7 +15,7 @@ class SystemEntropy:
             raw[6] = raw[6] & 0x0F | 0x40
             raw[8] = raw[8] & 0x3F | 0x80
             uuid = Uuid(bytes(raw))
-            if not is_reserved(uuid) and not uuid_text(uuid).startswith("-"):
+            if not is_reserved(uuid) and not format_uuid(uuid).startswith("-"):
                 return uuid
 
     def below(self, bound: int) -> int:

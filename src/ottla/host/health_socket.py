@@ -24,8 +24,8 @@ def is_in_container() -> bool:
 
 
 @asynccontextmanager
-async def reporting_health(check: HealthCheck) -> AsyncIterator[None]:
-    """In a container, answer `ask_for_problem` within the block, unless another process already does."""
+async def serve_health_checks(check: HealthCheck) -> AsyncIterator[None]:
+    """In a container, answer `query_health_problem` within the block, unless another process already does."""
     import asyncio  # a top-level import would double the cost of `ottla health`
 
     async def respond(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -39,7 +39,7 @@ async def reporting_health(check: HealthCheck) -> AsyncIterator[None]:
         yield
 
 
-def ask_for_problem() -> str | None:
+def query_health_problem() -> str | None:
     """Return the problem that the container's node or service reports, or None if it is healthy."""
     with socket.socket(socket.AF_UNIX) as connection:
         connection.settimeout(_TIMEOUT_S)

@@ -168,7 +168,7 @@ def error_text(error: OSError) -> str:
     return os.strerror(error.errno)
 
 
-def keep_alive(connection: socket.socket, idle_s: int) -> None:
+def enable_keepalive(connection: socket.socket, idle_s: int) -> None:
     """Enable TCP keepalive probes after the connection has been idle for `idle_s` seconds."""
     with suppress(OSError):  # macOS rejects options once the peer has reset the connection
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)

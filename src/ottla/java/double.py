@@ -23,7 +23,7 @@ def parse_double(text: str) -> float:
     raise ValueError(text)
 
 
-def double_text(value: float) -> str:
+def format_double(value: float) -> str:
     """Format a double with a decimal point, using scientific notation outside 0.001 to 10,000,000."""
     if math.isnan(value):
         return "NaN"

@@ -1,7 +1,7 @@
 """Formats IP addresses as Java does, because Kafka compares ACL hosts as strings."""
 
 
-def java_text(address: str) -> str:
+def format_java_address(address: str) -> str:
     """Return an IPv6 address in unabbreviated form, such as `0:0:0:0:0:0:0:1` for `::1`.
 
     Other addresses are returned unchanged. Raises ValueError.

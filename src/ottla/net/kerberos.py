@@ -86,7 +86,7 @@ class KerberosService:
         except gssapi.exceptions.GSSError as error:
             raise ConfigException(f"Can't use the Kerberos keys of this node: {error}") from error
 
-    def new_check(self) -> "KerberosTicket":
+    def new_ticket_check(self) -> "KerberosTicket":
         return KerberosTicket(gssapi.SecurityContext(creds=self._credentials, usage="accept"))
 
 

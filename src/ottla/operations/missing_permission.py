@@ -6,7 +6,7 @@ from ottla.ottla_command import with_runnable_commands
 from ottla.protocol.authorization import Operation
 
 
-def missing_permission(
+def describe_missing_permission(
     cluster: Cluster, operation: Operation, topic: str | None = None, *, subject: str = "This change"
 ) -> str:
     """Describe a missing permission on a topic (by default, the cluster), and how to grant it."""

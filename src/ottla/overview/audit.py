@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from ottla.client.runtime.ports import wall_ms
 
 
-def audit_line(user: str, address: str, action: str, details: Mapping[str, object]) -> str:
+def format_audit_line(user: str, address: str, action: str, details: Mapping[str, object]) -> str:
     """Format an entry as one line of JSON. `details` must not contain record contents or secrets."""
     time = datetime.fromtimestamp(wall_ms() / 1000, UTC).isoformat(timespec="milliseconds")
     return json.dumps(

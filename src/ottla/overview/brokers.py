@@ -137,7 +137,7 @@ def may_have_leader(partition: PartitionView) -> bool:
     return not set(partition.isr) <= set(partition.offline)
 
 
-async def known_offsets(
+async def fetch_leader_offsets(
     cluster: Cluster,
     brokers: Brokers,
     partitions: Iterable[TopicPartition],

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.administering.topic_descriptions import fetch_topic_descriptions
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
@@ -92,7 +92,7 @@ async def require_visible_topics(cluster: Cluster, unlisted: Iterable[str]) -> N
     for topic in sorted(unlisted):
         try:
             with suppress(UnknownTopicOrPartition):
-                await described_topics(cluster, [topic])
+                await fetch_topic_descriptions(cluster, [topic])
         except AuthorizationFailed as error:
             raise ApiError(error.code, f"This needs Describe on all topics, including {topic}.") from None
 

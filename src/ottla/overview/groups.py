@@ -8,11 +8,11 @@ from typing import Final, NamedTuple
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
-from ottla.client.core.admin.single_record import record_at
+from ottla.client.core.admin.single_record import fetch_record_at
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.brokers import FAILURES, Brokers, call_once, known_offsets, probe_brokers
+from ottla.overview.brokers import FAILURES, Brokers, call_once, fetch_leader_offsets, probe_brokers
 from ottla.overview.findings import NotFound, Suggestion
 from ottla.overview.group_coordinator import CoordinatedGroup, Member, Position, groups_of
 from ottla.overview.text import Text
@@ -70,7 +70,7 @@ class PartitionProgress(NamedTuple):
         return max(self.committed or 0, self.start or 0)
 
     def with_lag_time(self, written_ms: int | None, now_ms: int) -> "PartitionProgress":
-        """Apply the result of `time_of_record`. Markers and aborted records alone don't count as lag."""
+        """Apply the result of `fetch_record_time`. Markers and aborted records alone don't count as lag."""
         if written_ms is None:
             return self._replace(lag=0, behind_ms=0)
         return self._replace(behind_ms=max(0, now_ms - written_ms))
@@ -96,8 +96,8 @@ class GroupProgress(NamedTuple):
     error: str | None = None
     """Why the members or the offsets are unknown."""
     reader: str | None = None
-    """The name that operator requests are addressed to, if the group accepts them. `Readers.added_to` fills
-    in this field and `waits`."""
+    """The name that operator requests are addressed to, if the group accepts them. `Readers.attach_to`
+    fills in this field and `waits`."""
     waits: tuple[WaitReport, ...] = ()
     is_forbidden: bool = False
     """Whether `error` was caused by a missing permission."""
@@ -152,16 +152,16 @@ async def fetch_groups(cluster: Cluster, name: str | None, *, missing_ok: bool =
     if name is not None and not coordinated:
         if gap is not None or not missing_ok:
             raise _not_found(name, gap, cluster.address)
-        return GroupsState([missing_group(name)], is_one=True, now_ms=wall_ms(), brokers=brokers)
+        return GroupsState([dead_group(name)], is_one=True, now_ms=wall_ms(), brokers=brokers)
 
     groups = await _with_offsets(cluster, brokers, [_within_topics(view, group) for group in coordinated])
     now_ms = wall_ms()
     if name is not None:
-        groups = [await with_delays(cluster, brokers, group, now_ms) for group in groups]
+        groups = [await with_lag_times(cluster, brokers, group, now_ms) for group in groups]
     return GroupsState(groups, name is not None, now_ms, gap, brokers)
 
 
-def missing_group(name: str) -> GroupProgress:
+def dead_group(name: str) -> GroupProgress:
     """Describe a group that doesn't exist, which Kafka reports as being in the Dead state."""
     return GroupProgress(GroupListing(name, "", GroupType.UNKNOWN, GroupState.DEAD), (), {})
 
@@ -238,9 +238,9 @@ async def _with_offsets(
         for name in (*group.positions, *group_readers)
     ]
 
-    ends = await known_offsets(cluster, brokers, (name for name, _ in offsets), LATEST)
+    ends = await fetch_leader_offsets(cluster, brokers, (name for name, _ in offsets), LATEST)
     behind = (name for name, offset in offsets if offset < ends.get(name, 0))
-    starts = await known_offsets(cluster, brokers, behind, EARLIEST)
+    starts = await fetch_leader_offsets(cluster, brokers, behind, EARLIEST)
     return [
         _group(group, group_readers, starts, ends)
         for group, group_readers in zip(groups, readers, strict=True)
@@ -297,7 +297,9 @@ def _progress(
     return PartitionProgress(None if position is None else position.offset, end, lag, readers, start=start)
 
 
-async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, now_ms: int) -> GroupProgress:
+async def with_lag_times(
+    cluster: Cluster, brokers: Brokers, group: GroupProgress, now_ms: int
+) -> GroupProgress:
     """Add the age of each partition's first unprocessed record, giving up after half a second."""
     partitions = dict(group.partitions)
     loop = asyncio.get_running_loop()
@@ -310,9 +312,9 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
             partitions[name] = progress._replace(behind_ms=0)
         elif progress.lag and progress.behind_ms is None and progress.end is not None and can_read:
             try:
-                written_ms, _ = await time_of_record(cluster, leader, name, progress.first, progress.end)
+                written_ms, _ = await fetch_record_time(cluster, leader, name, progress.first, progress.end)
             except AuthorizationFailed:
-                recent = (await known_offsets(cluster, brokers, [name], now_ms - LATE_MS)).get(name)
+                recent = (await fetch_leader_offsets(cluster, brokers, [name], now_ms - LATE_MS)).get(name)
                 # Add 1 to allow for a transaction marker.
                 is_late = recent is not None and (recent < 0 or recent > progress.first + 1)
                 partitions[name] = progress.unreadable()._replace(has_late_record=is_late)
@@ -323,7 +325,7 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
     return group._replace(partitions=partitions)
 
 
-async def time_of_record(
+async def fetch_record_time(
     cluster: Cluster, leader: int, partition: TopicPartition, offset: int, end: int
 ) -> RecordTime:
     """Return the time of the first non-aborted record between `offset` and `end`. Raises KafkaError.
@@ -333,7 +335,7 @@ async def time_of_record(
     """
     for read_committed in (True, False):
         for _ in range(_FETCHES_MAX):
-            call = record_at(leader, partition, offset, read_committed=read_committed)
+            call = fetch_record_at(leader, partition, offset, read_committed=read_committed)
             record, next_offset = await call_once(cluster, call)
             if record is not None:
                 return RecordTime(record.timestamp, is_final=read_committed)

@@ -12,7 +12,7 @@ from itertools import zip_longest
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress, RecordTime, time_of_record
+from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress, RecordTime, fetch_record_time
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
@@ -43,7 +43,7 @@ class LagTimes:
         self._failed: set[_Place] = set()
         self._topic_ids: dict[str, bytes] = {}
 
-    async def added_to(self, cluster: Cluster, state: GroupsState) -> GroupsState:
+    async def attach_to(self, cluster: Cluster, state: GroupsState) -> GroupsState:
         """Return `state` with `behind_ms` filled in for every partition where it can be determined."""
         wanted = dict(_places(state))
         self._forget_old_topics({name: topic.id for name, topic in cluster.view.topics.items()})
@@ -104,7 +104,7 @@ class LagTimes:
                 and name.topic not in self._denied_ms
             ):
                 try:
-                    time = await time_of_record(cluster, leader, name, offset, wanted[name, offset])
+                    time = await fetch_record_time(cluster, leader, name, offset, wanted[name, offset])
                 except AuthorizationFailed:
                     self._denied_ms[name.topic] = state.now_ms
                 except KafkaError:  # leave the age unknown

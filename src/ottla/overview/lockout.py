@@ -22,7 +22,9 @@ from ottla.protocol.errors import ApiError, ErrorCode
 _EVERYONE: Final = "User:*"
 
 
-def acl_lockout(revoked: Iterable[Acl], existing: Collection[Acl], settings: ClientSettings) -> Text | None:
+def acl_lockout_reason(
+    revoked: Iterable[Acl], existing: Collection[Acl], settings: ClientSettings
+) -> Text | None:
     """Return the reason why revoking these permissions is unsafe, or None if it is safe.
 
     Args:
@@ -61,7 +63,7 @@ def first_cluster_acl_warning(created: Iterable[Acl], existing: Iterable[Acl]) -
     )
 
 
-async def password_lockout(cluster: Cluster, user: str, mechanisms: Iterable[str]) -> Text | None:
+async def password_lockout_reason(cluster: Cluster, user: str, mechanisms: Iterable[str]) -> Text | None:
     """Return why changing or deleting a password could lock out the brokers, or None if it is safe."""
     if f"User:{user}" in await application_principals(cluster):
         return None
@@ -82,7 +84,7 @@ def own_password_warning(user: str, settings: ClientSettings) -> Text | None:
     return Text("You are logged in as this user. Your client configuration will stop working.")
 
 
-def own_deletion_lockout(user: str, settings: ClientSettings) -> Text | None:
+def own_deletion_error(user: str, settings: ClientSettings) -> Text | None:
     """Return why the client can't delete its own user, or None if `user` is someone else."""
     if user != settings.sasl_username:
         return None

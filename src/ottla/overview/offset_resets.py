@@ -11,9 +11,9 @@ from ottla.client.core.admin.groups import GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.share_groups import alter_share_offsets
 from ottla.client.core.admin.streams_groups import describe_streams_group
-from ottla.overview.brokers import Brokers, call_or_none, known_offsets
+from ottla.overview.brokers import Brokers, call_or_none, fetch_leader_offsets
 from ottla.overview.findings import NotFound
-from ottla.overview.groups import GroupProgress, fetch_groups, time_of_record
+from ottla.overview.groups import GroupProgress, fetch_groups, fetch_record_time
 from ottla.overview.phrases import join_truncated
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
@@ -106,8 +106,8 @@ async def plan_reset(
     if not partitions:
         raise NotFound(Text("The group has no such partition."))
 
-    starts = await known_offsets(cluster, brokers, partitions, EARLIEST)
-    ends = await known_offsets(cluster, brokers, partitions, LATEST)
+    starts = await fetch_leader_offsets(cluster, brokers, partitions, EARLIEST)
+    ends = await fetch_leader_offsets(cluster, brokers, partitions, LATEST)
     before = {
         name: progress.committed
         for name, progress in group.partitions.items()
@@ -123,7 +123,7 @@ async def plan_reset(
         case "shift":
             wanted = {name: offset + target.value for name, offset in before.items()}
         case "time":
-            at_time = await known_offsets(cluster, brokers, ends, max(0, target.value))
+            at_time = await fetch_leader_offsets(cluster, brokers, ends, max(0, target.value))
             wanted = {name: ends[name] if offset < 0 else offset for name, offset in at_time.items()}
 
     resettable = wanted.keys() & starts.keys() & ends.keys()
@@ -156,7 +156,7 @@ async def _first_times(
     for name, _, offset in moves:
         if offset < ends[name] and now_s() < deadline_s and (leader := cluster.view.leader(name)) is not None:
             with suppress(KafkaError):  # the preview will show the time as unknown
-                times_ms[name], _ = await time_of_record(cluster, leader, name, offset, ends[name])
+                times_ms[name], _ = await fetch_record_time(cluster, leader, name, offset, ends[name])
     return times_ms
 
 

@@ -19,13 +19,13 @@ def join_with_and(names: Iterable[object]) -> str:
     return Text("{first} and {last}", first=", ".join(others), last=last) if others else last
 
 
-def one_of(names: Iterable[object]) -> str:
+def join_with_or(names: Iterable[object]) -> str:
     """Join names with `or`."""
     *others, last = map(str, names)
     return Text("{first} or {last}", first=", ".join(others), last=last) if others else last
 
 
-def duration_text(duration_ms: int) -> str:
+def format_duration(duration_ms: int) -> str:
     """Format a duration with the largest unit that fits, such as `5 min`."""
     amount, unit = in_largest_unit(duration_ms)
     return f"{amount:.1f} {unit}" if unit == "s" and amount < 10 else f"{amount:.0f} {unit}"

@@ -14,7 +14,7 @@ from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.dead_letter import LetterId, group_of
-from ottla.client.core.health import NO_OFFSET, position_text
+from ottla.client.core.health import NO_OFFSET, format_position
 from ottla.client.dead_letters.reader_entries import Resend, ResendEnd, SkipRequest
 from ottla.client.dead_letters.states import StateRecord, StateTopic
 from ottla.client.runtime.ports import current_ports, wall_ms
@@ -22,7 +22,7 @@ from ottla.overview.dead_letters import DeadLetterTopic
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import fetch_groups
 from ottla.overview.phrases import join_truncated, joined
-from ottla.overview.readers import Readers, ResendStatus, wait_text
+from ottla.overview.readers import Readers, ResendStatus, describe_wait
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
@@ -89,7 +89,7 @@ async def plan_skip(readers: Readers, reader: str, partition: TopicPartition, of
     A wait report isn't required, because a process that crashes on the record never gets to write one.
     """
     await readers.refresh()
-    states = readers.states_of(reader)
+    states = readers.state_topic_of(reader)
     letters = await _letters_of(
         DeadLetterTopic(readers.cluster, states.dead_letter_topic), reader, partition, offset
     )
@@ -108,9 +108,9 @@ async def plan_skip(readers: Readers, reader: str, partition: TopicPartition, of
             "{reader} has already processed the message at {position}, or does not read it. Nothing was "
             "changed.",
             reader=reader,
-            position=position_text(partition, offset),
+            position=format_position(partition, offset),
         )
-        raise NotFound(joined(text, *map(wait_text, waits)))
+        raise NotFound(joined(text, *map(describe_wait, waits)))
     return SkipRequest(reader, partition, offset, wall_ms(), replays)
 
 
@@ -141,7 +141,7 @@ async def _letters_of(
 async def skip(readers: Readers, request: SkipRequest, timeout_s: float) -> Skipped:
     """Ask a reader to skip a record, and wait up to `timeout_s` for the resulting dead letter."""
     reader = request.reader
-    states = readers.states_of(reader)
+    states = readers.state_topic_of(reader)
     topic = DeadLetterTopic(readers.cluster, states.dead_letter_topic)
     letters = partial(_letters_of, topic, reader, request.partition, request.offset)
     earlier = await letters()
@@ -179,7 +179,7 @@ async def plan_resend(
     """Check that the selected records can be redelivered, and build the requests without sending them."""
     cluster = readers.cluster
     await readers.refresh()
-    readers.states_of(reader)
+    readers.state_topic_of(reader)
     (group,) = (await fetch_groups(cluster, group_of(reader), missing_ok=True)).groups
     if group.topics and topic not in group.topics:
         text = Text(
@@ -237,9 +237,9 @@ async def plan_resend(
     return ResendPlan(requests, warning)
 
 
-async def send_again(readers: Readers, plan: ResendPlan, timeout_s: float) -> list[ResendStatus]:
+async def execute_resend(readers: Readers, plan: ResendPlan, timeout_s: float) -> list[ResendStatus]:
     """Write a plan's requests, and wait up to `timeout_s` for the reader to close them."""
-    states = readers.states_of(plan.requests[0].reader)
+    states = readers.state_topic_of(plan.requests[0].reader)
     await states.write([*map(states.entry, plan.requests), *_removals_of_old_requests(states)])
     deadline_s = _now_s() + timeout_s
     while True:
@@ -256,14 +256,14 @@ async def send_again(readers: Readers, plan: ResendPlan, timeout_s: float) -> li
 async def cancel_requests(readers: Readers, reader: str) -> int:
     """Cancel a reader's open skip and reprocessing requests, and return how many there were."""
     await readers.refresh()
-    states = readers.states_of(reader)
+    states = readers.state_topic_of(reader)
     ends = [ResendEnd(resend.id, is_cancelled=True) for resend in states.entries.open_resends(reader)]
-    if records := [*map(states.entry, ends), *map(states.removal, readers.skips(reader))]:
+    if records := [*map(states.entry, ends), *map(states.tombstone_for, readers.skips(reader))]:
         await states.write(records)
     return len(records)
 
 
-def resend_outcome(statuses: Sequence[ResendStatus]) -> Text:
+def describe_resend_outcome(statuses: Sequence[ResendStatus]) -> Text:
     """Describe how far the reader has got with a plan's requests."""
     reader = statuses[0].request.reader
     if obstacle := next((status.obstacle for status in statuses if status.obstacle), None):
@@ -319,9 +319,9 @@ def _removals_of_old_requests(states: StateTopic) -> Iterator[StateRecord]:
     entries = states.entries
     for resend in entries.of(Resend).values():
         if (end := entries.of(ResendEnd).get(resend.id)) and wall_ms() - resend.at_ms > _KEPT_MS:
-            yield states.removal(resend)
-            yield from map(states.removal, entries.receipts(resend))
-            yield states.removal(end)
+            yield states.tombstone_for(resend)
+            yield from map(states.tombstone_for, entries.receipts(resend))
+            yield states.tombstone_for(end)
 
 
 def _now_s() -> float:

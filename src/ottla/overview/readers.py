@@ -8,7 +8,7 @@ from typing import Final, Literal, NamedTuple
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupType
 from ottla.client.core.dead_letter import SINK_GROUP_PREFIX, ReplayObstacle, group_of, reader_name
-from ottla.client.core.health import NO_OFFSET, position_text
+from ottla.client.core.health import NO_OFFSET, format_position
 from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, SkipRequest, WaitReport
 from ottla.client.dead_letters.states import SUFFIX, StateTopic
 from ottla.client.runtime.ports import wall_ms
@@ -80,7 +80,7 @@ class Readers:
             await asyncio.gather(*map(read, self._topics.values()))
             self.unread = unread
 
-    async def added_to(self, state: GroupsState) -> GroupsState:
+    async def attach_to(self, state: GroupsState) -> GroupsState:
         """Refresh, then add each group's reader name and wait reports to `state`. Raises KafkaError."""
         await self.refresh(READING_S)
 
@@ -109,10 +109,10 @@ class Readers:
         if name in names or not candidates:
             return name
         return max(
-            candidates, key=lambda reader: self.states_of(reader).entries.of(Registration)[reader].at_ms
+            candidates, key=lambda reader: self.state_topic_of(reader).entries.of(Registration)[reader].at_ms
         )
 
-    def states_of(self, reader: str) -> StateTopic:
+    def state_topic_of(self, reader: str) -> StateTopic:
         """Return the state topic that a reader used most recently. Raises NotFound."""
         if reader not in self.names():
             raise self._not_found(reader)
@@ -123,7 +123,7 @@ class Readers:
         texts = [Text("No consumer {reader} accepts requests.", reader=reader), NEEDS_DEAD_LETTERS]
         if names := self.names():
             texts.append(Text("These consumers do: {readers}.", readers=join_truncated(names)))
-        texts += [unread_text(topic, reason) for topic, reason in self.unread.items()]
+        texts += [describe_unreadable_topic(topic, reason) for topic, reason in self.unread.items()]
         return NotFound(joined(*texts))
 
     def waits(self, reader: str | None = None) -> list[WaitReport]:
@@ -139,7 +139,7 @@ class Readers:
 
     def skips(self, reader: str) -> list[SkipRequest]:
         """Return a reader's skip requests that are still in effect."""
-        return self.states_of(reader).entries.skips(reader)
+        return self.state_topic_of(reader).entries.skips(reader)
 
     def has_open_requests(self, reader: str) -> bool:
         return bool(self.skips(reader)) or any(status.is_open for status in self.resends(reader))
@@ -178,11 +178,11 @@ def reader_of(group: GroupListing) -> str:
     return reader_name("group", group.id)
 
 
-def unread_text(topic: str, reason: str) -> Text:
+def describe_unreadable_topic(topic: str, reason: str) -> Text:
     return Text("{topic} can't be read, so consumers may be missing: {reason}", topic=topic, reason=reason)
 
 
-def wait_text(report: WaitReport) -> Text:
+def describe_wait(report: WaitReport) -> Text:
     """Describe where a reader is blocked, since when, and the class of its last error."""
     record = report.record
     since = f"{datetime.fromtimestamp(record.since_ms // 1000, UTC):%Y-%m-%d %H:%M:%S} UTC"
@@ -212,11 +212,11 @@ def wait_text(report: WaitReport) -> Text:
 def wait_finding(report: WaitReport, bootstrap: str) -> Finding:
     """Report a blocked reader, and suggest the command that skips the record."""
     record = report.record
-    position = position_text(record.partition, record.offset)
+    position = format_position(record.partition, record.offset)
     skip = Suggestion(
         Text("Fix the cause, and the consumer will continue. To make the message a dead letter instead:"),
         ("groups", "skip", report.reader, f"--at={position}", "--bootstrap-server", bootstrap),
     )
     return Finding(
-        Severity.CRITICAL if record.stalls_partition else Severity.WARNING, wait_text(report), skip
+        Severity.CRITICAL if record.stalls_partition else Severity.WARNING, describe_wait(report), skip
     )

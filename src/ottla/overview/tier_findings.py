@@ -4,15 +4,15 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
+from ottla.overview.brokers import Brokers, fetch_leader_offsets, probe_brokers
 from ottla.overview.cluster.state import ClusterState
 from ottla.overview.disks import Disk, fetch_disks
 from ottla.overview.findings import Finding, Severity, Suggestion
-from ottla.overview.phrases import duration_text, join_truncated, joined
+from ottla.overview.phrases import format_duration, join_truncated, joined
 from ottla.overview.text import Text
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.tiering.tiers import STALLED_MS
-from ottla.overview.topics import PartitionState, by_topic
+from ottla.overview.topics import PartitionState, fetch_partition_states
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import is_restored
 
@@ -23,7 +23,7 @@ async def fetch_tier_findings(cluster: Cluster, state: ClusterState, copies: Rem
         return []
     brokers = await probe_brokers(cluster)
     disks = await fetch_disks(cluster, brokers.responding)
-    topics = await by_topic(cluster, brokers, state.partitions, disks, copies)
+    topics = await fetch_partition_states(cluster, brokers, state.partitions, disks, copies)
     return await tier_findings(cluster, brokers, topics, disks)
 
 
@@ -31,7 +31,7 @@ async def tier_findings(
     cluster: Cluster, brokers: Brokers, topics: Mapping[str, Sequence[PartitionState]], disks: Iterable[Disk]
 ) -> list[Finding]:
     """Return any problems with tiered partitions."""
-    found = _unreadable_history(topics), await late_uploads(cluster, brokers, topics, disks)
+    found = _unreadable_history(topics), await upload_lag_findings(cluster, brokers, topics, disks)
     return [finding for finding in found if finding]
 
 
@@ -48,7 +48,7 @@ def _unreadable_history(topics: Mapping[str, Sequence[PartitionState]]) -> Findi
     return Finding(Severity.CRITICAL, what, Suggestion(Text("Check the leaders' logs for the cause.")))
 
 
-async def late_uploads(
+async def upload_lag_findings(
     cluster: Cluster, brokers: Brokers, topics: Mapping[str, Sequence[PartitionState]], disks: Iterable[Disk]
 ) -> Finding | None:
     """Return one finding for all partitions whose uploads are behind or can't be checked, or None."""
@@ -68,13 +68,13 @@ async def late_uploads(
         ]
         return _unknown_uploads(unknown) if unknown else None
 
-    recent = await known_offsets(cluster, brokers, late, wall_ms() - STALLED_MS)
+    recent = await fetch_leader_offsets(cluster, brokers, late, wall_ms() - STALLED_MS)
     rates = {name: _bytes_from(late[name], offset) / STALLED_MS for name, offset in recent.items()}
     what = Text("Uploads to tiered storage are behind for {partitions}.", partitions=join_truncated(late))
     advice = Text("Segments stay on the disks until they are copied. Check the leaders' logs for the cause.")
     if is_restored(cluster.view.cluster_id):
         advice = joined(advice, Text("A restored cluster uploads only after `ottla backup hand-over`."))
-    return Finding(Severity.WARNING, joined(what, *forecast(disks, rates)), Suggestion(advice))
+    return Finding(Severity.WARNING, joined(what, *forecast_full_disk(disks, rates)), Suggestion(advice))
 
 
 def _unknown_uploads(partitions: Sequence[TopicPartition]) -> Finding:
@@ -86,7 +86,7 @@ def _unknown_uploads(partitions: Sequence[TopicPartition]) -> Finding:
     return Finding(Severity.INFO, what, Suggestion(advice))
 
 
-def forecast(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]) -> list[Text]:
+def forecast_full_disk(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]) -> list[Text]:
     """Predict which disk these partitions will fill first. Return one sentence, or none if no disk will."""
     lifetimes = [
         (disk.usable_bytes / rate, disk.broker, disk.path)
@@ -101,7 +101,7 @@ def forecast(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]
         "Without uploads, they will fill the disk for {path} on broker {id} in about {time}.",
         path=path,
         id=broker,
-        time=duration_text(int(left_ms)),
+        time=format_duration(int(left_ms)),
     )
     return [text]
 

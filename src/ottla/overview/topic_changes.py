@@ -15,12 +15,12 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import configs
 from ottla.client.core.admin.topics import create_partitions, delete_topics
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.brokers import call_or_none, known_offsets, probe_brokers, validate
+from ottla.overview.brokers import call_or_none, fetch_leader_offsets, probe_brokers, validate
 from ottla.overview.phrases import join_truncated
 from ottla.overview.text import Text
-from ottla.overview.topic_names import holds_program_state
+from ottla.overview.topic_names import is_internal_state_topic
 from ottla.overview.topics import PartitionState
-from ottla.overview.units import with_unit, without_unit
+from ottla.overview.units import to_base_unit, with_unit
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 
@@ -54,7 +54,7 @@ class TopicPlanner:
 
     async def settings(self, given: Mapping[str, str | None]) -> TopicChange:
         """Plan a settings change. Values may have units, and None resets one to the broker default."""
-        new = {key: without_unit(key, text) for key, text in given.items() if text is not None}
+        new = {key: to_base_unit(key, text) for key, text in given.items() if text is not None}
         reset = sorted(given.keys() - new)
         entries = (await describe_configs(self._cluster, [self._name]))[self._name]
         old = {entry.name: entry.value or "" for entry in entries}
@@ -68,7 +68,9 @@ class TopicPlanner:
         after = {key: value for key, value in old.items() if key not in reset} | new
         after = defaults | after
         effects = [_difference(key, old.get(key, ""), after.get(key)) for key in given]
-        warnings = [warning for key in given for warning in losses(key, old.get(key, ""), after.get(key))]
+        warnings = [
+            warning for key in given for warning in data_loss_warnings(key, old.get(key, ""), after.get(key))
+        ]
         change = TopicChange(partial(self._cluster.call, call), effects, warnings)
         if given.keys().isdisjoint(_RETENTION_KEYS):
             return change._replace(records_deleted=None if warnings else 0)
@@ -81,14 +83,14 @@ class TopicPlanner:
             )
         return change._replace(effects=[*effects, effect], records_deleted=count)
 
-    async def more_partitions(self, added: int) -> TopicChange:
+    async def plan_add_partitions(self, added: int) -> TopicChange:
         before = len(self._partitions)
         call = create_partitions({self._name: before + added})
         await validate(self._cluster, call)
         effect = _difference("partitions", str(before), str(before + added))
         return TopicChange(partial(self._cluster.call, call), [effect], [MOVES_KEYS, *self._state_warnings()])
 
-    async def emptying(self) -> TopicChange:
+    async def plan_emptying(self) -> TopicChange:
         """Plan to delete all records up to the known end offsets, keeping any that arrive later."""
         if self._offline:
             text = Text(
@@ -123,7 +125,7 @@ class TopicPlanner:
         return TopicChange(make, [effect], [loss, *self._state_warnings()], records_deleted=count)
 
     def _state_warnings(self) -> Iterator[Text]:
-        if holds_program_state(self._name):
+        if is_internal_state_topic(self._name):
             yield Text("This name looks like a state topic used by brokers, Streams or Connect.")
 
     async def _count_expired(self, values: Mapping[str, str]) -> int | None:
@@ -138,7 +140,9 @@ class TopicPlanner:
 
         names = [partition.topic_partition for partition in self._partitions]
         oldest_ms = int(max(0, wall_ms() - _limit(values["retention.ms"])))
-        first_kept = await known_offsets(self._cluster, await probe_brokers(self._cluster), names, oldest_ms)
+        first_kept = await fetch_leader_offsets(
+            self._cluster, await probe_brokers(self._cluster), names, oldest_ms
+        )
         bytes_max = _limit(values["retention.bytes"])
 
         count = 0
@@ -168,7 +172,7 @@ class TopicPlanner:
         return {entry.name: entry.value for entry in described.get(resource, ()) if entry.value is not None}
 
 
-def losses(key: str, old: str, new: str | None) -> Iterator[Text]:
+def data_loss_warnings(key: str, old: str, new: str | None) -> Iterator[Text]:
     """Yield a warning if changing a setting to `new` would delete records.
 
     `new` must be a valid value, or None for a default that isn't known.

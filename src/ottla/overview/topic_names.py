@@ -10,7 +10,7 @@ _PROGRAM_STATE: Final = re.compile(
 )
 
 
-def holds_program_state(topic: str) -> bool:
+def is_internal_state_topic(topic: str) -> bool:
     """Return whether the name looks like a state topic used by brokers, Streams, Connect or Ottla."""
     return _PROGRAM_STATE.search(topic) is not None
 

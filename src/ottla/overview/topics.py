@@ -5,11 +5,11 @@ import difflib
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.administering.topic_descriptions import fetch_topic_descriptions
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.topics import DescribedPartition, list_topics
-from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
+from ottla.overview.brokers import Brokers, fetch_leader_offsets, probe_brokers
 from ottla.overview.disks import Disk, fetch_disks
 from ottla.overview.findings import NotFound, Suggestion
 from ottla.overview.tiering.copies import RemoteCopies
@@ -66,7 +66,7 @@ async def fetch_topics(cluster: Cluster, name: str | None, copies: RemoteCopies 
     if name is not None and name not in names:
         raise _not_found(name, names, cluster.address)
 
-    described = await described_topics(cluster, names if name is None else [name])
+    described = await fetch_topic_descriptions(cluster, names if name is None else [name])
     partitions = {
         TopicPartition(topic.name, partition.partition): partition
         for topic in described
@@ -74,13 +74,13 @@ async def fetch_topics(cluster: Cluster, name: str | None, copies: RemoteCopies 
     }
 
     disks = await fetch_disks(cluster, brokers.responding)
-    states = await by_topic(
+    states = await fetch_partition_states(
         cluster, brokers, partitions, disks, copies if REMOTE_LOG_METADATA_TOPIC in names else None
     )
     return TopicsState(cluster.address, states, is_one=name is not None)
 
 
-async def by_topic(
+async def fetch_partition_states(
     cluster: Cluster,
     brokers: Brokers,
     partitions: Mapping[TopicPartition, DescribedPartition],
@@ -90,7 +90,7 @@ async def by_topic(
     """Add offsets and sizes to partitions, and group them by topic. Pass `copies` to add their tiers."""
     await cluster.refresh({name.topic for name in partitions})
     starts, ends = await asyncio.gather(
-        *(known_offsets(cluster, brokers, partitions, time) for time in (EARLIEST, LATEST))
+        *(fetch_leader_offsets(cluster, brokers, partitions, time) for time in (EARLIEST, LATEST))
     )
     replica_sizes: dict[tuple[int | None, TopicPartition], int] = {
         (disk.broker, name): size for disk in disks for name, size in disk.sizes.items()

@@ -6,7 +6,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST
 from ottla.client.core.admin.transactions import describe_producers, describe_transaction, list_transactions
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
+from ottla.overview.brokers import Brokers, fetch_leader_offsets, probe_brokers
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -172,7 +172,7 @@ async def _held_partitions(cluster: Cluster, brokers: Brokers) -> dict[int, tupl
         if not isinstance(producers, ApiError)
     }
     names = [name for name, producers in open_.items() if producers]
-    ends = await known_offsets(cluster, brokers, names, LATEST)
+    ends = await fetch_leader_offsets(cluster, brokers, names, LATEST)
 
     held: dict[int, tuple[int, list[HeldPartition]]] = {}
     for name in names:

@@ -30,7 +30,7 @@ _BARE_RETENTION_MIN: Final = 10_000
 bytes, and would delete everything."""
 
 
-def without_unit(key: str, text: str) -> str:
+def to_base_unit(key: str, text: str) -> str:
     """Convert a value to the plain number that brokers expect. Raises ApiError if the unit is unclear."""
     units = _units_of(key)
     if not units or (match := _AMOUNT.fullmatch(text.strip())) is None:

@@ -19,7 +19,7 @@ LOST_DIRECTORY = Uuid(bytes(15) + b"\x02")
 RESTORED_ID_PREFIX = "restored"
 
 
-def uuid_text(uuid: bytes) -> str:
+def format_uuid(uuid: bytes) -> str:
     """Format an id as a 22-character string."""
     assert len(uuid) == 16, "an id has 16 bytes"
     return urlsafe_b64encode(uuid)[:22].decode()

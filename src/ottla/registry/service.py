@@ -5,11 +5,11 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 
-from ottla.host.health_socket import reporting_health
+from ottla.host.health_socket import serve_health_checks
 from ottla.registry.config import RegistryConfig
 from ottla.registry.rest.routes import routes
 from ottla.registry.store import Store
-from ottla.web.server import serving
+from ottla.web.server import serve_http
 from ottla.web.setup import http_service
 
 
@@ -26,7 +26,7 @@ async def running_registry(
 
     async with (
         store.running(),
-        serving(service, routes(store, config)) as listeners,
-        reporting_health(find_problem),
+        serve_http(service, routes(store, config)) as listeners,
+        serve_health_checks(find_problem),
     ):
         yield listeners[0].url

@@ -108,7 +108,7 @@ class Store:
 
         replaced = self.state.version(new.subject, new.version)
         assert replaced is None or replaced.id == new.id, "a version keeps its id"
-        if same_id := self.state.with_id(new.id):
+        if same_id := self.state.versions_with_id(new.id):
             assert any(version.text == new.text for version in same_id), "an id keeps its schema"
         elif self.state.mode(new.subject) != "IMPORT":
             assert new.id > self.state.last_id, "an id is never reused, even after its schema is deleted"

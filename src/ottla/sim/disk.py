@@ -138,7 +138,7 @@ class SimDisk:
         """Create the file if it does not exist. `Mount` returns the handle."""
         if path not in self._files:
             self._require_dir(_parent(path))
-            self.may_fail("write", path)
+            self.maybe_fail("write", path)
             self._files[path] = Inode(cached_until_s=self._loop.time() + _CACHED_S)
             self.trace.note("create", path)
 
@@ -161,7 +161,7 @@ class SimDisk:
             self._dirs[path] = None
 
     def read_all(self, path: str) -> bytes:
-        self.may_fail("read", path)
+        self.maybe_fail("read", path)
         return bytes(self.inode(path).content)
 
     def replace(self, path: str, data: bytes) -> None:
@@ -180,7 +180,7 @@ class SimDisk:
         self.rename(temporary, path)
 
     def rename(self, old: str, new: str, *, durable: bool = True) -> None:
-        self.may_fail("write", old)
+        self.maybe_fail("write", old)
         self.trace.note("rename", old, new)
         if old in self._dirs:
             self._move_tree(old, new)
@@ -206,7 +206,7 @@ class SimDisk:
 
     def sync_dir(self, path: str) -> None:
         """Make the current entries of the directory survive a power loss."""
-        self.may_fail("sync", path)
+        self.maybe_fail("sync", path)
 
         for name in [name for name in self._durable_names if _parent(name) == path]:
             if name not in self._files:
@@ -256,7 +256,7 @@ class SimDisk:
         """Read a file into the page cache, which takes about as long as a sync."""
 
         def load() -> None:
-            self.may_fail("read", path)
+            self.maybe_fail("read", path)
             inode.cold_end = 0
             inode.cached_until_s = self._loop.time() + _CACHED_AFTER_LOAD_S
 
@@ -355,7 +355,7 @@ class SimDisk:
         self._renamed_dirs = []
         self.trace.note("empty disk")
 
-    def may_fail(self, operation: str, path: str) -> None:
+    def maybe_fail(self, operation: str, path: str) -> None:
         number = self.failing.get(operation)
         if number is not None and path.startswith(self.failing_below):
             raise OSError(number, f"simulated {errno.errorcode[number]}", path)
@@ -381,13 +381,13 @@ class SimDisk:
         return found
 
     def truncate(self, path: str, size: int) -> None:
-        self.may_fail("write", path)
+        self.maybe_fail("write", path)
         self.trace.note("truncate", path, size)
         self.inode(path).truncate(size)
 
     def write(self, path: str, position: int, data: bytes) -> None:
-        self.may_fail("write", path)
-        self.trace.note_bytes(f"{path}@{position}", data)
+        self.maybe_fail("write", path)
+        self.trace.record_bytes(f"{path}@{position}", data)
 
         if self.capacity_bytes is not None and self.used_bytes + len(data) > self.capacity_bytes:
             raise OSError(errno.ENOSPC, "simulated: no space left", path)
@@ -401,7 +401,7 @@ class SimDisk:
         self.inode(path).write(position, data)
 
     def sync(self, path: str) -> None:
-        self.may_fail("sync", path)
+        self.maybe_fail("sync", path)
         self.trace.note("sync", path)
         self.inode(path).sync()
 

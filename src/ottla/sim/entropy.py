@@ -2,7 +2,7 @@
 
 from random import Random
 
-from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid, is_reserved
 
 
 class SimEntropy:
@@ -14,7 +14,7 @@ class SimEntropy:
     def uuid(self) -> Uuid:
         while True:
             uuid = Uuid(self._random.randbytes(16))
-            if not is_reserved(uuid) and not uuid_text(uuid).startswith("-"):
+            if not is_reserved(uuid) and not format_uuid(uuid).startswith("-"):
                 return uuid
 
     def below(self, bound: int) -> int:

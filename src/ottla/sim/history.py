@@ -68,7 +68,7 @@ class History:
                 f"{partition}@{offset} was acknowledged for {short(known.value)} and {short(record.value)}",
             )
 
-    def note_read(
+    def record_read(
         self, topic_partition: TopicPartition, offset: int, value: bytes | None, high_watermark: int
     ) -> None:
         """Record the value that a fetch response returned for `offset`."""
@@ -95,7 +95,7 @@ class History:
                 f"read as {short(value)}",
             )
 
-    def note_high_watermark(self, client: str, partition: TopicPartition, high_watermark: int) -> None:
+    def record_high_watermark(self, client: str, partition: TopicPartition, high_watermark: int) -> None:
         """Record the high watermark from a fetch response.
 
         A client must never see the high watermark decrease, except after a power loss.
@@ -108,7 +108,7 @@ class History:
             )
         known[client] = high_watermark
 
-    def note_commit(self, group: str, partition: TopicPartition, offset: int) -> None:
+    def record_commit(self, group: str, partition: TopicPartition, offset: int) -> None:
         self.operations += 1
         self.committed.setdefault((group, partition), []).append(offset)
 
@@ -121,7 +121,7 @@ class History:
                 f"{group} had committed {commits[-1]} for {partition}, but OffsetFetch returned {offset}",
             )
 
-    def note_owner(self, group: str, generation: int, partition: TopicPartition, member: str) -> None:
+    def record_owner(self, group: str, generation: int, partition: TopicPartition, member: str) -> None:
         """Record that the partition was assigned to `member` in this generation."""
         self.operations += 1
         owner = self.owners.setdefault((group, generation, partition), member)

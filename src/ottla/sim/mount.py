@@ -169,7 +169,7 @@ class MountedFile:
         self._disk.write(self.path, position, b"".join(parts))
 
     def read(self, position: int, size: int) -> bytes:
-        self._disk.may_fail("read", self.path)
+        self._disk.maybe_fail("read", self.path)
         if self._mount.cache_only.is_active:
             self.require_cached(position, size)
         elif size and self._mount.is_cold(self._inode, position):
@@ -177,7 +177,7 @@ class MountedFile:
         return bytes(self._inode.content[position : position + size])
 
     def require_cached(self, position: int, size: int) -> None:
-        self._disk.may_fail("read", self.path)
+        self._disk.maybe_fail("read", self.path)
         if size and self._mount.is_cold(self._inode, position):
             raise ColdRead(self.path, partial(self._disk.load_later, self.path, self._inode))
 

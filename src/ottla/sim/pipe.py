@@ -49,7 +49,7 @@ class SimPipe(asyncio.Transport):
             return
 
         copy = bytes(data)
-        self._network.trace.note_bytes(f"{self._name}>", copy)
+        self._network.trace.record_bytes(f"{self._name}>", copy)
         self._network.on_write(self, copy)
 
         self._bytes_in_flight += len(copy)

@@ -14,7 +14,7 @@ class Trace:
         self.events += 1
         self._hash.update(repr((what, details)).encode())
 
-    def note_bytes(self, what: str, data: bytes | bytearray | memoryview) -> None:
+    def record_bytes(self, what: str, data: bytes | bytearray | memoryview) -> None:
         self.events += 1
         self._hash.update(what.encode())
         self._hash.update(data)

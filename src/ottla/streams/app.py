@@ -10,7 +10,7 @@ from threading import get_ident
 from typing import Final, Self, Unpack
 
 from ottla.client.configuring.configured_by import reading_configured_by
-from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.consuming.stop_signals import handle_stop_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.health import Health
 from ottla.client.topic import Key, Topic, Value
@@ -19,13 +19,13 @@ from ottla.host.system_calls import raise_open_files_limit
 from ottla.host.windows import IS_WINDOWS
 from ottla.metrics.sensors import MetricName
 from ottla.streams.dsl import GlobalTable, Stream, Table
-from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
+from ottla.streams.dsl.late_records import Late, add_late_step, check_late_is_supported
 from ottla.streams.dsl.steps import read_stream
 from ottla.streams.dsl.table_steps import read_table
 from ottla.streams.processor_api.stores import Entries, ProcessorStore
-from ottla.streams.program.error_messages import errors_as_messages
+from ottla.streams.program.error_messages import exit_on_expected_errors
 from ottla.streams.program.pool import Pool
-from ottla.streams.queries.client import ask_application
+from ottla.streams.queries.client import query_application
 from ottla.streams.queries.errors import QueryFailed, Unavailable
 from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.options import QueryOptions, key_query
@@ -133,7 +133,7 @@ class App:
             beds = app.table(Topic("beds", key=str, value=int), name="beds", history=timedelta(hours=1))
             ```
         """
-        check_can_be_late(late, can_be_late=history is not None, needs="a history")
+        check_late_is_supported(late, can_be_late=history is not None, needs="a history")
         step, values = read_table(self.topology, topic, name, ttl=ttl, history=history, timestamp=timestamp)
         add_late_step(late, step, step.name, name or topic.name)
         return Table(step, values)
@@ -205,13 +205,13 @@ class App:
     def _run_worker(self, directory: StateDirectory, worker: int) -> None:
         if directory.path is None:  # processes share an id only if they share a directory
             directory = StateDirectory(None, f"{directory.process_id}-{worker}")
-        with errors_as_messages():
+        with exit_on_expected_errors():
             asyncio.run(self._run_until_signal(directory, worker))
 
     async def _run_until_signal(self, directory: StateDirectory, worker: int = 1) -> None:
         runner = self._create_runner(directory, worker)
         on_parent_exit(runner.stopped.set)
-        with stopped_by_signals(runner.stopped.set, asyncio.get_running_loop()):
+        with handle_stop_signals(runner.stopped.set, asyncio.get_running_loop()):
             await runner.run()
 
     def _create_runner(self, directory: StateDirectory, worker: int = 1) -> Runner:
@@ -445,7 +445,7 @@ class App:
         """Run a query through the router if the application runs in this thread, otherwise over HTTP."""
         runner = self._runner
         if runner is None or runner.router is None or runner.thread_id != get_ident() or runner.has_ended:
-            return await ask_application(self.topology, self.settings, query)
+            return await query_application(self.topology, self.settings, query)
         return await retry(partial(runner.router.answer, query), self.settings.default_api_timeout_ms)
 
     def _readable_runner(self) -> Runner:

@@ -22,9 +22,9 @@ from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.server.node.configuration.support import check_node_supported
 from ottla.server.node.first_start.quick_start import (
     Ports,
-    alone_properties,
     choose_ports,
     format_on_first_use,
+    single_node_properties,
 )
 from ottla.server.node.node import Node
 from ottla.server.node.roles.resources import Platform
@@ -80,7 +80,7 @@ def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
 
     with TemporaryDirectory(prefix="ottla-") as directory:
         ports = choose_ports(0)
-        node_settings = node_config(alone_properties(directory, ports) | overrides)
+        node_settings = node_config(single_node_properties(directory, ports) | overrides)
         check_node_supported(node_settings)
 
         disk = LocalDisk(_cannot_remove, divide_open_files(_LOG_FILES_MAX))

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from ottla.server.config.misspelt import similar
+from ottla.server.config.misspelt import closest_name
 
 Setting = str | int | float
 """The value of a setting. This includes booleans, which are integers in Python."""
@@ -18,7 +18,7 @@ def properties(given: Mapping[str, Setting], known: Iterable[str], *parameters: 
     converted = {}
     for keyword, value in given.items():
         if keyword not in names:
-            meant = similar(keyword, (*names, *parameters))
+            meant = closest_name(keyword, (*names, *parameters))
             hint = f" Did you mean {meant}?" if meant else ""
             raise TypeError(f"Unknown configuration {keyword}.{hint}")
         if not isinstance(value, Setting):

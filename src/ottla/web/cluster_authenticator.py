@@ -12,7 +12,7 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import AuthenticationFailed, KafkaError
 from ottla.web.errors import HttpError, unavailable
 from ottla.web.tokens import login_name
-from ottla.web.users import Credentials, User, unauthenticated
+from ottla.web.users import Credentials, User, unauthenticated_error
 
 _SCRAM: Final[tuple[SaslMechanism, ...]] = ("SCRAM-SHA-512", "SCRAM-SHA-256")
 _WITH_PASSWORD: Final[tuple[SaslMechanism, ...]] = (*_SCRAM, "PLAIN")
@@ -59,7 +59,7 @@ class ClusterAuthenticator:
             if await user.load([]):
                 user.name = login_name(credentials, self._user_claim)  # only parse a token once it's verified
                 return user
-        raise unauthenticated(_ADVICE)
+        raise unauthenticated_error(_ADVICE)
 
     def _attempts(self, credentials: Credentials) -> list[ClientSettings]:
         if credentials.token:
@@ -95,7 +95,7 @@ class _ClusterUser(User):
     async def permitted(self, operation: Operation, topics: Collection[Any]) -> Collection[str]:
         missing = [topic for topic in topics if topic not in self._permissions]
         if missing and not await self.load(missing):
-            raise unauthenticated(_ADVICE)
+            raise unauthenticated_error(_ADVICE)
         return {topic for topic in topics if operation in self._permissions.get(topic, ())}
 
     async def load(self, topics: Collection[str | None]) -> bool:

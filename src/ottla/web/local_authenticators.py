@@ -9,7 +9,7 @@ from pathlib import Path
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.web.errors import HttpError, unavailable
-from ottla.web.users import Credentials, User, unauthenticated
+from ottla.web.users import Credentials, User, unauthenticated_error
 
 _log = logging.getLogger("ottla.web")
 
@@ -34,7 +34,7 @@ class PasswordFile:
 
         if compare_digest(expected.encode(errors="replace"), credentials.password.encode()) and expected:
             return User(credentials.name)
-        raise unauthenticated("Log in with a name and password from this service's password file.")
+        raise unauthenticated_error("Log in with a name and password from this service's password file.")
 
     def _read(self) -> dict[str, str]:
         try:

@@ -32,7 +32,7 @@ _log = logging.getLogger("ottla.web")
 
 
 @asynccontextmanager
-async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[list[Listener]]:
+async def serve_http(service: Service, routes: Sequence[Route]) -> AsyncIterator[list[Listener]]:
     """Start listening, and yield the listeners with their actual ports. Raises ConfigException."""
     async with AsyncExitStack() as stack:
         sockets = stack.enter_context(ExitStack())
@@ -63,7 +63,7 @@ async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[li
                 stack.push_async_callback(Acceptor(sock, handshakes).aclose)
             listeners.append(listener._replace(port=bound[0].getsockname()[1]))
 
-            if lacks := service.weakness(listener):
+            if lacks := service.missing_protection(listener):
                 _log.warning(
                     "%s at %s is open to other machines without %s.", service.name, listeners[-1].url, lacks
                 )

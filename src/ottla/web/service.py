@@ -64,7 +64,7 @@ class Service:
     """The time limit for one request, counted from the end of its headers."""
     idle_s: float = 60
 
-    def weakness(self, listener: Listener) -> str | None:
+    def missing_protection(self, listener: Listener) -> str | None:
         """Return the protection that a non-local listener is missing, such as "TLS", or None."""
         lacks = ["TLS"] * (listener.scheme == "http") + ["authentication"] * (self.authenticator is None)
         return " and ".join(lacks) if lacks and not listener.is_local else None

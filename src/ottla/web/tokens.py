@@ -31,7 +31,7 @@ def login_name(credentials: Credentials, claim: str) -> str:
     return str(claims.get(claim) or claims.get("sub") or credentials.name)
 
 
-def person_of(credentials: Credentials) -> Person | None:
+def token_owner(credentials: Credentials) -> Person | None:
     """Return a verified token's owner, or None for a password or a token without those claims."""
     match _claims(credentials):
         case {"iss": str(issuer), "sub": str(sub)} if sub:

@@ -83,6 +83,6 @@ class Authenticator(Protocol):
         """Return the authenticated user. Raises HttpError."""
 
 
-def unauthenticated(advice: str) -> HttpError:
+def unauthenticated_error(advice: str) -> HttpError:
     challenge = {"WWW-Authenticate": 'Basic realm="Ottla", charset="UTF-8"'}
     return HttpError(HTTPStatus.UNAUTHORIZED, f"User cannot access the resource. {advice}", challenge)

@@ -44,7 +44,7 @@ def test_a_new_session_after_a_disconnect_includes_all_partitions() -> None:
 
 def test_the_final_request_closes_the_session() -> None:
     fetcher = AFetcher().reading(t0=5)
-    assert fetcher.core.last_fetches() == []
+    assert fetcher.core.close_session_requests() == []
     opened(fetcher)
-    (last,) = fetcher.core.last_fetches()
+    (last,) = fetcher.core.close_session_requests()
     assert (last.request.session_id, last.request.session_epoch, last.request.max_wait_ms) == (7, -1, 0)

@@ -82,7 +82,7 @@ def test_a_seek_to_a_timestamp_replaces_the_reset_policy() -> None:
     fetcher.core.assign([T0])
     fetcher.core.seek_to_time(T0, 12_345)
     assert fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS) == {T0: 12_345}
-    fetcher.core.set_looked_up(T0, 7, fetcher.now_ms)
+    fetcher.core.apply_offset_lookup(T0, 7, fetcher.now_ms)
     assert fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS) == {}
     assert fetcher.fetch().offsets == {T0: 7}
 
@@ -104,7 +104,7 @@ def test_a_duration_is_subtracted_from_the_current_time() -> None:
 def test_a_failed_offset_lookup_is_retried_later() -> None:
     fetcher = AFetcher()
     fetcher.core.assign([T0])
-    fetcher.core.set_looked_up(T0, None, fetcher.now_ms)
+    fetcher.core.apply_offset_lookup(T0, None, fetcher.now_ms)
     assert fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS) == {}
     assert fetcher.core.next_deadline() == fetcher.now_ms + 100
     assert fetcher.core.positions_to_look_up(fetcher.now_ms + 100, WALL_MS) == {T0: LATEST}
@@ -253,7 +253,7 @@ def test_an_offset_lookup_that_completes_after_a_seek_is_ignored() -> None:
     fetcher = AFetcher("earliest")
     fetcher.core.assign([T0, T1])
     fetcher.core.seek(T0, 5)
-    assert [fetcher.core.set_looked_up(name, 0, fetcher.now_ms) for name in (T0, T1)] == [False, True]
+    assert [fetcher.core.apply_offset_lookup(name, 0, fetcher.now_ms) for name in (T0, T1)] == [False, True]
 
 
 def redirected_to_node_2() -> AFetcher:

@@ -4,7 +4,7 @@ from ottla.client import ConsumerRecord
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.handled_ranges import HandledRanges
 
-POSITION = HandledRanges([range(6, 8), range(9, 10)], leader_epoch=0).added_to(CommittedOffset(5))
+POSITION = HandledRanges([range(6, 8), range(9, 10)], leader_epoch=0).attach_to(CommittedOffset(5))
 
 
 def covered(position: CommittedOffset, leader_epoch: int = 0) -> list[int]:
@@ -29,7 +29,7 @@ def test_records_from_a_newer_leader_epoch_do_not_count_as_handled() -> None:
 
 def test_ranges_beyond_the_size_limit_are_dropped() -> None:
     ranges = [range(at, at + 11) for at in range(1, 50_000, 20)]
-    position = HandledRanges(ranges).added_to(CommittedOffset(0))
+    position = HandledRanges(ranges).attach_to(CommittedOffset(0))
     kept = HandledRanges.of(position).ranges
     assert 4_000 < len(position.metadata) <= 4_096
     assert kept == ranges[: len(kept)]

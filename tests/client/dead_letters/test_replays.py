@@ -137,4 +137,4 @@ def test_record_headers_cannot_redirect_a_replay() -> None:
     headers = letter_headers(forged, CONNECT, {"topic": "beds"}, reader=None, **common)
     letter = DeadLetter(ConsumerRecord("dead", 0, 0, 1, None, b"1", tuple(headers)))
     assert (letter.reader, letter.origin.topic, letter.has_content) == ("", "beds", True)
-    assert letter.copied_record().headers == tuple(forged)
+    assert letter.original_record().headers == tuple(forged)

@@ -4,15 +4,15 @@ import asyncio
 import signal
 from contextlib import ExitStack, closing
 
-from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.consuming.stop_signals import handle_stop_signals
 
 
 def test_one_signal_stops_all_services() -> None:
     stopped: list[str] = []
     with (
         closing(asyncio.new_event_loop()) as loop,
-        stopped_by_signals(lambda: stopped.append("first"), loop),
-        stopped_by_signals(lambda: stopped.append("second"), loop),
+        handle_stop_signals(lambda: stopped.append("first"), loop),
+        handle_stop_signals(lambda: stopped.append("second"), loop),
     ):
         signal.raise_signal(signal.SIGTERM)
         loop.call_soon(loop.stop)
@@ -23,8 +23,8 @@ def test_one_signal_stops_all_services() -> None:
 def test_the_previous_signal_handler_is_restored_when_the_last_service_exits() -> None:
     earlier = signal.getsignal(signal.SIGTERM)
     with closing(asyncio.new_event_loop()) as loop, ExitStack() as first:
-        first.enter_context(stopped_by_signals(loop.stop, loop))
-        with stopped_by_signals(loop.stop, loop):
+        first.enter_context(handle_stop_signals(loop.stop, loop))
+        with handle_stop_signals(loop.stop, loop):
             first.close()
             assert signal.getsignal(signal.SIGTERM) is not earlier
     assert signal.getsignal(signal.SIGTERM) is earlier

@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.failure_policy import NOT_FAILED, wait_for_outage
+from ottla.client.core.failure_policy import NOT_FAILED, outage_decision
 from ottla.connect import Retry
 from ottla.connect.core.sink_backlog import BacklogSettings, SinkBacklog
 from ottla.protocol.ids import TopicPartition
@@ -27,7 +27,7 @@ def fail(backlog: SinkBacklog, batch: list[RawRecord], now_s: float) -> None:
         backlog.split(batch, Retry(), now_s, is_outage=True)
     else:
         failure = backlog.failure_of(batch[0])
-        backlog.delay(batch[0], Retry(), wait_for_outage(failure.decision if failure else NOT_FAILED), now_s)
+        backlog.delay(batch[0], Retry(), outage_decision(failure.decision if failure else NOT_FAILED), now_s)
 
 
 @pytest.mark.parametrize("keeps_order", [False, True])

@@ -130,7 +130,7 @@ async def test_an_operator_skips_one_message_and_resends_another(kafka: Kafka, k
             await until(lambda: "4" in lab.attempts)
             selection = [reader_requests.OffsetSelection(0, 1, 1)]
             plan = await reader_requests.plan_resend(readers, name, kafka_topic, selection)
-            await reader_requests.send_again(readers, plan, 10)
+            await reader_requests.execute_resend(readers, plan, 10)
     [letter] = await read(kafka, f"{kafka_topic}.failed")
     assert (control_id(letter.value or b""), lab.attempts["4"]) == ("3", 2)
 

@@ -16,7 +16,7 @@ def standstill_s(*looks: PartitionProgress) -> int:
         listing = GroupListing("ward", "consumer", GroupType.CLASSIC, GroupState.STABLE)
         group = GroupProgress(listing, ("m",), {ORDERS: progress})
         movements = moved(movements, GroupsState([group], is_one=True, now_ms=second * 1000))
-    return movements["ward"].standstill_ms(ORDERS, looks[-1], (len(looks) - 1) * 1000) // 1000
+    return movements["ward"].stalled_ms(ORDERS, looks[-1], (len(looks) - 1) * 1000) // 1000
 
 
 def test_a_commit_ends_a_stall_but_new_records_do_not() -> None:

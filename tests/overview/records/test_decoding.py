@@ -17,9 +17,9 @@ from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.schema_ids import VALUE_HEADER, id_prefix
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Decoder
-from ottla.overview.records.display import in_full, one_line
-from ottla.overview.records.drafts import Draft, draft_of, encode, faithful
-from ottla.overview.records.export import json_line
+from ottla.overview.records.display import format_full, format_preview
+from ottla.overview.records.drafts import Draft, draft_of, encode, lossless_draft
+from ottla.overview.records.export import format_json_line
 from ottla.overview.records.mask_rules import MASK
 from ottla.overview.records.masking import DisplayMasks
 from ottla.overview.records.registered import Schemas
@@ -60,14 +60,14 @@ def finds(decoder: Decoder, record: RawRecord, **search: Any) -> bool:
     [(b' {"a": 1}', "JSON"), (b"{a", "text"), (b"", "text"), (admission(), "HL7"), (b"\xff\0", "binary")],
 )
 def test_the_format_is_recognized(data: bytes, format_: str) -> None:
-    assert json.loads(json_line("t", PLAIN.show(stored(data))))["valueFormat"] == format_
+    assert json.loads(format_json_line("t", PLAIN.show(stored(data))))["valueFormat"] == format_
 
 
 @pytest.mark.parametrize("schema", [AVRO, PROTOBUF, JSON_SCHEMA], ids=lambda each: each.kind)
 def test_data_with_a_schema_is_shown_and_searched_as_json(schema: ResolvedSchema) -> None:
     decoder, data = Decoder(Schemas(REGISTRY)), registered(schema, "May 1980")
     for record in (stored(data), stored(data[5:], **{VALUE_HEADER: data[:5]})):
-        assert json.loads(json_line("t", decoder.show(record)))["value"] == {
+        assert json.loads(format_json_line("t", decoder.show(record)))["value"] == {
             "patient": {"birth_date": "May 1980"}
         }
         for text in ('"birth_date": "may 1980"', "1980", "MAY", "patient"):
@@ -77,7 +77,7 @@ def test_data_with_a_schema_is_shown_and_searched_as_json(schema: ResolvedSchema
 def test_indentation_does_not_inflate_deeply_nested_json() -> None:
     value = PLAIN.value(stored(data := b'{"a":[' * 100 + b"1," * 1000 + b"1" + b"]}" * 100))
     assert value is not None
-    assert in_full(value, 2**30) == (data.decode(), False)
+    assert format_full(value, 2**30) == (data.decode(), False)
 
 
 def test_an_unavailable_registry_is_reported_as_the_reason() -> None:
@@ -134,8 +134,10 @@ def test_any_bytes_are_shown_without_control_characters(data: bytes, prefix: byt
     for decoder in (Decoder(Schemas(REGISTRY)), masking()):
         shown = decoder.show(record := stored(prefix + data, key=data, header=data))
         assert shown.value is not None
-        assert not {"\x1b", "\r", "\0"} & set(one_line(shown.value, 50) + in_full(shown.value, 50)[0])
-        json.loads(json_line("t", shown))
+        assert not {"\x1b", "\r", "\0"} & set(
+            format_preview(shown.value, 50) + format_full(shown.value, 50)[0]
+        )
+        json.loads(format_json_line("t", shown))
         finds(decoder, record, text="a")
 
 
@@ -169,12 +171,12 @@ def test_a_masked_protobuf_field_does_not_reveal_whether_it_is_set_to_the_defaul
     other = masking("bed, one.bed, many.bed, named.a.bed, packed.bed").show(
         nested_record(place % '"secret": 1, "bed": 7')
     )
-    assert b'"bed":7' in json_line("t", default)
+    assert b'"bed":7' in format_json_line("t", default)
     assert default == other
 
 
 def test_protobuf_fields_are_shown_in_schema_order() -> None:
-    line = json_line("t", Decoder(Schemas(REGISTRY)).show(nested_record('"bed": 7')))
+    line = format_json_line("t", Decoder(Schemas(REGISTRY)).show(nested_record('"bed": 7')))
     assert list(json.loads(line)["value"]) == ["secret", "bed", "many", "named"]
 
 
@@ -243,7 +245,7 @@ def test_an_unedited_draft_encodes_to_the_original_value(
 ) -> None:
     value, schemas = value_of(schema, content), Schemas(REGISTRY)
     shown = Decoder(schemas).value(stored(value))
-    draft = faithful(draft_of(shown), shown, schemas)
+    draft = lossless_draft(draft_of(shown), shown, schemas)
     assert (draft.format, encode(draft, schemas)) == (format_, value)
 
 
@@ -273,7 +275,7 @@ def test_a_logical_type_is_displayed_as_such_and_round_trips_through_a_draft(
     shown = Decoder(schemas).value(stored(value))
     assert shown is not None
     assert json.loads(shown.text) == {"a": text}
-    draft = faithful(draft_of(shown), shown, schemas)
+    draft = lossless_draft(draft_of(shown), shown, schemas)
     assert encode(draft, schemas) == value
     assert draft.format == "schema" or not isinstance(datum, int)
 
@@ -286,7 +288,7 @@ def test_a_timestamp_without_a_zone_or_with_too_many_digits_is_rejected(text: st
 
 
 def test_a_json_line_contains_no_control_characters() -> None:
-    line = json_line("t", PLAIN.show(stored('{"a": "\x9b2J"}'.encode())))
+    line = format_json_line("t", PLAIN.show(stored('{"a": "\x9b2J"}'.encode())))
     assert (line.isascii(), json.loads(line)["value"]) == (True, {"a": "\x9b2J"})
 
 

@@ -14,12 +14,12 @@ from ottla.client.administering.offsets import delete_before
 from ottla.client.administering.topics import create_partitions
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview.findings import NotFound
-from ottla.overview.groups import time_of_record
-from ottla.overview.records.chunks import RecordFilter, backwards_offset, sift_backwards
+from ottla.overview.groups import fetch_record_time
+from ottla.overview.records.chunks import RecordFilter, backward_fetch_offset, scan_backward
 from ottla.overview.records.cursor import Cursor, Range, ReadRefused
 from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, at_end, extend, open_cursor
+from ottla.overview.records.opening import Selection, cursor_at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Search
@@ -114,12 +114,14 @@ def test_reading_backwards_crosses_compaction_gaps_in_few_fetches() -> None:
     log = [(each, build_batch([Record(each, T0, None, bytes(50))], base_offset=each)) for each in offsets]
     unread, found, fetches = Range(0, offsets[-1] + 1), deque[int](), 0
     while unread.size:
-        response = b"".join(batch for offset, batch in log if offset >= backwards_offset(unread))[:10_000]
+        response = b"".join(batch for offset, batch in log if offset >= backward_fetch_offset(unread))[
+            :10_000
+        ]
         data, record_filter = (
             PartitionData(records=response),
             RecordFilter(list, limit=50, is_committed_only=True),
         )
-        hits, unread = sift_backwards(TopicPartition("t", 0), data, unread, record_filter, 10_000)
+        hits, unread = scan_backward(TopicPartition("t", 0), data, unread, record_filter, 10_000)
         found.extendleft(each.offset for each in hits)
         fetches += 1
     assert list(found) == offsets
@@ -144,7 +146,7 @@ def test_a_live_reader_receives_only_new_records(kafka: Kafka) -> None:
 
     async def read(cluster: Cluster) -> list[str]:
         leaders = await Leaders.of(cluster, topic)
-        cursor = at_end((await open_cursor(leaders, Selection()))[0])
+        cursor = cursor_at_end((await open_cursor(leaders, Selection()))[0])
         await write_record(leaders, key=None, value=b"new")
         await extend(leaders, cursor, Selection())
         return texts((await read_rest(cluster, topic, cursor)).records)
@@ -156,7 +158,7 @@ def test_a_live_reader_receives_records_with_old_timestamps_from_a_new_partition
     topic = kafka.topic()
 
     async def read(cluster: Cluster) -> list[str]:
-        cursor = at_end((await open_cursor(await Leaders.of(cluster, topic), Selection()))[0])
+        cursor = cursor_at_end((await open_cursor(await Leaders.of(cluster, topic), Selection()))[0])
         await create_partitions(cluster, {topic: 2})
         await asyncio.to_thread(write, kafka.bootstrap, topic, [(1, b"new")])
         await extend(await Leaders.of(cluster, topic), cursor, Selection())
@@ -236,7 +238,7 @@ def test_a_record_with_too_many_headers_is_not_decoded(kafka: Kafka, monkeypatch
         leaders = await Leaders.of(cluster, topic)
         await write_record(leaders, key=None, value=b"", headers=[("a", b"")] * 3)
         with pytest.raises(KafkaError, match="corrupt"):
-            await time_of_record(cluster, leaders.leader(0), TopicPartition(topic, 0), 0, 1)
+            await fetch_record_time(cluster, leaders.leader(0), TopicPartition(topic, 0), 0, 1)
 
     with_cluster(kafka.bootstrap, produce)
     step = read_all(kafka.bootstrap, topic)

@@ -12,7 +12,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.overview.records.decoding import Decoder
-from ottla.overview.records.export import json_line
+from ottla.overview.records.export import format_json_line
 from ottla.overview.records.mask_rules import MASK
 from ottla.overview.records.masking import DisplayMasks
 from ottla.overview.records.registered import Schemas
@@ -42,7 +42,7 @@ def showing(*lists: str) -> Decoder:
 
 
 def exported(decoder: Decoder, record: RawRecord) -> Any:
-    return json.loads(json_line("t", decoder.show(record)))
+    return json.loads(format_json_line("t", decoder.show(record)))
 
 
 _SPELLINGS = [_HOLE, f"ward={_HOLE}", json.dumps({"ward": _HOLE}), admission(_HOLE).decode()]

@@ -3,13 +3,13 @@
 import asyncio
 import threading
 
-from ottla.overview.records.threads import in_thread
+from ottla.overview.records.threads import run_in_thread
 
 
 def test_decoding_blocked_on_a_registry_does_not_starve_logins_of_threads() -> None:
     async def run() -> None:
         answered = threading.Event()
-        waiting = asyncio.gather(*(in_thread(lambda: answered.wait(60)) for _ in range(40)))
+        waiting = asyncio.gather(*(run_in_thread(lambda: answered.wait(60)) for _ in range(40)))
         await asyncio.sleep(0)
         await asyncio.to_thread(answered.set)
         assert all(await waiting)

@@ -11,7 +11,7 @@ from ottla.protocol.records.batch import read_header
 from ottla.protocol.records.batch_builder import assemble, build_batch
 from ottla.protocol.records.invalid_record import InvalidRecord
 from ottla.protocol.records.record_encoding import put_record
-from ottla.protocol.records.records import Record, spans
+from ottla.protocol.records.records import Record, find_spans
 from tests.support.interpreted import interpreted, needs_compiled
 
 _LONGS = st.integers(-(2**63), 2**63 - 1) | st.sampled_from([-(2**63), 2**63 - 1, -1, 0, 2**62])
@@ -100,7 +100,7 @@ def test_the_decoder_can_read_whatever_the_scan_accepts(form: Any) -> None:
         for byte in range(256):
             data = bytes(valid[:at] + bytes([byte]) + valid[at + 1 :])
             if not isinstance(scanned(form, data, 2), str):
-                assert [span.offset_delta for span in spans(data, 2)] == [0, 1]
+                assert [span.offset_delta for span in find_spans(data, 2)] == [0, 1]
 
 
 def found_spans(form: Any, data: bytes, count: int) -> list[tuple[object, ...]] | type[Exception]:

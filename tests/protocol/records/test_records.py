@@ -15,7 +15,7 @@ from ottla.protocol.records.batch import (
 from ottla.protocol.records.batch_builder import assemble, build_batch, empty_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.invalid_record import InvalidRecord, UnsupportedCompression
-from ottla.protocol.records.records import Record, record_bytes, records, spans
+from ottla.protocol.records.records import Record, find_spans, record_bytes, records
 
 a_blob = st.none() | st.binary(max_size=200)
 a_header = st.tuples(st.text(max_size=20), a_blob)
@@ -57,7 +57,7 @@ def test_records_survive_encoding_and_decoding(content: list[Record], codec: Cod
 def test_spans_cover_all_data(content: list[Record]) -> None:
     batch = build_batch(content)
     data = record_bytes(batch, 0, read_header(batch))
-    found = list(spans(data, len(content)))
+    found = list(find_spans(data, len(content)))
     assert [span.start for span in found] == [0, *(span.end for span in found[:-1])]
     assert found[-1].end == len(data)
     assert [span.key_size for span in found] == [-1 if r.key is None else len(r.key) for r in content]

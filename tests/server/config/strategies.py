@@ -2,7 +2,7 @@
 
 from hypothesis import strategies as st
 
-from ottla.config.value_types import value_text
+from ottla.config.value_types import format_value
 from ottla.server.config.definitions import ConfigKey
 
 WORDS = (
@@ -18,7 +18,7 @@ WORDS = (
 
 def texts_for(key: ConfigKey) -> st.SearchStrategy[str]:
     """Return a strategy for values of `key`, valid or not."""
-    near = [value_text(value) or "" for value in _edges(key)]
+    near = [format_value(value) or "" for value in _edges(key)]
     fixed = st.sampled_from([*WORDS, *near, *([key.default] if key.default is not None else [])])
     return st.one_of(fixed, st.integers(-10, 10**10).map(str), st.text("ab1,.:-@ \t", max_size=6))
 

@@ -4,7 +4,7 @@ import pytest
 from tools.config.__main__ import TABLE, output
 
 from ottla.config.config_exception import ConfigException
-from ottla.config.value_types import value_text
+from ottla.config.value_types import format_value
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import (
     BROKER,
@@ -37,7 +37,7 @@ def test_all_kafka_settings_are_defined() -> None:
 def test_every_default_is_valid_and_survives_a_parse_and_format_round_trip(definitions: Definitions) -> None:
     for key in definitions:
         if key.default is not None:
-            assert value_text(key.parse(key.default)) == key.default
+            assert format_value(key.parse(key.default)) == key.default
 
 
 @every

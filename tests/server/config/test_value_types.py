@@ -5,8 +5,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from ottla.config.config_exception import ConfigException
-from ottla.config.value_types import parse_type, value_text
-from ottla.java.double import double_text
+from ottla.config.value_types import format_value, parse_type
+from ottla.java.double import format_double
 from tests.server.config.conftest import Ask
 from tests.server.config.strategies import WORDS
 
@@ -48,7 +48,7 @@ def test_the_error_names_key_and_value() -> None:
 def test_kafka_parses_every_string_to_the_same_value(kafka: Ask, type_: str, text: str) -> None:
     response = kafka("parse", type=type_, value=text)
     try:
-        ours = f"ok: {value_text(parse_type('some.key', text, type_))}"
+        ours = f"ok: {format_value(parse_type('some.key', text, type_))}"
     except ConfigException as error:
         ours = f"refused: {error}"
     assert ours == response
@@ -59,4 +59,4 @@ def test_kafka_parses_every_string_to_the_same_value(kafka: Ask, type_: str, tex
 @given(st.integers(-(10**6), 10**6), st.integers(-12, 8))
 def test_doubles_are_formatted_as_in_kafka(kafka: Ask, mantissa: int, exponent: int) -> None:
     value = float(f"{mantissa}e{exponent}")
-    assert kafka("parse", type="DOUBLE", value=repr(value)) == f"ok: {double_text(value)}"
+    assert kafka("parse", type="DOUBLE", value=repr(value)) == f"ok: {format_double(value)}"

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ottla.client.blocking import Producer
-from ottla.server.node.first_start.quick_start import alone_properties, choose_ports
+from ottla.server.node.first_start.quick_start import choose_ports, single_node_properties
 from ottla.testing import broker
 from tests.server.requests.node_in_process import new_node
 
@@ -18,7 +18,7 @@ from tests.server.requests.node_in_process import new_node
 def test_connections_that_arrive_during_shutdown_are_closed(listener: str, tmp_path: Path) -> None:
     async def run() -> None:
         ports = choose_ports(0)
-        node = new_node(alone_properties(str(tmp_path), ports))
+        node = new_node(single_node_properties(str(tmp_path), ports))
         await node.start()
         stop = asyncio.create_task(node.stop())
         while not stop.done():  # one new connection in each iteration of the event loop

@@ -12,7 +12,7 @@ from ottla.server.network.connection import Connection
 from ottla.server.network.connection_resources import ConnectionResources
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.network.waiting_responses import ResponseFrame
-from ottla.server.requests.fast.gathered_produce import start_together
+from ottla.server.requests.fast.gathered_produce import append_gathered
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.response_memory import ResponseMemory
@@ -123,7 +123,7 @@ def resources_of(script: Script) -> ConnectionResources:
     clock = Clock(lambda: script.now_s)
     deadlines = Deadlines(clock)
     return ConnectionResources(
-        clock, deadlines, ResponseMemory(clock, deadlines), partial(start_together, clock)
+        clock, deadlines, ResponseMemory(clock, deadlines), partial(append_gathered, clock)
     )
 
 

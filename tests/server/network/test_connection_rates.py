@@ -21,7 +21,7 @@ def test_connections_over_the_rate_limit_are_delayed() -> None:
 def test_an_address_that_exceeds_its_connection_rate_is_rejected() -> None:
     rates = new_rates()
     quota = PersistentMap([("connection_creation_rate", 1.0)])
-    rates.use_quotas(PersistentMap([((("ip", "10.0.0.1"),), quota)]))
+    rates.set_quotas(PersistentMap([((("ip", "10.0.0.1"),), quota)]))
     delays = [rates.add("10.0.0.1", now_ms=0) for _ in range(11)]
     assert delays[9].ms == 0
     assert delays[10] == Delay(1_000, is_refused=True)
@@ -31,7 +31,7 @@ def test_an_address_that_exceeds_its_connection_rate_is_rejected() -> None:
 def test_rejected_connections_are_not_counted() -> None:
     rates = new_rates()
     quota = PersistentMap([("connection_creation_rate", 1.0)])
-    rates.use_quotas(PersistentMap([((("ip", None),), quota)]))
+    rates.set_quotas(PersistentMap([((("ip", None),), quota)]))
     for _ in range(100):
         rates.add("10.0.0.1", now_ms=0)
     assert rates.add("10.0.0.1", now_ms=11_000).ms == 0
@@ -40,5 +40,5 @@ def test_rejected_connections_are_not_counted() -> None:
 def test_an_ipv6_quota_applies_regardless_of_address_notation() -> None:
     rates = new_rates()
     quota = PersistentMap([("connection_creation_rate", 1.0)])
-    rates.use_quotas(PersistentMap([((("ip", "2001:DB8::1"),), quota)]))
+    rates.set_quotas(PersistentMap([((("ip", "2001:DB8::1"),), quota)]))
     assert [rates.add("2001:db8:0:0:0:0:0:1", now_ms=0) for _ in range(11)][-1].is_refused

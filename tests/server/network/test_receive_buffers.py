@@ -21,7 +21,7 @@ def test_large_buffers_start_at_a_page_boundary() -> None:
 def test_connections_that_send_a_few_bytes_do_not_each_hold_a_large_recycled_buffer() -> None:
     buffers, held = ReceiveBuffers(), []
     for _ in range(100):
-        buffers.give_back(buffers.hold(memoryview(bytes(2 * _MIB)), 4 * _MIB))  # a request that is served
+        buffers.release(buffers.hold(memoryview(bytes(2 * _MIB)), 4 * _MIB))  # a request that is served
         held.append(buffers.hold(buffers.shared[:5], 20_000))
     assert sum(map(len, held)) < 140 * _MIB
 
@@ -34,7 +34,7 @@ def test_reads_are_small_while_buffer_usage_is_high() -> None:
         held = [buffers.hold(buffers.shared, _MIB) for _ in range(300)]
         assert len(connection.get_buffer(-1)) == 16 * 1024
         for each in held:
-            buffers.give_back(each)
+            buffers.release(each)
         assert len(connection.get_buffer(-1)) == 256 * 1024
 
     asyncio.run(run())

@@ -32,7 +32,11 @@ from ottla.protocol.wire.messages.produce_request import (
 )
 from ottla.protocol.wire.primitives import Reader
 from ottla.server.node.configuration.node_config import node_config
-from ottla.server.node.first_start.quick_start import alone_properties, choose_ports, format_on_first_use
+from ottla.server.node.first_start.quick_start import (
+    choose_ports,
+    format_on_first_use,
+    single_node_properties,
+)
 from ottla.server.node.node import Node
 from ottla.server.node.roles.resources import Platform
 from ottla.server.requests.request_metrics import RequestMetrics
@@ -157,7 +161,7 @@ async def a_node(**overrides: str) -> AsyncIterator[RunningNode]:
     with TemporaryDirectory(prefix="ottla-", ignore_cleanup_errors=True) as directory:
         ports = choose_ports(0)
         given = {key.replace("_", "."): value for key, value in overrides.items()}
-        node = new_node(alone_properties(directory, ports) | given)
+        node = new_node(single_node_properties(directory, ports) | given)
         try:
             await node.start()
             yield RunningNode(node, ports.broker)

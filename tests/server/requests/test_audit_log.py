@@ -47,7 +47,9 @@ def test_a_constantly_denied_client_cannot_fill_the_disk() -> None:
 def test_logins_are_recorded() -> None:
     written = Written()
     written.log.login(Session(ANONYMOUS, "10.0.0.1"), "SECURE", "SCRAM-SHA-256")
-    written.log.failed_login("10.0.0.1", "SECURE", "SCRAM-SHA-256", "unknown user or wrong password", "eve")
+    written.log.record_failed_login(
+        "10.0.0.1", "SECURE", "SCRAM-SHA-256", "unknown user or wrong password", "eve"
+    )
     common = {
         "time": "2025-12-22T10:40:00.500Z",
         "host": "10.0.0.1",

@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.protocol.errors import ErrorCode
-from ottla.server.requests.data.produced_batch import BatchRefused, one_batch
+from ottla.server.requests.data.produced_batch import BatchRefused, extract_single_batch
 from tests.system.differential.batches import batch, patched
 
 GOOD = batch("a")
@@ -12,5 +12,5 @@ GOOD = batch("a")
 @pytest.mark.parametrize("records", [patched(GOOD, magic=-1), GOOD + bytes(20)], ids=["first", "second"])
 def test_non_batch_bytes_at_any_position_are_reported_as_corrupt(records: bytes) -> None:
     with pytest.raises(BatchRefused) as refused:
-        one_batch(bytearray(records), 9)
+        extract_single_batch(bytearray(records), 9)
     assert refused.value.error is ErrorCode.CORRUPT_MESSAGE

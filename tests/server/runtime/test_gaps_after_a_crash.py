@@ -17,7 +17,7 @@ from ottla.server.core.replication.config import ReplicationConfig
 from ottla.server.core.replication.follower import FollowerReplica, TruncateTo
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
-from ottla.server.runtime.partitions.follower_effects import carry_out
+from ottla.server.runtime.partitions.follower_effects import apply_effects
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.log_directory import LogDirectory
 from ottla.server.runtime.partitions.partition import Partition
@@ -133,6 +133,6 @@ def test_truncation_lowers_the_checkpoints_so_new_records_are_recovered_and_comp
     partition = partitions_in(directory).follow(ORDERS, 0, a_state(leader=2), at())
     assert partition is not None
     assert isinstance(partition.replica, FollowerReplica)
-    disk.run_steps(carry_out(partition, partition.replica, [TruncateTo(Offset(3))], at()))
+    disk.run_steps(apply_effects(partition, partition.replica, [TruncateTo(Offset(3))], at()))
     assert read_offsets(disk, f"/data/{RECOVERY_POINTS}") == {name: 2}  # a roll at 3 may follow
     assert directory.cleaned_offset(name) == 2

@@ -19,7 +19,7 @@ from ottla.host.ports import ColdRead
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import Uuid
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.disk_waits import wait_for, when_cached
+from ottla.server.core.log.disk_waits import read_when_cached, wait_for
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.log_directory import LogDirectory
@@ -173,7 +173,10 @@ def test_an_old_file_is_read_after_one_load_even_if_no_probe_succeeds(tmp_path: 
         with patch(READ_NOWAIT, side_effect=OSError(refusal, "refused")):
             with pytest.raises(ColdRead), disk.cache_only:
                 file.read(0, 7)
-            assert asyncio.run(complete(when_cached(disk.cache_only, lambda: file.read(0, 7)))) == b"records"
+            assert (
+                asyncio.run(complete(read_when_cached(disk.cache_only, lambda: file.read(0, 7))))
+                == b"records"
+            )
 
 
 def test_without_probes_the_tail_of_a_file_is_assumed_to_be_cached(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from ottla.client.admin import Admin
 from ottla.net.channel import Channel, Disconnected
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.node.configuration.node_config import node_config
 from ottla.sim.cluster.members import CLIENT_PORT, CONTROLLER_PORT, Members
@@ -60,7 +60,7 @@ class BusyCluster:
         self.controllers = tuple(machines[number] for number in voters)
         self.brokers = tuple(self.machines[:3])
         self.leader, *self.followers = self.brokers
-        self.members = Members(uuid_text(world.entropy.uuid()), self.controllers, self.brokers)
+        self.members = Members(format_uuid(world.entropy.uuid()), self.controllers, self.brokers)
         self.bootstrap = [_address(broker) for broker in self.brokers]
         self.admin = Admin(bootstrap_servers=self.bootstrap[::-1])
         self.traffic = Traffic(self.bootstrap)

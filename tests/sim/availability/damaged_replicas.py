@@ -10,7 +10,7 @@ from ottla.overview.findings import Suggestion
 from ottla.protocol.election_type import ElectionType
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import HEADER_SIZE
-from ottla.server.core.log.checkpoints import RECOVERY_POINTS, offsets_text
+from ottla.server.core.log.checkpoints import RECOVERY_POINTS, encode_offsets
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
 from ottla.sim.machine import SimMachine
 from tests.sim.availability.busy_cluster import BusyCluster
@@ -97,7 +97,7 @@ async def an_empty_replica_is_the_last_to_be_withheld(cluster: BusyCluster) -> N
     await cluster_of(cluster.admin).call(election)
     await asyncio.sleep(_SETTLE_S)
     longest.kill()
-    longest.disk.replace(_CHECKPOINT, offsets_text({double: 1_000_000}))
+    longest.disk.replace(_CHECKPOINT, encode_offsets({double: 1_000_000}))
     await _start(longest)
     await _start(empty)
     await cluster_of(cluster.admin).call(election)
@@ -140,7 +140,7 @@ async def the_checkpoint_is_missing(cluster: BusyCluster) -> None:
 
 async def the_checkpoint_is_too_high(cluster: BusyCluster) -> None:
     await _crash(cluster)
-    cluster.leader.disk.replace(_CHECKPOINT, offsets_text({DAMAGED: 1_000_000}))
+    cluster.leader.disk.replace(_CHECKPOINT, encode_offsets({DAMAGED: 1_000_000}))
     await _start_the_leader_last(cluster)
     await _elect_a_follower(cluster)
 

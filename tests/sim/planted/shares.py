@@ -9,7 +9,7 @@ from ottla.protocol.records.work import WithJobs
 from ottla.server.core.shares.config import DeliverySettings
 from ottla.server.core.shares.record_state import RecordState, StateBatch
 from ottla.server.core.shares.share_partition import SharePartition, StateWrite
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.runtime.coordinators.loader import CoordinatorLoader
 from ottla.server.runtime.shares import copied_records
 from ottla.server.runtime.shares.share_partition_leader import PartitionFailure, SharePartitionLeader
@@ -34,7 +34,7 @@ def _acknowledgements_are_confirmed_before_they_are_stored() -> Plant:
 
     def hasty(self: SharePartitionLeader, write: StateWrite | None) -> Deferred[PartitionFailure | None]:
         store(self, write)
-        return settled(None)
+        return settled_deferred(None)
 
     return instead(SharePartitionLeader, "_store", hasty)
 

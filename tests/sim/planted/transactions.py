@@ -11,7 +11,7 @@ from ottla.server.core.log import producer_rules, producer_state
 from ottla.server.core.log.producer_entry import ProducerEntry
 from ottla.server.core.log.readable_log import ReadableLog
 from ottla.server.core.log.transaction_index import TransactionIndex
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.core.transactions import add_partitions, machine
 from ottla.server.core.transactions.context import TransactionsContext
 from ottla.server.core.transactions.end_transaction import MarkersWritten
@@ -119,7 +119,7 @@ def _partitions_are_verified_without_asking() -> Plant:
         *,
         add: bool,
     ) -> Deferred[Errors]:
-        return settled({})
+        return settled_deferred({})
 
     return instead(TransactionVerifier, "verify", trusting)
 

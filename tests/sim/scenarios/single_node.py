@@ -1,6 +1,6 @@
 """A simulated machine that runs one node as both controller and broker."""
 
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
@@ -15,7 +15,7 @@ _SESSION_MS = 3_000
 def single_node(world: SimWorld, overrides: dict[str, str] | None = None) -> SimMachine:
     """Add a formatted machine to the simulation. `overrides` are Kafka configurations."""
     machine = world.add(HOST, _config(overrides or {}))
-    machine.format(uuid_text(world.entropy.uuid()), standalone=True)
+    machine.format(format_uuid(world.entropy.uuid()), standalone=True)
     return machine
 
 

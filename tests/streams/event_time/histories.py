@@ -16,7 +16,7 @@ from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
-from ottla.sim.streams.process import ProcessFault, SimProcess, unless_failed
+from ottla.sim.streams.process import ProcessFault, SimProcess, await_unless_failed
 from ottla.streams import App, Topic, TopologyTestDriver
 from ottla.streams.tasks import lanes
 from ottla.streams.tasks.lanes import Lanes
@@ -110,7 +110,9 @@ class History:
             writing = asyncio.create_task(self._write_live(producer, self.inputs[self.backlog :]))
             await asyncio.gather(writing, *(self._inject_faults(process, writing) for process in processes))
         with suppress(TimeoutError):
-            await asyncio.wait_for(unless_failed(processes, _wait_until_committed(ward, app)), _TIMEOUT_S)
+            await asyncio.wait_for(
+                await_unless_failed(processes, _wait_until_committed(ward, app)), _TIMEOUT_S
+            )
         if self.topology in IDLE_TOPOLOGIES:
             await asyncio.sleep(4 * IDLE.total_seconds())
         must(await _is_committed(ward, app), CATCHES_UP)

@@ -7,7 +7,7 @@ from uuid import uuid4
 
 import pytest
 
-from ottla.cli.kafka.streams_groups.topology_text import topology_text
+from ottla.cli.kafka.streams_groups.topology_text import format_topology
 from ottla.client import Admin
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.streams_groups import describe_streams_group
@@ -23,7 +23,7 @@ def shown(app: App) -> str:
     """Return the text of the tool for the steps that the application sends."""
     sent = bytearray()
     describe_steps(app.topology).write(sent, 0)
-    return topology_text(TopologyDescription.read(Reader(sent), 1))
+    return format_topology(TopologyDescription.read(Reader(sent), 1))
 
 
 def names(text: str) -> Counter[str]:
@@ -53,6 +53,6 @@ def test_an_application_sends_its_topology_description_at_startup(bootstrap: str
                     call = describe_streams_group(id_, with_description=True)
                     described = (await cluster_of(admin).call(call)).description
                     await asyncio.sleep(0.01)
-        assert topology_text(described) == shown(app)
+        assert format_topology(described) == shown(app)
 
     run(work)

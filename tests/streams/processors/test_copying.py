@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from ottla.streams.processors.deep_copy import copy_of
+from ottla.streams.processors.deep_copy import copy_value
 
 
 @dataclass(frozen=True)
@@ -23,7 +23,7 @@ class Slotted:
 )
 def test_mutating_the_original_does_not_affect_the_copy(wrap: Any) -> None:
     pulses = [72]
-    copied = copy_of(wrap(pulses))
+    copied = copy_value(wrap(pulses))
     pulses.append(80)
     assert copied == wrap([72])
 
@@ -31,5 +31,5 @@ def test_mutating_the_original_does_not_affect_the_copy(wrap: Any) -> None:
 def test_a_self_referential_value_can_be_copied() -> None:
     cycle: list[Any] = []
     cycle.append(cycle)
-    copied = copy_of(cycle)
+    copied = copy_value(cycle)
     assert copied[0] is copied is not cycle

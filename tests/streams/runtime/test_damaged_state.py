@@ -13,7 +13,7 @@ import pytest
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.streams import App, Topic
-from ottla.streams.program.error_messages import errors_as_messages
+from ottla.streams.program.error_messages import exit_on_expected_errors
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
@@ -131,7 +131,7 @@ def test_the_error_for_a_full_disk_names_the_directory(
 ) -> None:
     with (
         pytest.raises(SystemExit, match=f"error: The state in {tmp_path}/0_0 can't be used: .* MB free"),
-        errors_as_messages(),
+        exit_on_expected_errors(),
         full_disk(file_bytes_max),
         closing(database(tmp_path / "0_0", _STORES)) as state,
     ):

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from ottla.client.connecting.cluster import cluster_of
-from ottla.overview.reader_requests import OffsetSelection, plan_resend, plan_skip, send_again, skip
+from ottla.overview.reader_requests import OffsetSelection, execute_resend, plan_resend, plan_skip, skip
 from ottla.overview.readers import Readers
 from tests.streams.runtime.test_outages import DEAD_LETTERS, FAILED, OUT, PULSES
 from tests.streams.runtime.test_partial_failures import (
@@ -42,7 +42,7 @@ def test_a_replayed_record_can_block_and_be_skipped_like_any_other(guarantee: st
         await skip_second_record()
         assert await values(node) == [1, 3]
         plan = await plan_resend(readers, READER, PULSES.name, [OffsetSelection(0, 0, 2)])
-        await send_again(readers, plan, 1)
+        await execute_resend(readers, plan, 1)
         await skip_second_record()
         assert await values(node) == [1, 3, 1, 3]
         assert await values(node, FAILED) == [-2, -2]

@@ -39,7 +39,7 @@ def test_a_task_does_not_start_until_fetched_changelog_records_are_applied(boots
             )
             restoring = asyncio.create_task(restorer.run())
             restorer.add(copy, becomes_active=True)
-            while not restorer.take_restored():
+            while not restorer.pop_restored():
                 await asyncio.sleep(0)
             (store,) = copy.stores.values()
             assert len(list(store.items())) == _RECORDS

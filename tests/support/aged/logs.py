@@ -8,7 +8,7 @@ from pathlib import Path
 
 from ottla.protocol.wire.messages.no_op_record import NoOpRecord
 from ottla.protocol.wire.metadata_records import encode_metadata_record
-from ottla.server.core.log.checkpoint_file import checkpoint_text
+from ottla.server.core.log.checkpoint_file import encode_checkpoint
 from ottla.server.core.log.checkpoints import HIGH_WATERMARKS, RECOVERY_POINTS
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.segment_files import LOG, file_name
@@ -47,7 +47,7 @@ def age_partition(
     """
     first, *others = replicas
     end = write_segment(first, batches, size, timestamps or recent())
-    (first / EPOCHS_FILE).write_bytes(checkpoint_text(["0 0"]))
+    (first / EPOCHS_FILE).write_bytes(encode_checkpoint(["0 0"]))
     for other in others:
         _copy_log(first, other)
 
@@ -100,4 +100,4 @@ def _set_checkpoint(file: Path, directory_name: str, offset: int) -> None:
     prefix = f"{topic} {partition} "
     lines = file.read_text().splitlines()[2:] if file.exists() else []
     kept = [line for line in lines if not line.startswith(prefix)]
-    file.write_bytes(checkpoint_text([*kept, f"{prefix}{offset}"]))
+    file.write_bytes(encode_checkpoint([*kept, f"{prefix}{offset}"]))

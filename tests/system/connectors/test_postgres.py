@@ -15,7 +15,7 @@ from ottla.connect.connectors.postgres import replication
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.progress import CaptureProgress
-from ottla.connect.connectors.postgres.review import review
+from ottla.connect.connectors.postgres.review import review_tables
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.source import PostgresSource
@@ -180,7 +180,7 @@ def test_dropping_the_old_column_name_from_a_mask_does_not_expose_the_backlog(
         }
         config = CaptureConfig.from_properties(database.capture_keys() | keys)
         async with aclosing(await Session.connect(config.libpq_options())) as session:
-            return " ".join((await review(session, config, progress)).refusals.values())
+            return " ".join((await review_tables(session, config, progress)).refusals.values())
 
     assert "needs both names" in asyncio.run(start(new_name))
     assert asyncio.run(start(f"public.beds.bpm,{new_name}")) == ""

@@ -8,7 +8,7 @@ import pytest
 
 from ottla.cli.commands.start import StartArguments, _metrics_port, command
 from ottla.server.node.configuration.node_config import node_config
-from ottla.server.node.first_start.quick_start import metrics_line
+from ottla.server.node.first_start.quick_start import format_metrics_urls
 from ottla.server.node.local_cluster.configuration import local_nodes
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.nodes.start_command import refused, started
@@ -38,7 +38,7 @@ def test_local_cluster_nodes_use_consecutive_metrics_ports(tmp_path: Path) -> No
     ports = list(map(str, consecutive_free_ports(3)))
     nodes = local_nodes(tmp_path, 3, 0, [], metrics_port=int(ports[0]))
     urls = " ".join(f"http://localhost:{port}/metrics" for port in ports)
-    assert metrics_line(node_config(node.settings) for node in nodes) == f"  metrics  {urls}\n"
+    assert format_metrics_urls(node_config(node.settings) for node in nodes) == f"  metrics  {urls}\n"
 
 
 def test_a_port_in_use_is_a_warning_if_set_by_option_and_an_error_if_set_by_property(tmp_path: Path) -> None:

@@ -12,7 +12,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.overview.brokers import probe_brokers
 from ottla.overview.disks import fetch_disks
 from ottla.overview.findings import Finding
-from ottla.overview.tier_findings import late_uploads
+from ottla.overview.tier_findings import upload_lag_findings
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.tiering.tiers import Tier
 from ottla.overview.topics import fetch_topics
@@ -87,7 +87,7 @@ def test_status_does_not_mention_uploads_when_the_cluster_is_keeping_up(tiered: 
 def test_unread_remote_log_metadata_is_reported(tiered: TieredCluster) -> None:
     async def find(cluster: Cluster) -> Finding | None:
         topics = await fetch_topics(cluster, TOPIC, RemoteCopies(timeout_s=-1))
-        return await late_uploads(cluster, await probe_brokers(cluster), topics.partitions, [])
+        return await upload_lag_findings(cluster, await probe_brokers(cluster), topics.partitions, [])
 
     finding = with_cluster(tiered.cluster.bootstrap, find)
     assert finding is not None
@@ -100,7 +100,7 @@ def test_the_late_upload_finding_predicts_when_the_disk_will_be_full(tiered: Tie
         assert partition.tier is not None
         late = partition._replace(tier=partition.tier._replace(is_behind=True))
         brokers = await probe_brokers(cluster)
-        return await late_uploads(cluster, brokers, {TOPIC: [late]}, await fetch_disks(cluster, [1]))
+        return await upload_lag_findings(cluster, brokers, {TOPIC: [late]}, await fetch_disks(cluster, [1]))
 
     finding = with_cluster(tiered.cluster.bootstrap, find)
     assert finding is not None
@@ -161,7 +161,7 @@ def test_late_uploads_on_a_restored_cluster_suggest_a_handover(tiered: TieredClu
         partition = (await fetch_topics(cluster, TOPIC)).partitions[TOPIC][1]
         brokers = await probe_brokers(cluster)
         cluster.view.cluster_id = "restoredAAAAAAAAAAAAAA"
-        return await late_uploads(
+        return await upload_lag_findings(
             cluster, brokers, {TOPIC: [partition._replace(tier=Tier(is_behind=True))]}, []
         )
 

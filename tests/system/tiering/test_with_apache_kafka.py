@@ -8,7 +8,7 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from tests.support.oracle.apache_kafka import ApacheKafka
 from tests.support.waiting import wait_until
 from tests.system.backup.commands import committed, ottla
@@ -114,7 +114,9 @@ def test_apache_kafka_serves_and_expires_the_history_of_a_restored_cluster(
     mirror = tmp_path / "mirror"
     file = tiered.cluster.nodes[APACHE].directory / "server.properties"
     ottla("backup", "run", tmp_path / "backup", tiered.cluster.bootstrap, "--tier", file, "--mirror", mirror)
-    of_store = {name: value for name, value in file_properties(str(file)).items() if name.startswith("rsm.")}
+    of_store = {
+        name: value for name, value in read_properties_file(str(file)).items() if name.startswith("rsm.")
+    }
     new = ApacheKafka(tmp_path / "new", overrides=QUICK | of_store | plugin_settings(mirror))
     config = new.configure()
     ottla("restore", "cluster", tmp_path / "backup", "--config", config, "--brokers=1", "--standalone")

@@ -18,7 +18,7 @@ from ottla.client.schemas import JsonSchema, SchemaRegistry
 
 _GRACE_PERIOD_S: Final = 5
 """Admissions more recent than this may still be in flight, so they aren't checked yet."""
-_PATIENCE_S: Final = 120
+_LATE_AFTER_S: Final = 120
 """How long to wait for a bill. None of the injected faults should delay one for this long."""
 
 
@@ -66,7 +66,7 @@ def judge(
 
 def with_patience(verdict: Verdict, waited_s: float) -> Verdict:
     """Mark the verdict `late` after a long wait, the only way to tell a lost bill from a delayed one."""
-    if verdict.state == "waiting" and waited_s > _PATIENCE_S:
+    if verdict.state == "waiting" and waited_s > _LATE_AFTER_S:
         return replace(verdict, state="late", text=f"{verdict.text} That takes too long: see the logs.")
     return verdict
 

@@ -39,7 +39,7 @@ class Processes:
         """Start a program and keep it running. Omit `program` to restart the last one with this name."""
         self.programs[name] = program or self.programs[name]
         if name not in self._supervisors:
-            self._supervisors[name] = asyncio.create_task(self._keep(name))
+            self._supervisors[name] = asyncio.create_task(self._supervise(name))
 
     async def stop(self, *names: str, how: signal.Signals = signal.SIGTERM) -> None:
         """Stop several programs at once, and kill any that take too long to exit."""
@@ -64,7 +64,7 @@ class Processes:
     def log(self, name: str) -> Path:
         return self.directory / "logs" / f"{name}.log"
 
-    async def _keep(self, name: str) -> None:
+    async def _supervise(self, name: str) -> None:
         for restarts in count():
             self.running[name] = await self._spawn(name, self.programs[name])
             await self.running[name].wait()

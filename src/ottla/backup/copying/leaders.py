@@ -65,7 +65,7 @@ class Leaders:
         for partition in partitions:
             groups.setdefault(self.view.leader(partition), []).append(partition)
         if NO_LEADER in groups:
-            raise no_leader(groups[NO_LEADER][0])
+            raise no_leader_error(groups[NO_LEADER][0])
         return groups
 
     async def offsets(
@@ -141,7 +141,7 @@ class Leaders:
         return await self._cluster.request(Node(broker), request, connection_name=self._connection_name)
 
 
-def no_leader(partition: TopicPartition) -> UnstableCluster:
+def no_leader_error(partition: TopicPartition) -> UnstableCluster:
     """Return the error to raise when a restore point needs a partition that has no leader."""
     alternative = "" if is_internal(partition.topic) else f", or add --exclude {partition.topic}"
     return UnstableCluster(f"The partition {partition} has no leader. Start its brokers{alternative}.")

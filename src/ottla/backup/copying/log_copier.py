@@ -9,7 +9,7 @@ from typing import Final
 from ottla.backup.copying.clocks import Clocks
 from ottla.backup.copying.leaders import Leaders
 from ottla.backup.copying.metadata import ClusterMetadata
-from ottla.backup.copying.positions import note_positions
+from ottla.backup.copying.positions import track_position_topics
 from ottla.backup.copying.recovery_line import Offsets
 from ottla.backup.copying.series_history import SeriesHistory
 from ottla.backup.copying.series_writer import SeriesWriter
@@ -233,7 +233,7 @@ class LogCopier:
             if header.is_transactional or is_state:
                 track_transactions(self._manifest, partition, data[position:], header, window)
             if partition.topic in POSITION_TOPICS:
-                note_positions(self._manifest, partition, data[position:], header)
+                track_position_topics(self._manifest, partition, data[position:], header)
 
         position, last = wanted[-1]
         copy.last_batch_epoch = last.leader_epoch
@@ -241,7 +241,7 @@ class LogCopier:
         self._manifest.producer_id_max = max(self._manifest.producer_id_max, producer_id)
 
         if not is_state:  # restores leave no transactions open, so states aren't stored
-            self._manifest.topics[partition.topic].note_step(self._manifest.number + 1)
+            self._manifest.topics[partition.topic].add_step(self._manifest.number + 1)
             self._writer.add(copy, data[: position + last.size])
 
     def _may_miss_tombstones(self, partition: TopicPartition) -> bool:

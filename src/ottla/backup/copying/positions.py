@@ -26,7 +26,7 @@ class _Position(NamedTuple):
     """The offset after the last record that the group has read, or 0."""
 
 
-def note_positions(
+def track_position_topics(
     manifest: Manifest, partition: TopicPartition, batch: memoryview, header: BatchHeader
 ) -> None:
     """Update the topics that are referenced by the next batch from one of the `POSITION_TOPICS`."""
@@ -40,7 +40,7 @@ def note_positions(
             if header.is_transactional and name not in copy.topics_in_transactions:
                 copy.topics_in_transactions.append(name)
             topic = manifest.topics.get(name, manifest.absent_topics)
-            topic.note_step(manifest.number + 1)
+            topic.add_step(manifest.number + 1)
             if 0 <= index < len(topic.partitions):
                 source = topic.partitions[index]
                 source.position_max = max(source.position_max, min(offset, _OFFSET_MAX))
@@ -48,7 +48,7 @@ def note_positions(
 
 def _note_marker(manifest: Manifest, copy: PartitionCopy) -> None:
     for name in copy.topics_in_transactions:
-        manifest.topics.get(name, manifest.absent_topics).note_step(manifest.number + 1)
+        manifest.topics.get(name, manifest.absent_topics).add_step(manifest.number + 1)
     if not copy.open_transactions:
         copy.topics_in_transactions.clear()
 

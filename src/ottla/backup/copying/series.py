@@ -11,7 +11,7 @@ from typing import Final
 from ottla.backup.copying.clocks import Clocks
 from ottla.backup.copying.credentials import Credentials
 from ottla.backup.copying.cut import read_cut
-from ottla.backup.copying.leaders import Leaders, no_leader
+from ottla.backup.copying.leaders import Leaders, no_leader_error
 from ottla.backup.copying.log_copier import LogCopier
 from ottla.backup.copying.metadata import ClusterMetadata
 from ottla.backup.copying.recovery_line import markers_to_roll_back
@@ -167,7 +167,7 @@ class Series:
                 or partition.topic == TRANSACTION_STATE_TOPIC
                 or not self.manifest.point_count
             ):
-                raise no_leader(partition)
+                raise no_leader_error(partition)
 
     def _omissions(self, offline: list[TopicPartition]) -> list[str]:
         leaderless = [

@@ -145,7 +145,7 @@ class SeriesHistory:
         # Only a later base needs to wait, because the series that it replaces may have read the missing
         # records from a broker's disk.
         is_later_base = not (self._is_only_series or self._manifest.point_count)
-        waits_for_store = is_later_base and self._mirror.misses_topic(partition_id)
+        waits_for_store = is_later_base and self._mirror.is_topic_missing(partition_id)
         if prefix and ((is_behind and is_first_base) or not _holes(mirrored, prefix, copy.start_offset)):
             self._start_after(copy, prefix, last_epoch=prefix.epochs[-1].epoch if prefix.epochs else -1)
             copy.lacks_producers = False

@@ -16,10 +16,10 @@ from ottla.overview.brokers import call_each
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, fetch_backup_status
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
-from ottla.protocol.uuid import is_restored, uuid_text
+from ottla.protocol.uuid import format_uuid, is_restored
 from ottla.server.config.tiering import URL
 from ottla.server.core.tiering.layout import OWNER
-from ottla.server.runtime.tiering.objects import only_part, read_owner
+from ottla.server.runtime.tiering.objects import as_single_part, read_owner
 
 
 class HandOver:
@@ -59,7 +59,7 @@ class HandOver:
         if self._mirror and await read_owner(self._mirror) != self.cluster_id:
             is_done = False
             await self._check_mirror(
-                self._mirror, {f"{name}-{uuid_text(id_)}" for name, id_ in topics.items()}
+                self._mirror, {f"{name}-{format_uuid(id_)}" for name, id_ in topics.items()}
             )
 
         if erases and not is_done:
@@ -71,9 +71,9 @@ class HandOver:
 
     async def run(self) -> None:
         if self._backup:
-            await self._backup.name_successor(self.cluster_id)
+            await self._backup.set_successor(self.cluster_id)
         if self._mirror and await read_owner(self._mirror) != self.cluster_id:
-            await self._mirror.put(OWNER, only_part(self.cluster_id.encode()))
+            await self._mirror.put(OWNER, as_single_part(self.cluster_id.encode()))
 
     async def erase(self) -> None:
         """Delete every series in the old backup, and any remote segments that the cluster doesn't list."""

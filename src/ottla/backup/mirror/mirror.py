@@ -116,7 +116,7 @@ class Mirror:
             )
         return problems
 
-    def misses_topic(self, partition: PartitionId) -> bool:
+    def is_topic_missing(self, partition: PartitionId) -> bool:
         """Return whether a transfer failed with the topic absent, which suggests the wrong store."""
         return partition in self._absent and any(copy.partition == partition for copy in self._failures)
 

@@ -1,6 +1,6 @@
 """Reads tiered storage from outside a broker. These functions may raise StoreUnavailable."""
 
-from ottla.host.object_stores.urls import store_at
+from ottla.host.object_stores.urls import store_from_url
 from ottla.host.ports import ObjectStore
 from ottla.server.config.tiering import StoreSettings
 from ottla.server.core.replication.throttle import Throttle
@@ -15,7 +15,7 @@ _DELETIONS_MAX = 1000
 def open_tier(settings: StoreSettings, store: ObjectStore | None = None) -> Objects:
     """Return a reader for `store`, or else for the store in `settings`. May raise ConfigException."""
     unlimited = Throttle(windows=1, window_ms=1000)
-    store = store or store_at(settings.url, settings.s3_options)
+    store = store or store_from_url(settings.url, settings.s3_options)
     return Objects(store, settings, Clock(), uploads=unlimited, downloads=unlimited, cluster_id="")
 
 

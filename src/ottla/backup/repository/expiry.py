@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.backup.errors import DamagedObject
 from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.points import time_text
+from ottla.backup.repository.points import format_point_time
 from ottla.backup.repository.repository import Repository
 
 SERIES_PER_KEEP: Final = 4
@@ -45,8 +45,8 @@ async def expire(
             await repository.delete(series, before_last=expire_mirror)
         elif expiry_ms - successor_ms < keep_ms // 2:
             warning = (
-                f"The backup has paused, so the restore points before {time_text(successor_ms)} will be "
-                f"deleted at {time_text(expiry_ms)}. To keep them for longer, raise --keep."
+                f"The backup has paused, so the restore points before {format_point_time(successor_ms)} "
+                f"will be deleted at {format_point_time(expiry_ms)}. To keep them for longer, raise --keep."
             )
         successor_ms = began_ms
     return warning

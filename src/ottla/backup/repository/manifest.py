@@ -75,7 +75,7 @@ class TopicCopy(Struct, array_like=True):
     """Inclusive ranges of manifest numbers that cover all the topic's batches and all group positions in
     it."""
 
-    def note_step(self, number: int) -> None:
+    def add_step(self, number: int) -> None:
         """Add a manifest to `steps`, merging the two closest ranges if there are too many."""
         if self.steps and self.steps[-1][1] >= number - 1:
             self.steps[-1] = self.steps[-1][0], number

@@ -12,7 +12,7 @@ from ottla.backup.repository.repository import Repository
 _log = logging.getLogger("ottla.backup")
 
 
-def time_text(time_ms: int) -> str:
+def format_point_time(time_ms: int) -> str:
     """Format a time so that `--at` parses it back to the same millisecond."""
     return f"{datetime.fromtimestamp(time_ms // 1000, UTC):%Y-%m-%dT%H:%M:%S}.{time_ms % 1000:03}Z"
 
@@ -51,7 +51,7 @@ async def find_point(
                 return found
 
     with_topic = f" with the topic{'s' * (len(topics) > 1)} {', '.join(topics)}" if topics else ""
-    up_to = "" if at_ms is None else f" at or before {time_text(at_ms)}"
+    up_to = "" if at_ms is None else f" at or before {format_point_time(at_ms)}"
     raise BackupError(f"The backup has no restore point{with_topic}{up_to}.")
 
 

@@ -224,7 +224,7 @@ class Repository:
         content = await self._store.get(_OWNER)
         return None if content is None else content.decode(errors="replace").strip()
 
-    async def name_successor(self, cluster_id: str) -> None:
+    async def set_successor(self, cluster_id: str) -> None:
         await self._store.create(_OWNER, cluster_id.encode())
 
     async def check_writable(self, series: int, numbers: Iterable[int] = ()) -> None:

@@ -32,7 +32,7 @@ async def fill(
             log.damage = f"The log of {log.partition} was restored with --skip-damage."
 
     unsaved_bytes = 0
-    reading = reading_for(cluster.manifest, logs)
+    reading = plan_reading(cluster.manifest, logs)
     async with aclosing(restored_batches(repository, cluster.manifest, reading, progress)) as runs:
         async for number, partition, run in runs:
             if unsaved_bytes >= _BYTES_PER_CHECKPOINT:
@@ -70,7 +70,7 @@ async def is_stored(repository: Repository, target: Target) -> bool:
     return False
 
 
-def reading_for(point: Manifest, logs: Iterable[StagedLog]) -> Reading:
+def plan_reading(point: Manifest, logs: Iterable[StagedLog]) -> Reading:
     """Return the part of a series that contains the batches that `logs` are missing."""
     starts: dict[int, int] = {}
     firsts: dict[str, int] = {}

@@ -9,7 +9,7 @@ from msgspec import Struct
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.manifest import Manifest, MirroredHistory, Packed, pack, unpack
 from ottla.backup.restoring.checkpoint import Checkpoint
-from ottla.backup.restoring.node import NodeToRestore, names_in
+from ottla.backup.restoring.node import NodeToRestore, list_directory
 
 POINTS: Final = "points"
 CHECKPOINT: Final = "checkpoint"
@@ -72,7 +72,7 @@ class HeldPoints:
         return f"{self._directory}/{name}"
 
     def _lists(self) -> dict[int, str]:
-        names = (name.split(".") for name in names_in(self._disk, self._directory))
+        names = (name.split(".") for name in list_directory(self._disk, self._directory))
         return {int(parts[0]): parts[1] for parts in names if len(parts) == 2 and parts[0].isdecimal()}
 
     def _read(self, name: str, kind: type[Packed]) -> Packed:

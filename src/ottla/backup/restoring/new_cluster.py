@@ -10,7 +10,7 @@ from ottla.backup.repository.manifest import TIERED, Manifest, MirroredHistory, 
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.ids import EPOCHS_PER_RESTORE, Offset, TopicPartition, epoch_of_restore
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC, is_internal
-from ottla.protocol.uuid import RESTORED_ID_PREFIX, ZERO, uuid_text
+from ottla.protocol.uuid import RESTORED_ID_PREFIX, ZERO, format_uuid
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.config_record import ConfigRecord
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
@@ -78,7 +78,7 @@ def topic_configs(image: MetadataImage, topic: str) -> dict[str, str]:
 def restored_cluster_id(point_ms: int, brokers: Sequence[int], label: str, *, keeps_expired: bool) -> str:
     """Derive a cluster id from all options, so that nodes restored differently reject each other."""
     identity = (point_ms, sorted(set(brokers)), label, keeps_expired)
-    digest = uuid_text(sha256(repr(identity).encode()).digest()[:16])
+    digest = format_uuid(sha256(repr(identity).encode()).digest()[:16])
     return RESTORED_ID_PREFIX + digest[len(RESTORED_ID_PREFIX) :]
 
 

@@ -37,7 +37,7 @@ class NodeToRestore(NamedTuple):
         return self.config.log_dirs[index % len(self.config.log_dirs)]
 
 
-def names_in(disk: Disk, directory: str) -> list[str]:
+def list_directory(disk: Disk, directory: str) -> list[str]:
     """List a directory, treating a missing one as empty."""
     return disk.list(directory) if disk.exists(directory) else []
 

@@ -11,7 +11,7 @@ from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.batch_loader import fill
 from ottla.backup.restoring.new_cluster import BROKER_EPOCH, NewCluster
-from ottla.backup.restoring.node import RETIRED_STAGING, STAGING, NodeToRestore, names_in, remove
+from ottla.backup.restoring.node import RETIRED_STAGING, STAGING, NodeToRestore, list_directory, remove
 from ottla.backup.restoring.remote_metadata import metadata_logs
 from ottla.backup.restoring.replica import append_new, create_replica, finish_replica
 from ottla.backup.restoring.space import check_space
@@ -24,7 +24,7 @@ from ottla.server.core.log.checkpoints import (
     HIGH_WATERMARKS,
     LOG_STARTS,
     RECOVERY_POINTS,
-    offsets_text,
+    encode_offsets,
     write_clean_shutdown,
 )
 from ottla.server.core.log.partition_log import PartitionLog
@@ -60,10 +60,12 @@ async def restore_nodes(
     for stage in stages:
         claim(stage)
         # If the node already holds the restore point, delete unfinished logs in case the disk is full.
-        await stage.open(keeps_unfinished=bool(stage.lack(cluster)))
+        await stage.open(keeps_unfinished=bool(stage.promotion_problem(cluster)))
 
-    if lacking := [stage for stage in stages if stage.lack(cluster)]:
-        await fill(_require_repository(repository, lacking[0].lack(cluster)), cluster, lacking, progress)
+    if lacking := [stage for stage in stages if stage.promotion_problem(cluster)]:
+        await fill(
+            _require_repository(repository, lacking[0].promotion_problem(cluster)), cluster, lacking, progress
+        )
 
     for stage in stages:
         if "broker" in stage.node.config.roles:
@@ -78,8 +80,8 @@ async def check_restore(
     """Run the checks for `restore_nodes` without changing anything. Return the unopened staged logs."""
     check_nodes(cluster, nodes)
     stages = [StagedLogs(node) for node in nodes]
-    if lacking := [stage for stage in stages if stage.lack(cluster)]:
-        repository = _require_repository(repository, lacking[0].lack(cluster))
+    if lacking := [stage for stage in stages if stage.promotion_problem(cluster)]:
+        repository = _require_repository(repository, lacking[0].promotion_problem(cluster))
         check_backup(repository, stages)
         await check_space(repository, cluster, lacking)
     return stages
@@ -123,7 +125,7 @@ def claim(stage: StagedLogs) -> None:
         for path in (directory, str(PurePosixPath(directory).parent)):
             disk.sync_dir(path)
 
-    stage.take_back()
+    stage.undo_promotion()
     for directory in stage.node.directories:
         for name in sorted(set(disk.list(directory)) - {RESTORING_FILE, STAGING, *_HARMLESS_NAMES}):
             remove(disk, f"{directory}/{name}")
@@ -198,11 +200,11 @@ def _check_directories(node: NodeToRestore, *, is_standby: bool) -> None:
 
     A standby never undoes a promotion, because a service manager might restart it after one.
     """
-    metadata_log = names_in(node.disk, f"{node.config.metadata_log_dir}/{METADATA_PARTITION_DIRECTORY}")
+    metadata_log = list_directory(node.disk, f"{node.config.metadata_log_dir}/{METADATA_PARTITION_DIRECTORY}")
     has_started = any(name.endswith(LOG) for name in metadata_log)
 
     for directory in node.directories:
-        names = set(names_in(node.disk, directory)) - _HARMLESS_NAMES
+        names = set(list_directory(node.disk, directory)) - _HARMLESS_NAMES
         is_unfinished = RESTORING_FILE in names or (RETIRED_STAGING in names and not is_standby)
         if names and (has_started or not is_unfinished):
             raise BackupError(
@@ -220,5 +222,5 @@ async def _publish(disk: Disk, directory: str, logs: dict[PartitionLog, int]) ->
     starts = {log.partition: start for log, start in logs.items()}
     ends = {log.partition: log.log_end_offset for log in logs}
     for name, offsets in ((LOG_STARTS, starts), (RECOVERY_POINTS, ends), (HIGH_WATERMARKS, ends)):
-        disk.replace(f"{directory}/{name}", offsets_text(offsets))
+        disk.replace(f"{directory}/{name}", encode_offsets(offsets))
     write_clean_shutdown(disk, directory, BROKER_EPOCH)

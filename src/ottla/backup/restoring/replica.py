@@ -8,7 +8,7 @@ from typing import Final
 from ottla.backup.restoring.batches import apply_point
 from ottla.backup.restoring.checkpoint import StagedLog
 from ottla.backup.restoring.new_cluster import NewCluster
-from ottla.backup.restoring.segment_files import TAIL, require_file, runs_in
+from ottla.backup.restoring.segment_files import TAIL, read_batch_runs, require_file
 from ottla.client.runtime.ports import current_ports, wall_ms
 from ottla.host.ports import Disk
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
@@ -86,7 +86,7 @@ def reopen_replica(disk: Disk, directory: str, staged: StagedLog, *, is_clean: b
     truncate(log, end)
     if end < staged.end_offset:
         require_file(disk, directory + TAIL, 1)
-        for run in runs_in(disk.file(directory + TAIL)):
+        for run in read_batch_runs(disk.file(directory + TAIL)):
             append_new(log, run)
 
     if log.log_end_offset != staged.end_offset:
@@ -141,7 +141,7 @@ def append_new(log: PartitionLog, run: Buffer) -> None:
     # times as much memory as the batches themselves.
     for part in AppendSteps().split(memoryview(run)[position:], log.config.segment_bytes):
         log.append_as_follower(part.records, _ANY_EPOCH, now())
-        log.replicated_to(log.log_end_offset)  # a backup contains only replicated records
+        log.on_high_watermark(log.log_end_offset)  # a backup contains only replicated records
     log.segments.active.time_index.write()
 
 

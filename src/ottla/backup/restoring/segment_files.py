@@ -14,7 +14,7 @@ TAIL: Final = ".tail"
 _RUN_BYTES: Final = 1024 * 1024
 
 
-def runs_in(file: File | None, position: int = 0) -> Iterator[bytes]:
+def read_batch_runs(file: File | None, position: int = 0) -> Iterator[bytes]:
     """Yield the batches from `position` to the file's current end, about 1 MiB at a time."""
     end = file.size() if file else 0
     while file and position < end:
@@ -35,7 +35,7 @@ def save_tail(disk: Disk, log: PartitionLog, offset: int) -> File | None:
 
     tail = disk.open(log.directory + TAIL)
     for segment in log.segments.between(offset, log.log_end_offset):
-        for run in runs_in(segment.file, segment.position_of(max(offset, segment.base_offset))):
+        for run in read_batch_runs(segment.file, segment.position_of(max(offset, segment.base_offset))):
             tail.write(tail.size(), run)
     tail.sync()
     return tail
@@ -54,7 +54,7 @@ def check_segment(disk: Disk, segment: Segment) -> Iterator[bool]:
         require_file(disk, segment.transactions.file.path, size=0)
 
     next_offset: int = segment.base_offset
-    for run in runs_in(segment.file):
+    for run in read_batch_runs(segment.file):
         for position, header in batches(run):
             validate(run, position, header)
             if header.base_offset < next_offset:  # the checksum doesn't cover the offset

@@ -6,7 +6,7 @@ from pathlib import PurePosixPath
 
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.repository import Repository
-from ottla.backup.restoring.batch_loader import plan, reading_for
+from ottla.backup.restoring.batch_loader import plan, plan_reading
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.staged_logs import StagedLogs
@@ -43,7 +43,7 @@ def _free_bytes(node: NodeToRestore) -> int:
 async def _missing_bytes(repository: Repository, cluster: NewCluster, stage: StagedLogs) -> int:
     """Return the total size of the chunks that the node still has to load."""
     manifest = cluster.manifest
-    numbers, starts, _ = reading_for(manifest, await plan(repository, cluster, stage))
+    numbers, starts, _ = plan_reading(manifest, await plan(repository, cluster, stage))
 
     size = 0
     async with aclosing(repository.read(manifest.series, numbers, {})) as steps:

@@ -67,7 +67,7 @@ async def find_stage(config: NodeConfig, cluster_id: str, print_line: Callable[[
 
 
 @asynccontextmanager
-async def confirming_emptiness(config: NodeConfig) -> AsyncIterator[None]:
+async def serve_empty_status(config: NodeConfig) -> AsyncIterator[None]:
     """Listen on this node's controller ports, and confirm to other nodes that it is empty."""
 
     async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

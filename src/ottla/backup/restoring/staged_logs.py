@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 from ottla.backup.errors import BackupError
-from ottla.backup.repository.points import time_text
+from ottla.backup.repository.points import format_point_time
 from ottla.backup.restoring.checkpoint import Checkpoint, StagedLog, Target
 from ottla.backup.restoring.held_points import POINTS, HeldPoint, HeldPoints
 from ottla.backup.restoring.new_cluster import NewCluster
@@ -23,7 +23,7 @@ from ottla.backup.restoring.replica import (
     replica_config,
     truncate,
 )
-from ottla.backup.restoring.segment_files import check_segment, require_file, runs_in, save_tail
+from ottla.backup.restoring.segment_files import check_segment, read_batch_runs, require_file, save_tail
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.records.batch import read_any_header
 from ottla.protocol.records.buffer import Buffer
@@ -68,7 +68,7 @@ class StagedLogs:
             time_ms not in self.held.times()
             or (point := self.held.point(time_ms)).manifest != cluster.manifest
         ):
-            raise BackupError(f"Node {node_id} does not hold the restore point {time_text(time_ms)}.")
+            raise BackupError(f"Node {node_id} does not hold the restore point {format_point_time(time_ms)}.")
 
         logs = {}
         for partition, copy in cluster.copies_of(node_id).items():
@@ -77,7 +77,7 @@ class StagedLogs:
             logs[partition] = staged
         return logs
 
-    def lack(self, cluster: NewCluster) -> str:
+    def promotion_problem(self, cluster: NewCluster) -> str:
         """Return why the node can't be promoted to the cluster's restore point, or "" if it can."""
         try:
             return next((staged.damage for staged in self.logs_of(cluster).values() if staged.damage), "")
@@ -87,7 +87,7 @@ class StagedLogs:
     def directory(self, staged: StagedLog) -> str:
         return f"{self.node.log_dir(staged.log_dir or 0)}/{STAGING}/{staged.id}"
 
-    def take_back(self) -> None:
+    def undo_promotion(self) -> None:
         """Move any logs that a promotion put in place back into the staging directories."""
         for staged in self.checkpoint.logs.values():
             promoted = f"{self.node.log_dir(staged.log_dir or 0)}/{staged.partition}"
@@ -227,7 +227,7 @@ class StagedLogs:
         await self.save()
         for log, offset, _ in cuts.values():
             truncate(log, offset)
-        return {partition: (log, runs_in(tail)) for partition, (log, _, tail) in cuts.items()}
+        return {partition: (log, read_batch_runs(tail)) for partition, (log, _, tail) in cuts.items()}
 
     async def save(self, *, closes: bool = False) -> None:
         """Sync the logs and write the checkpoint. If `closes` is true, the object can't be used again."""

@@ -11,7 +11,7 @@ from ottla.backup.copying.clocks import TOLERANCE_MS
 from ottla.backup.errors import BackupError, DamagedObject
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Manifest, MirroredHistory
-from ottla.backup.repository.points import last_manifests, time_text
+from ottla.backup.repository.points import format_point_time, last_manifests
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.batch_loader import fill, is_stored
 from ottla.backup.restoring.checkpoint import Target
@@ -69,7 +69,7 @@ class Standby:
             return "The standby has no restore point yet."
         point_ms = self._newest.manifest.point_ms
         if abs(wall_ms() - point_ms) > AGE_MAX_MS:
-            return f"The standby is behind: its latest restore point is from {time_text(point_ms)}."
+            return f"The standby is behind: its latest restore point is from {format_point_time(point_ms)}."
         return self._lack(self._newest) or self._tier_problem or None
 
     async def run(self, progress: ProgressCallback = no_progress, interval_s: float = 5) -> None:
@@ -86,7 +86,7 @@ class Standby:
                 self._repository = None
                 problem = f"The standby is falling behind and will retry. {error}"
 
-            await self.rehearse()
+            await self.scrub_next()
             if (problem := problem or self.problem() or "") != logged:
                 _log.warning("%s", problem or "The standby is ready.")
             logged = problem
@@ -120,7 +120,7 @@ class Standby:
             for stage in self._stages:
                 await stage.keep_window(point.point_ms - self._window_ms, point.point_ms)
 
-    async def rehearse(self) -> None:
+    async def scrub_next(self) -> None:
         """Validate the next part of the logs, and open the next segment in the mirror."""
         if self._newest is None:
             return
@@ -128,7 +128,7 @@ class Standby:
         if len(list(islice(self._scrubbing, _SCRUB_STEPS))) < _SCRUB_STEPS:
             self._scrubbing = (step for stage in self._stages for step in stage.scrub())
         for stage in self._stages:
-            if stage.lack(self._newest):  # persist it, in case we're killed before a promotion
+            if stage.promotion_problem(self._newest):  # persist it, in case we're killed before a promotion
                 await stage.save()
 
         self._tier_checks = self._tier_checks or [
@@ -175,7 +175,9 @@ class Standby:
 
         held_ms = self._newest.manifest.point_ms
         if last is None or last.point_ms < held_ms:
-            raise StoreUnavailable(f"The backup has not created a restore point since {time_text(held_ms)}.")
+            raise StoreUnavailable(
+                f"The backup has not created a restore point since {format_point_time(held_ms)}."
+            )
         if self._lack(self._newest):
             return [(last.series, last.point_number)]
 
@@ -192,7 +194,7 @@ class Standby:
         return NewCluster(point, self._brokers or point.restore_point.brokers, label="", history=history)
 
     def _lack(self, cluster: NewCluster) -> str:
-        return max(stage.lack(cluster) for stage in self._stages)
+        return max(stage.promotion_problem(cluster) for stage in self._stages)
 
 
 def _is_misdated(held: Manifest, stored: Manifest) -> bool:

@@ -10,7 +10,7 @@ from ottla.backup.mirror.stores import mirror_owner, open_tier
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.config.config_exception import ConfigException
-from ottla.host.object_stores.urls import store_at
+from ottla.host.object_stores.urls import store_from_url
 from ottla.host.ports import ObjectStore, StoreUnavailable
 from ottla.server.config.tiering import URL, StoreSettings, has_tiered_storage, store_settings
 from ottla.server.core.tiering.layout import CorruptRemoteSegment
@@ -59,7 +59,7 @@ class TierCheck:
             raise ConfigException(f"Set {URL} to the backup's mirror.")
 
         settings = store_settings(values)
-        store = self._store = self._store or store_at(settings.url, settings.s3_options)
+        store = self._store = self._store or store_from_url(settings.url, settings.s3_options)
         objects = self._objects = self._objects or open_tier(settings, store)
         owner = await objects.owner()
         if owner not in (mirror_owner(self._mirror_of), cluster.id):

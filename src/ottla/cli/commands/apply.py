@@ -15,12 +15,12 @@ from ottla.cli.toolkit.addresses import CONNECT, REGISTRY
 from ottla.cli.toolkit.changes import apply_plan
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.http_access import HttpEndpoint, service_url_options
-from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, reach_goal
-from ottla.cli.toolkit.options import check_json_needs_no_prompt, json_option, yes_option
-from ottla.cli.toolkit.output import printable, progress
+from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, run_moves_with_progress
+from ottla.cli.toolkit.options import json_option, reject_json_with_prompt, yes_option
+from ottla.cli.toolkit.output import escape_control_chars, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.operations.apply.acls import plan_acls
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, resource_error_context
 from ottla.operations.apply.configs import plan_groups
 from ottla.operations.apply.connectors import plan_connectors
 from ottla.operations.apply.files import Files
@@ -55,7 +55,7 @@ def command(
     The command shows a diff first. It makes no changes if any file is invalid, and only deletes resources if
     you pass --prune. Use `export` to generate the files from an existing cluster.
     """
-    check_json_needs_no_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
+    reject_json_with_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
 
     async def apply(cluster: Cluster) -> None:
         async with AsyncExitStack() as clients:
@@ -67,7 +67,9 @@ def command(
         files = Files(Path(directory))
         run_connected(target, apply)
     except (ApplyRefused, PeerUnreachable) as error:
-        raise click.ClickException(printable(f"{error}\nNothing was changed.", keep="\n")) from None
+        raise click.ClickException(
+            escape_control_chars(f"{error}\nNothing was changed.", keep="\n")
+        ) from None
     except asyncio.CancelledError:  # SIGTERM arrived while replicas were being moved
         raise click.exceptions.Exit(128 + signal.SIGTERM) from None
 
@@ -78,8 +80,8 @@ async def _plan(
     """Return all planned changes, ordered so that each one runs after those it depends on."""
 
     async def move(goal: Goal) -> None:
-        with naming("replicas", PlanningError):
-            await reach_goal(
+        with resource_error_context("replicas", PlanningError):
+            await run_moves_with_progress(
                 cluster, goal, plan_moves(await fetch_layout(cluster), goal), DEFAULT_BYTES_PER_S
             )
 
@@ -101,7 +103,7 @@ async def _plan(
         from ottla.operations.apply.schemas import SchemaPlanner
 
         target.announce(REGISTRY)
-        with naming("schemas", ValueError):
+        with resource_error_context("schemas", ValueError):
             changes += SchemaPlanner(
                 registry_client(HttpEndpoint(target, REGISTRY, user)), declared.schemas
             ).plan()

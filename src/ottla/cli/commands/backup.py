@@ -16,7 +16,7 @@ from ottla.backup.errors import BackupError, ClusterReplaced, DamagedObject, Inc
 from ottla.backup.mirror.hand_over import HandOver, store_warnings
 from ottla.backup.mirror.mirror import MirrorStores
 from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.points import find_point, last_manifests, restore_points, time_text
+from ottla.backup.repository.points import find_point, format_point_time, last_manifests, restore_points
 from ottla.backup.repository.repository import Repository
 from ottla.backup.verification import VerifiedSeries, is_restorable, verify
 from ottla.cli.shared.client_properties import ClientProperties, read_properties
@@ -24,7 +24,7 @@ from ottla.cli.toolkit.backup_access import (
     at_option,
     backup_command,
     duration_ms,
-    ends_text,
+    format_end_offsets,
     key_option,
     limit_option,
     log_to_stderr,
@@ -39,18 +39,18 @@ from ottla.cli.toolkit.options import FILE, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import (
     EXIT_PROBLEMS,
     Screen,
-    printable,
+    escape_control_chars,
+    format_size,
     progress_bar,
     render,
-    size_text,
     styled,
     table,
 )
 from ottla.client import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.connecting.cluster import Cluster
-from ottla.host.health_socket import reporting_health
-from ottla.host.object_stores.urls import store_at
+from ottla.host.health_socket import serve_health_checks
+from ottla.host.object_stores.urls import store_from_url
 from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.system_calls import full_sync
 from ottla.ottla_command import ottla_command
@@ -146,7 +146,7 @@ def run(
         await reporter.report(manifest)
 
     async def back_up(cluster: Cluster) -> None:
-        store = store_at(url, is_private=True, creates=True)
+        store = store_from_url(url, is_private=True, creates=True)
         repository = await Repository.open_or_create(store, key, (await cluster.refresh([])).cluster_id or "")
         backup_options = BackupOptions(
             follows=follow,
@@ -157,7 +157,7 @@ def run(
             controller_settings=controller_settings,
             progress=until_first_point.enter_context(progress_bar("Copying")),
         )
-        async with producer, reporting_health(reporter.problem):
+        async with producer, serve_health_checks(reporter.problem):
             await _run_until_stopped(
                 Backup(cluster, repository, backup_options, on_point), reporter, follows=follow
             )
@@ -197,8 +197,8 @@ def _mirror_stores(tier: str | None, mirror: str | None, *, takes_over: bool) ->
             "--mirror points to the cluster's own store. Choose an empty one at the second site."
         )
 
-    source = store_at(settings.url, settings.s3_options)
-    return MirrorStores(settings, source, store_at(mirror, creates=True), takes_over=takes_over)
+    source = store_from_url(settings.url, settings.s3_options)
+    return MirrorStores(settings, source, store_from_url(mirror, creates=True), takes_over=takes_over)
 
 
 def _required_key(key_file: str | None, *, is_declined: bool) -> bytes | None:
@@ -215,13 +215,13 @@ def _required_key(key_file: str | None, *, is_declined: bool) -> bytes | None:
 
 def _point_line(manifest: Manifest) -> str:
     count = len(manifest.topics)
-    size = size_text(manifest.series_bytes)
-    return f"Restore point {time_text(manifest.point_ms)}: {count} topic{'s' * (count != 1)}, {size}."
+    size = format_size(manifest.series_bytes)
+    return f"Restore point {format_point_time(manifest.point_ms)}: {count} topic{'s' * (count != 1)}, {size}."
 
 
 def _point_json(manifest: Manifest) -> dict[str, Any]:
     return {
-        "time": time_text(manifest.point_ms),
+        "time": format_point_time(manifest.point_ms),
         "series": manifest.series,
         "topics": len(manifest.topics),
         "bytes": manifest.series_bytes,
@@ -255,8 +255,8 @@ def list_points(url: str, key_file: str | None, limit: int, at_ms: int | None, a
             {
                 "series": last.series,
                 "restorePoints": last.point_count,
-                "first": time_text(last.first_point_ms) if last.point_count else None,
-                "last": time_text(last.point_ms) if last.point_count else None,
+                "first": format_point_time(last.first_point_ms) if last.point_count else None,
+                "last": format_point_time(last.point_ms) if last.point_count else None,
                 "bytes": last.series_bytes,
                 "gaps": list(map(str, last.gaps)),
             }
@@ -281,14 +281,14 @@ def _list_screen(listing: dict[str, Any]) -> Screen:
         table(
             ("SERIES", "POINTS", "FIRST", "LAST", "SIZE"),
             (
-                (row["series"], row["restorePoints"], row["first"], row["last"], size_text(row["bytes"]))
+                (row["series"], row["restorePoints"], row["first"], row["last"], format_size(row["bytes"]))
                 for row in series
             ),
         ),
         "",
         table(
             ("LATEST RESTORE POINTS", "TOPICS", "SIZE"),
-            ((row["time"], row["topics"], size_text(row["bytes"])) for row in restore_points),
+            ((row["time"], row["topics"], format_size(row["bytes"])) for row in restore_points),
         ),
         *(styled(warning, "yellow") for warning in warnings),
     ]
@@ -305,9 +305,11 @@ def show_ends(url: str, key_file: str | None, at_ms: int, as_json: bool) -> None
     These are the same offsets that the restore command prints.
     """
     manifest = run_on_backup(url, key_file, lambda repository: find_point(repository, at_ms))
-    time = time_text(manifest.point_ms)
+    time = format_point_time(manifest.point_ms)
     fields = {"time": time, "endOffsets": manifest.restored_ends()}
-    print(json.dumps(fields, indent=2) if as_json else f"Restore point {time}.\n{ends_text(manifest)}")
+    print(
+        json.dumps(fields, indent=2) if as_json else f"Restore point {time}.\n{format_end_offsets(manifest)}"
+    )
 
 
 @command.command("verify")
@@ -323,7 +325,7 @@ def verify_objects(url: str, key_file: str | None, mirror: str | None, as_json: 
 
     async def read(repository: Repository) -> list[VerifiedSeries]:
         with progress_bar("Verifying") as progress:
-            return await verify(repository, progress, store_at(mirror) if mirror else None)
+            return await verify(repository, progress, store_from_url(mirror) if mirror else None)
 
     results = run_on_backup(url, key_file, read)
     screen: Screen = [line for result in results for line in _series_screen(result)]
@@ -362,9 +364,9 @@ def _series_json(result: VerifiedSeries) -> dict[str, Any]:
 
 def _series_screen(result: VerifiedSeries) -> Screen:
     count = result.restore_points
-    last = f", the last at {time_text(result.last_point_ms)}" if count else ""
+    last = f", the last at {format_point_time(result.last_point_ms)}" if count else ""
     points = f"{count} {'readable' if result.mirror_problem else 'intact'} restore point{'s' * (count != 1)}"
-    screen: Screen = [f"Series {result.series}: {size_text(result.bytes)}, {points}{last}."]
+    screen: Screen = [f"Series {result.series}: {format_size(result.bytes)}, {points}{last}."]
     screen += [styled(f"  {gap}", "yellow") for gap in result.gaps]
     if result.damage:
         screen.append(styled(f"  {result.damage} Later restore points of this series may need it.", "red"))
@@ -403,7 +405,7 @@ def hand_over(
 
     async def change(cluster: Cluster) -> int:
         backup = await open_backup(url, key_file) if url else None
-        handover = HandOver(cluster, backup, store_at(mirror) if mirror else None)
+        handover = HandOver(cluster, backup, store_from_url(mirror) if mirror else None)
         try:
             await handover.check(erases=erase)
         except IncompleteBackup as problem:  # this can be permanent, for example after a segment is lost
@@ -426,7 +428,7 @@ def hand_over(
         elif mirror:
             print(f"The cluster will write to {mirror}, and delete expired history there.")
         for warning in warnings:
-            print(printable(f"Warning: {warning}"))
+            print(escape_control_chars(f"Warning: {warning}"))
         if not yes:
             confirm("Continue?")
 

@@ -26,8 +26,8 @@ from ottla.cli.toolkit.migration.advice import (
 from ottla.cli.toolkit.migration.data import (
     IMAGE_VOLUME,
     cluster_id_in,
-    data_left_behind,
     default_log_dir,
+    find_orphaned_data,
     has_volume,
     new_volume_advice,
     write_access_advice,
@@ -39,8 +39,8 @@ from ottla.host.ports import StoreUnavailable
 from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.server.node.configuration.files import (
     environment_lines,
-    file_properties,
     misspelt_variables,
+    read_properties_file,
     variable_name,
 )
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
@@ -180,7 +180,7 @@ def _check_settings_of_other_images(files: PropertiesFiles, environment: dict[st
 
     if not (variables := foreign_variables(environment)):
         return
-    mounted = file_properties(str(files.mounted)) if files.mounted.exists() else {}
+    mounted = read_properties_file(str(files.mounted)) if files.mounted.exists() else {}
     if not (environment.get("KAFKA_PROCESS_ROLES") or "process.roles" in mounted):
         raise CannotSetUp(migration_advice(environment, mounted))
     if advice := renaming_advice(environment):
@@ -211,7 +211,7 @@ def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
     """Restore or format any empty log directories, such as a new disk, and return the command to run."""
     disk = LocalDisk(lambda path, error: click.echo(f"Can't remove {path}: {error}"))
     try:
-        config = node_config(file_properties(str(properties)))
+        config = node_config(read_properties_file(str(properties)))
         _check_volumes(config)
         _warn_about_missing_replicas(config)
         _check_quorum(config)
@@ -296,7 +296,7 @@ def _check_volumes(config: NodeConfig) -> None:
                 "To keep the present data, first copy it to that volume."
             )
 
-    for directory in data_left_behind(directories):
+    for directory in find_orphaned_data(directories):
         click.echo(f"WARNING: The node starts empty, and does not use the data in {directory}.")
     for advice in write_access_advice(config.log_dirs):  # a broker can run with a failed disk
         click.echo(f"WARNING: {advice}")

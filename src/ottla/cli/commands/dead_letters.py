@@ -12,8 +12,8 @@ import click
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.default_group import DefaultGroup
 from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.options import check_json_needs_no_prompt, combined, confirm, json_option, yes_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, table, time_text
+from ottla.cli.toolkit.options import combined, confirm, json_option, reject_json_with_prompt, yes_option
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, format_local_time, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.dead_letter import LetterId
@@ -85,7 +85,7 @@ def show(
 @_selection_options
 def replay(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **selection: Any) -> int:
     """Redeliver dead letters only to the consumer that failed. Fix the cause first."""
-    check_json_needs_no_prompt(as_json=as_json, yes=yes)
+    reject_json_with_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
         dead_letters, ids, count = await _select(cluster, topic, **selection)
@@ -114,7 +114,7 @@ def replay(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **sel
 @_selection_options
 def discard(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **selection: Any) -> int:
     """Close dead letters without replaying them. This can't be undone."""
-    check_json_needs_no_prompt(as_json=as_json, yes=yes)
+    reject_json_with_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
         dead_letters, ids, count = await _select(cluster, topic, **selection)
@@ -195,7 +195,7 @@ def _letters_screen(listing: _Listing) -> Screen:
             letter.id,
             letter.reader or "(unknown)",
             _origin(letter),
-            time_text(letter.failed_at_ms),
+            format_local_time(letter.failed_at_ms),
             letter.attempts or "?",
             letter.state,
             ": ".join(filter(None, (letter.error_class, letter.message))),

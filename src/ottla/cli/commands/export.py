@@ -10,16 +10,16 @@ from ottla.cli.commands.connect.rest_client import worker_client
 from ottla.cli.toolkit.addresses import CONNECT, REGISTRY, Service
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.http_access import HttpEndpoint, service_url_options
-from ottla.cli.toolkit.output import printable, progress
+from ottla.cli.toolkit.output import escape_control_chars, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.serdes.serde import RegistryError
 from ottla.operations.apply.acls import export_acls
 from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.configs import export_groups
 from ottla.operations.apply.connectors import export_connectors
-from ottla.operations.apply.files import yaml_text
+from ottla.operations.apply.files import format_yaml
 from ottla.operations.apply.quotas import export_quotas
-from ottla.operations.apply.topics import export_topics, topics_of_programs
+from ottla.operations.apply.topics import export_topics, internal_state_topics
 from ottla.operations.apply.users import export_users
 from ottla.web.http_client import PeerUnreachable
 
@@ -41,9 +41,11 @@ def command(target: TargetCluster, directory: str, user: str | None) -> None:
 
     async def export(cluster: Cluster) -> None:
         sections["topics"] = await export_topics(cluster)
-        if skipped := ", ".join(await topics_of_programs(cluster)):
+        if skipped := ", ".join(await internal_state_topics(cluster)):
             click.echo(
-                printable(f"These topics were skipped because their names look internal: {skipped}"),
+                escape_control_chars(
+                    f"These topics were skipped because their names look internal: {skipped}"
+                ),
                 err=True,
             )
         sections["groups"] = await export_groups(cluster)
@@ -67,7 +69,7 @@ def command(target: TargetCluster, directory: str, user: str | None) -> None:
         run_connected(target, export)
 
     written = {name: content or {} for name, content in sections.items() if content or name == "topics"}
-    files |= {f"{name}.yaml": yaml_text(name, content) for name, content in written.items()}
+    files |= {f"{name}.yaml": format_yaml(name, content) for name, content in written.items()}
     try:
         for path, text in files.items():
             (root / path).parent.mkdir(parents=True, exist_ok=True)

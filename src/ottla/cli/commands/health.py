@@ -3,7 +3,7 @@
 import click
 
 from ottla.cli.toolkit.options import FILE, explicit_config_option
-from ottla.host.health_socket import ask_for_problem, is_in_container
+from ottla.host.health_socket import is_in_container, query_health_problem
 
 _CONFIG = "/opt/kafka/config/server.properties"
 
@@ -25,7 +25,7 @@ def command(node: str | None, command_config: str | None) -> int:
 
         return check_node(node or _CONFIG, command_config)
 
-    if problem := ask_for_problem():
+    if problem := query_health_problem():
         click.echo(f"unhealthy: {problem}", err=True)
         return 1
     click.echo("healthy")

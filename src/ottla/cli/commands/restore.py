@@ -8,7 +8,7 @@ import click
 
 from ottla.backup.mirror.stores import open_tier
 from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.points import find_point, find_predecessor, time_text
+from ottla.backup.repository.points import find_point, find_predecessor, format_point_time
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.tier_check import require_mirror
@@ -25,16 +25,16 @@ from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.new_nodes import NewNodes, node_options
 from ottla.cli.toolkit.node_restore import (
     check_history,
-    cluster_at,
-    conclude,
+    finish_restore,
+    plan_new_cluster,
     require_exact_point,
     write_nodes,
 )
 from ottla.cli.toolkit.options import FILE, combined, json_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, printable, progress_bar
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, escape_control_chars, progress_bar
 from ottla.client import Admin, Producer
 from ottla.client.configuring.properties import client_properties
-from ottla.host.object_stores.urls import store_at
+from ottla.host.object_stores.urls import store_from_url
 
 _point_options = combined(
     key_option,
@@ -74,7 +74,7 @@ def restore_cluster(
 
     async def restore(repository: Repository) -> NewCluster:
         point = await find_point(repository, at_ms)
-        cluster = cluster_at(new, point, await repository.history(point), keeps_expired=keeps_expired)
+        cluster = plan_new_cluster(new, point, await repository.history(point), keeps_expired=keeps_expired)
         require_exact_point(cluster, nodes, at_ms)
 
         if skip_damage:
@@ -88,7 +88,7 @@ def restore_cluster(
 
     with new.on_disk() as nodes:
         cluster = run_on_backup(url, key_file, restore)
-        conclude(new, cluster, as_json=as_json, damages=sorted(damages))
+        finish_restore(new, cluster, as_json=as_json, damages=sorted(damages))
     _warn_about(damages)
     return EXIT_PROBLEMS if damages else 0
 
@@ -142,7 +142,9 @@ def restore_topics(
         elif settings and any(
             copy.has_history for partition, copy in point.copies() if partition.topic in topics
         ):
-            await require_mirror(settings, store_at(settings.url, settings.s3_options), repository.cluster_id)
+            await require_mirror(
+                settings, store_from_url(settings.url, settings.s3_options), repository.cluster_id
+            )
         warn_about_point(point, keeps_expired=keeps_expired, option="--keep-expired")
 
         restores = []
@@ -153,7 +155,7 @@ def restore_topics(
                     repository, point, topic, new_name or topic, keeps_expired=keeps_expired, mirror=mirror
                 )
             )
-        return time_text(point.point_ms), await _run_all(target, restores)
+        return format_point_time(point.point_ms), await _run_all(target, restores)
 
     time, results = run_on_backup(url, key_file, restore)
 
@@ -162,7 +164,7 @@ def restore_topics(
         *(line for result in results for line in _topic_lines(result)),
     ]
     fields = {"time": time, "topics": list(map(_topic_json, results)), "damages": sorted(damages)}
-    print(json.dumps(fields, indent=2) if as_json else printable("\n".join(lines), keep="\n"))
+    print(json.dumps(fields, indent=2) if as_json else escape_control_chars("\n".join(lines), keep="\n"))
     _warn_about(damages)
     return EXIT_PROBLEMS if damages or any(result.refusals for result in results) else 0
 
@@ -180,7 +182,7 @@ async def _warn_about_predecessor(repository: Repository, point: Manifest, topic
     if earlier := await find_predecessor(repository, point, topic):
         click.echo(
             f"Warning: {topic} was deleted and recreated, and this restores the new topic. For the deleted "
-            f"topic, use --at {time_text(earlier.point_ms)}",
+            f"topic, use --at {format_point_time(earlier.point_ms)}",
             err=True,
         )
 

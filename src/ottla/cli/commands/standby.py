@@ -11,7 +11,7 @@ import click
 
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.points import find_point, time_text
+from ottla.backup.repository.points import find_point, format_point_time
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.drill import copy_standby
 from ottla.backup.restoring.held_points import HeldPoints
@@ -28,13 +28,13 @@ from ottla.cli.toolkit.backup_access import (
     key_option,
     limit_option,
     open_backup,
-    run_reporting,
+    run_reporting_errors,
 )
 from ottla.cli.toolkit.new_nodes import NewNodes, node_options
 from ottla.cli.toolkit.node_restore import (
     check_history,
-    cluster_at,
-    conclude,
+    finish_restore,
+    plan_new_cluster,
     require_exact_point,
     write_nodes,
 )
@@ -84,7 +84,7 @@ def run(
     dump_stacks_on_sigquit()
     with new.on_disk() as nodes, lock(nodes):
         standby = Standby(partial(open_backup, url, key_file), nodes, new.brokers, window_ms or WINDOW_MS)
-        run_reporting(follow(standby, nodes[0], metrics))
+        run_reporting_errors(follow(standby, nodes[0], metrics))
 
 
 @command.command("list")
@@ -96,8 +96,8 @@ def list_points(new: NewNodes, limit: int, at_ms: int | None, as_json: bool) -> 
     """List the standby's restore points. This works without the backup or its key."""
     with new.on_disk() as nodes:
         times = _held_times(nodes, at_ms)
-        oldest = time_text(next(_intact_times(nodes, times), 0))
-        newest = [time_text(time_ms) for time_ms in islice(_intact_times(nodes, times[::-1]), limit)]
+        oldest = format_point_time(next(_intact_times(nodes, times), 0))
+        newest = [format_point_time(time_ms) for time_ms in islice(_intact_times(nodes, times[::-1]), limit)]
     if not newest:
         raise click.ClickException(
             "Every restore point depends on a damaged log. Check the standby's log output."
@@ -136,7 +136,9 @@ def promote(
         repository = None
         if url and (stored := await _find_point_in_backup(url, key_file, nodes, at_ms)):
             repository, point = stored
-            cluster = cluster_at(new, point, await repository.history(point), keeps_expired=keeps_expired)
+            cluster = plan_new_cluster(
+                new, point, await repository.history(point), keeps_expired=keeps_expired
+            )
         else:
             cluster = _held_cluster(new, nodes, at_ms, keeps_expired=keeps_expired)
 
@@ -147,7 +149,7 @@ def promote(
         return cluster
 
     with new.on_disk() as nodes:
-        conclude(new, run_reporting(restore(nodes)), as_json=as_json)
+        finish_restore(new, run_reporting_errors(restore(nodes)), as_json=as_json)
 
 
 @command.command()
@@ -183,7 +185,7 @@ def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as
 
     standby = replace(new, config=source, overrides=[]) if new.config else replace(new, directory=source)
     with standby.on_disk() as originals, new.on_disk() as nodes:
-        conclude(new, run_reporting(restore(originals, nodes)), as_json=as_json)
+        finish_restore(new, run_reporting_errors(restore(originals, nodes)), as_json=as_json)
 
 
 async def _find_point_in_backup(
@@ -214,7 +216,8 @@ def _held_times(nodes: Sequence[NodeToRestore], at_ms: int | None) -> list[int]:
         raise click.ClickException(f"{nodes[0].config.metadata_log_dir} has no standby with a restore point.")
     if at_ms is not None and at_ms < times[0]:
         raise click.ClickException(
-            f"The standby's oldest restore point is {time_text(times[0])}. Older ones need the backup."
+            f"The standby's oldest restore point is {format_point_time(times[0])}. "
+            "Older ones need the backup."
         )
     return [time_ms for time_ms in times if at_ms is None or time_ms <= at_ms]
 
@@ -224,7 +227,7 @@ def _held_cluster(
 ) -> NewCluster:
     held = HeldPoints(nodes[0])
     point = held.point(_held_times(nodes, at_ms)[-1]).manifest
-    return cluster_at(new, point, held.history(point), keeps_expired=keeps_expired)
+    return plan_new_cluster(new, point, held.history(point), keeps_expired=keeps_expired)
 
 
 def _intact_times(nodes: Sequence[NodeToRestore], times: Sequence[int]) -> Iterator[int]:

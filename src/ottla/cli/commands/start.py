@@ -10,7 +10,7 @@ import click
 from ottla.cli.toolkit.options import FILE, Decorator, override_option
 from ottla.extras import check_server_is_installed
 from ottla.host.standard_output import write_or_drop
-from ottla.server.node.system.garbage_collection import frozen_objects
+from ottla.server.node.system.garbage_collection import freeze_new_objects
 
 if TYPE_CHECKING:
     from ottla.server.node.configuration.node_config import NodeConfig
@@ -93,7 +93,7 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
 
     _check(arguments)
     check_server_is_installed()
-    with frozen_objects():
+    with freeze_new_objects():
         from ottla.config.config_exception import ConfigException
         from ottla.server.node.process import CannotStart
         from ottla.server.node.storage.log_directories import StorageError
@@ -131,7 +131,7 @@ def _check(arguments: StartArguments) -> None:
 
 
 def _start(arguments: StartArguments) -> None:
-    from ottla.server.node.configuration.files import environment_properties, file_properties
+    from ottla.server.node.configuration.files import environment_properties, read_properties_file
     from ottla.server.node.configuration.node_config import node_config, with_overrides
     from ottla.server.node.process import run_node
     from ottla.server.node.system.logging import configure_logging
@@ -153,16 +153,16 @@ def _start(arguments: StartArguments) -> None:
     if arguments.properties_file is not None:
         from ottla.net.jaas_file import with_jaas_file
 
-        properties = with_jaas_file(file_properties(arguments.properties_file) | environment, os.environ)
+        properties = with_jaas_file(read_properties_file(arguments.properties_file) | environment, os.environ)
         config = node_config(with_overrides(properties, arguments.overrides))
         run_node(config, on_started=on_started, properties_file=arguments.properties_file)
         return
 
     from ottla.server.node.first_start.quick_start import (
-        alone_properties,
         choose_ports,
         format_on_first_use,
         metrics_properties,
+        single_node_properties,
     )
 
     directory = _directory(arguments)
@@ -182,7 +182,7 @@ def _start(arguments: StartArguments) -> None:
             return
 
         ports = choose_ports(arguments.port)
-        properties = alone_properties(directory, ports) | metrics_properties(_metrics_port(arguments))
+        properties = single_node_properties(directory, ports) | metrics_properties(_metrics_port(arguments))
         if arguments.secure:
             properties |= _set_up_security(directory, ports)
         config = node_config(
@@ -366,9 +366,9 @@ def _addresses(node: "Node") -> list[str]:
 
 def _print_welcome(node: "Node", services: str) -> None:
     """Print addresses and hints for a user at a terminal."""
-    from ottla.server.node.first_start.quick_start import metrics_line
+    from ottla.server.node.first_start.quick_start import format_metrics_urls
 
-    services += metrics_line([node.config])
+    services += format_metrics_urls([node.config])
     write_or_drop(
         f"{_ready_line(node)}\n{services}  data     {', '.join(node.config.log_dirs)}\n  stop     Ctrl-C\n"
     )

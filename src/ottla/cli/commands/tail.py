@@ -24,12 +24,12 @@ from ottla.cli.toolkit.search_summary import SearchSummary
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
-from ottla.operations.missing_permission import missing_permission
+from ottla.operations.missing_permission import describe_missing_permission
 from ottla.overview.findings import NotFound
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import DisplayRecord
 from ottla.overview.records.fields import parse_paths
-from ottla.overview.records.opening import Selection, at_end
+from ottla.overview.records.opening import Selection, cursor_at_end
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Search, parse_condition
 from ottla.overview.records.timeline import Timeline
@@ -216,16 +216,16 @@ class _Tail:
         if topics.is_all_excluded:
             raise click.UsageError(f"{ALL_EXCLUDED} Remove a name or a pattern from --exclude.")
         await timeline.open(topics.names, self._selection)
-        self._report_gaps(timeline.take_notices())
+        self._report_gaps(timeline.pop_notices())
 
         if self._selection.is_backwards:
             await self._seek_to_last_matches()
             await self._print_remaining()
         else:
             if self._options.offset != 0:
-                self._summary.note_start(timeline)
+                self._summary.record_start(timeline)
             await self._print_remaining()
-            self._summary.note_end(timeline)
+            self._summary.record_end(timeline)
         self._report(self._hints())
 
         while self._is_following:
@@ -253,14 +253,14 @@ class _Tail:
         for _ in range(_POLLS_PER_TOPIC_LIST):
             await asyncio.sleep(_POLL_S)
             await self._timeline.extend(topics.names, self._selection)
-            self._report_gaps(self._timeline.take_notices())
+            self._report_gaps(self._timeline.pop_notices())
             with suppress(ReadRefused):  # the topic was recreated, so `extend` will start from its beginning
                 await self._print_remaining()
 
     async def _seek_to_last_matches(self) -> None:
         """Scan backwards to the last matches, which are re-read later rather than kept in memory."""
         timeline = self._timeline
-        forwards = {topic: at_end(cursor) for topic, cursor in timeline.cursors.items()}
+        forwards = {topic: cursor_at_end(cursor) for topic, cursor in timeline.cursors.items()}
         missing = 10 if self._options.last is None else self._options.last
         total = timeline.remaining
         while missing and timeline.remaining:
@@ -269,7 +269,7 @@ class _Tail:
             for record in records:
                 forwards[record.topic].ranges[record.partition].low = record.offset
 
-        self._summary.note_end(timeline)
+        self._summary.record_end(timeline)
         timeline.seek(forwards)
 
     async def _print_remaining(self) -> None:
@@ -283,13 +283,13 @@ class _Tail:
     async def _step(self, limit: int, total: int) -> list[DisplayRecord]:
         with _progress_line(total - self._timeline.remaining, total):
             records = await self._timeline.step(limit)
-        self._report_gaps(self._timeline.take_notices())
+        self._report_gaps(self._timeline.pop_notices())
         return records
 
     def _hints(self) -> Iterator[str]:
         if self._search.has_filters:
             yield from self._summary.totals(has_gaps=self._has_gaps)
-        yield from self._summary.missing_fields(self._timeline)
+        yield from self._summary.describe_missing_fields(self._timeline)
         if not self._summary.matches:
             yield f"No records found.{' Waiting for new ones, until Ctrl+C.' * self._is_following}"
             if self._search.key is not None:
@@ -303,7 +303,9 @@ class _Tail:
         self._has_gaps |= bool(notices)
         self._report(notices)
         for topic in sorted(self._timeline.denied_topics) if notices else ():
-            self._report([missing_permission(self._cluster, Operation.READ, topic, subject="This command")])
+            self._report(
+                [describe_missing_permission(self._cluster, Operation.READ, topic, subject="This command")]
+            )
 
     def _report(self, notices: Iterable[str]) -> None:
         """Print each notice once."""

@@ -5,7 +5,7 @@ from typing import Any
 import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
-from ottla.cli.toolkit.output import Screen, styled, suggestion_text, table
+from ottla.cli.toolkit.output import Screen, format_suggestion, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.overview.transactions import TransactionsState, fetch_transactions, findings
 
@@ -46,7 +46,7 @@ def screen(state: TransactionsState) -> Screen:
 
     lines: Screen = [table(("TRANSACTIONAL ID", "STATE", "DURATION", "TIMEOUT", "BLOCKS CONSUMERS OF"), rows)]
     for finding in findings(state):
-        lines += ["", f"{finding.what} " + suggestion_text(finding.suggestion, separator="\n  ")]
+        lines += ["", f"{finding.what} " + format_suggestion(finding.suggestion, separator="\n  ")]
     return lines
 
 

@@ -19,7 +19,12 @@ from ottla.client.administering.passwords import ScramMechanism, delete_password
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.operations.apply.users import export_users
-from ottla.overview.lockout import existing_acls, own_deletion_lockout, own_password_warning, password_lockout
+from ottla.overview.lockout import (
+    existing_acls,
+    own_deletion_error,
+    own_password_warning,
+    password_lockout_reason,
+)
 from ottla.protocol.acls import Acl, AclFilter
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -97,7 +102,7 @@ def change_password(target: TargetCluster, name: str, **flags: bool) -> None:
 
     async def change(cluster: Cluster) -> None:
         iterations = await _changeable_credentials(cluster, target, name)
-        if reason := await password_lockout(cluster, name, iterations):
+        if reason := await password_lockout_reason(cluster, name, iterations):
             changes = [f"--add-config={mechanism}=[password=PASSWORD]" for mechanism in iterations]
             raise _lockout_error(target, name, reason, changes)
 
@@ -122,10 +127,10 @@ def delete(target: TargetCluster, name: str, **flags: bool) -> None:
     """Delete a user's passwords, and show the ACLs that remain."""
 
     async def change(cluster: Cluster) -> None:
-        if reason := own_deletion_lockout(name, cluster.settings):
+        if reason := own_deletion_error(name, cluster.settings):
             raise click.ClickException(reason)
         mechanisms = list(await _changeable_credentials(cluster, target, name))
-        if reason := await password_lockout(cluster, name, mechanisms):
+        if reason := await password_lockout_reason(cluster, name, mechanisms):
             changes = [f"--delete-config={mechanism}" for mechanism in mechanisms]
             raise _lockout_error(target, name, reason, changes)
 

@@ -48,30 +48,30 @@ def runtime_failure(error: Exception) -> JavaException:
 
 
 def _wrapped(error: Exception, java_class: str) -> JavaException:
-    wrapped = JavaException(thrown_text(error), java_class)
+    wrapped = JavaException(format_throwable(error), java_class)
     wrapped.__cause__ = error
     return wrapped
 
 
-def stack_trace(error: BaseException) -> str:
+def format_stack_trace(error: BaseException) -> str:
     """Format an error and its causes as a Java stack trace, without the frames."""
     has_text = error.args and error.args[0] is not None
-    text = thrown_class(error) + (f": {error}\n" if has_text else "\n")
+    text = java_class_name(error) + (f": {error}\n" if has_text else "\n")
     if isinstance(error, JavaException):
-        text += "".join(f"\tSuppressed: {stack_trace(suppressed)}" for suppressed in error.suppressed)
-    return text if error.__cause__ is None else f"{text}Caused by: {stack_trace(error.__cause__)}"
+        text += "".join(f"\tSuppressed: {format_stack_trace(suppressed)}" for suppressed in error.suppressed)
+    return text if error.__cause__ is None else f"{text}Caused by: {format_stack_trace(error.__cause__)}"
 
 
 def message_of(error: BaseException) -> str:
     return str(error) if error.args and error.args[0] is not None else "null"
 
 
-def thrown_text(error: BaseException) -> str:
+def format_throwable(error: BaseException) -> str:
     """Format an error's class and message the way Java's `toString` does."""
-    return f"{thrown_class(error)}: {message_of(error)}" if error.args else thrown_class(error)
+    return f"{java_class_name(error)}: {message_of(error)}" if error.args else java_class_name(error)
 
 
-def thrown_class(error: BaseException) -> str:
+def java_class_name(error: BaseException) -> str:
     """Return the name of the Java class that corresponds to `error`."""
     if isinstance(error, JavaException):
         return error.thrown
@@ -82,4 +82,4 @@ def thrown_class(error: BaseException) -> str:
 
 def print_error(error: Exception) -> None:
     """Print an error's message and stack trace to stderr, as Kafka's tools do for unhandled exceptions."""
-    sys.stderr.write(f"{message_of(error)}\n{stack_trace(error)}\n")
+    sys.stderr.write(f"{message_of(error)}\n{format_stack_trace(error)}\n")

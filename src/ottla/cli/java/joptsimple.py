@@ -119,7 +119,7 @@ class Usage:
         self._check_available(options)
         return options
 
-    def parse_or_end(self, arguments: list[str]) -> Options:
+    def parse_or_exit(self, arguments: list[str]) -> Options:
         """Parse a command line. If it is invalid, print the error and the help text, and exit."""
         try:
             return self.parse(arguments)
@@ -179,7 +179,7 @@ class Usage:
         sys.stderr.write(f"{message}\n{self.text}")
         raise ToolExit(1)
 
-    def help_or_version(self, options: Options, arguments: list[str], message: str) -> None:
+    def maybe_print_help_or_version(self, options: Options, arguments: list[str], message: str) -> None:
         """Print the help or the version and exit if the user asked for either, or gave no arguments."""
         if not arguments or options.has("help"):
             self.end(message)

@@ -2,10 +2,10 @@
 
 
 def split(text: str, separator: str) -> list[str]:
-    return dropped_end(text.split(separator))
+    return drop_trailing_empty(text.split(separator))
 
 
-def dropped_end(parts: list[str]) -> list[str]:
+def drop_trailing_empty(parts: list[str]) -> list[str]:
     """Drop trailing empty parts. A single part is always kept, even if it is empty."""
     if len(parts) == 1:
         return parts

@@ -11,7 +11,7 @@ _DATE_TIME: Final = re.compile(r"(\d+)-(\d+)-(\d+)T(\d+):(\d+):(\d+)\.(\d{1,3})(
 _PARSE_EXCEPTION: Final = "java.text.ParseException"
 
 
-def date_time_ms(text: str) -> int:
+def parse_date_time_ms(text: str) -> int:
     """Parse `yyyy-MM-ddTHH:mm:ss.SSS`, with an optional time zone that defaults to UTC.
 
     Raises:

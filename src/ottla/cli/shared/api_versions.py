@@ -10,7 +10,7 @@ from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.index import BY_KEY
 
 
-async def api_versions_text(cluster: Cluster, node: NodeAddress) -> str:
+async def describe_node_apis(cluster: Cluster, node: NodeAddress) -> str:
     """Format a line for the node and one for each of its APIs, or the error if it can't be reached."""
     name = f"{node.host}:{node.port} (id: {node.id} rack: {node.rack or 'null'} isFenced: false)"
     try:

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager, suppress
 
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.client_properties import ClientProperties
-from ottla.cli.shared.cluster_connection import addresses_of, advice_if_silent, notice_logger
+from ottla.cli.shared.cluster_connection import hint_if_no_metadata, notice_logger, resolve_bootstrap
 from ottla.cli.shared.consumer_properties import (
     consumer_arguments,
     consumer_properties,
@@ -42,7 +42,7 @@ async def producer(given: Mapping[str, str], client_id: str) -> AsyncIterator[Pr
 
     await client.start(wait=False)
     try:
-        with advice_if_silent(cluster_of(client)):
+        with hint_if_no_metadata(cluster_of(client)):
             yield client
     finally:
         await client.close()
@@ -77,7 +77,7 @@ async def consumer(
 
     await client.start(wait=False)
     try:
-        with advice_if_silent(cluster_of(client)):
+        with hint_if_no_metadata(cluster_of(client)):
             yield client
     finally:
         with suppress(TimeoutError):
@@ -108,7 +108,7 @@ async def share_consumer(
     )
 
     async with client:
-        with advice_if_silent(cluster_of(client)):
+        with hint_if_no_metadata(cluster_of(client)):
             yield client
 
 
@@ -117,7 +117,7 @@ def bootstrap_servers(given: str) -> list[str]:
 
     Raises ConfigException if an entry is malformed, or if no name can be resolved.
     """
-    return [f"{host}:{port}" for host, port in addresses_of(given)]
+    return [f"{host}:{port}" for host, port in resolve_bootstrap(given)]
 
 
 @asynccontextmanager
@@ -128,13 +128,13 @@ async def administrator(given: Mapping[str, str]) -> AsyncIterator[Cluster]:
     """
     settings = ClientProperties(given).settings("adminclient-1")
     cluster = Cluster(
-        addresses_of(given.get("bootstrap.servers", "")),
+        resolve_bootstrap(given.get("bootstrap.servers", "")),
         settings,
         notice_logger("AdminClient", settings.client_id),
     )
 
     try:
-        with advice_if_silent(cluster):
+        with hint_if_no_metadata(cluster):
             yield cluster
     finally:
         await cluster.close()

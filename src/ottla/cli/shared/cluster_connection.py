@@ -32,7 +32,7 @@ def with_admin(
     parsed = ClientProperties({**properties})
     settings = parsed.settings("adminclient-1")
     try:
-        addresses = addresses_of(bootstrap)
+        addresses = resolve_bootstrap(bootstrap)
     except ConfigException as error:
         raise JavaException(
             "Failed to create new KafkaAdminClient", "org.apache.kafka.common.KafkaException"
@@ -45,14 +45,14 @@ def with_admin(
 
 async def _run_action(cluster: Cluster, run_action: Callable[[Cluster], Awaitable[Result]]) -> Result:
     try:
-        with advice_if_silent(cluster):
+        with hint_if_no_metadata(cluster):
             return await run_action(cluster)
     finally:
         await cluster.close()
 
 
 @contextmanager
-def advice_if_silent(cluster: Cluster) -> Iterator[None]:
+def hint_if_no_metadata(cluster: Cluster) -> Iterator[None]:
     """Log a troubleshooting hint if no metadata arrives from the cluster within a few seconds.
 
     Kafka's tools stay silent for a minute in this case, which happens, for example, when the client uses the
@@ -120,7 +120,7 @@ def parse_bootstrap(bootstrap: str) -> Iterator[tuple[str, Address]]:
         yield url, (parts[1], int(parts[2]))
 
 
-def addresses_of(bootstrap: str) -> list[Address]:
+def resolve_bootstrap(bootstrap: str) -> list[Address]:
     """Return the addresses in a bootstrap list that can be resolved, and log a warning for the rest.
 
     Raises ConfigException if an entry is malformed, or if no address can be resolved.

@@ -33,7 +33,7 @@ def first_value(text: str) -> Any:
         raise ValueError(f"The input string is not a valid JSON: {error}") from None
 
 
-def value_of(text: str) -> Any:
+def parse_json_value(text: str) -> Any:
     """Like `first_value`, but raise JavaException if the text isn't valid JSON."""
     try:
         return first_value(text)

@@ -15,14 +15,14 @@ def log(level: str, message: str, logger: str, error: Exception | None = None) -
     """Print a line like `[2026-01-31 12:00:00,123] WARN message (logger)`, then `error`'s stack trace."""
     line = f"[{local_time()}] {level} {message} ({logger})\n"
     if error is not None:
-        from ottla.cli.java.exceptions import stack_trace
+        from ottla.cli.java.exceptions import format_stack_trace
 
-        line += stack_trace(error)
+        line += format_stack_trace(error)
     sys.stderr.write(line)
 
 
 def log_trace(error: Exception, logger: str) -> None:
     """Log an error, using its stack trace as the message."""
-    from ottla.cli.java.exceptions import stack_trace
+    from ottla.cli.java.exceptions import format_stack_trace
 
-    log("ERROR", stack_trace(error), logger)
+    log("ERROR", format_stack_trace(error), logger)

@@ -9,7 +9,9 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 
-def log_refusals(api: str, client_id: str, responses: Mapping[TopicPartition, PartitionResponse]) -> None:
+def log_partition_errors(
+    api: str, client_id: str, responses: Mapping[TopicPartition, PartitionResponse]
+) -> None:
     """Log an error for each partition that failed. `api` is the name of the request."""
     for name in hash_order(responses, partition_hash):
         error = responses[name].error

@@ -46,10 +46,10 @@ class RegisteredJson:
 
     def decode(self, data: bytes) -> str:
         """Decode Avro, Protobuf or JSON Schema data to JSON."""
-        from ottla.client.schemas.registered import written_with
+        from ottla.client.schemas.registered import split_writer_schema
 
         with _as_failure("Error deserializing a message"):
-            return self._as_json.to_json(*written_with(self._registry, data))
+            return self._as_json.to_json(*split_writer_schema(self._registry, data))
 
     def prepare(self, kind: Kind, topic: str, part: str) -> None:
         """Look up or register the schema for `part`, which is `key` or `value`."""

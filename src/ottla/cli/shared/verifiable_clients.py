@@ -37,7 +37,7 @@ def stop_event() -> asyncio.Event:
     return stop
 
 
-async def until_stopped(result: Awaitable[Result], stop: asyncio.Event) -> Result | None:
+async def wait_unless_stopped(result: Awaitable[Result], stop: asyncio.Event) -> Result | None:
     """Wait for a result, or return None if a stop signal arrives first."""
     waiting = asyncio.ensure_future(result)
     stopped = asyncio.ensure_future(stop.wait())

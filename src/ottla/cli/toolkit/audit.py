@@ -10,7 +10,7 @@ from ottla.client.dead_letters.fetching import find_topic
 from ottla.client.dead_letters.states import StateRecord, write_states
 from ottla.client.runtime.ports import current_ports
 from ottla.host.system_calls import user_id
-from ottla.overview.audit import audit_line
+from ottla.overview.audit import format_audit_line
 from ottla.overview.findings import NotFound
 from ottla.overview.readers import Readers
 from ottla.overview.text import Text
@@ -34,12 +34,14 @@ async def audit_request(
         KafkaError: If the entry can't be written.
     """
     cluster = readers.cluster
-    states = readers.states_of(reader)
+    states = readers.state_topic_of(reader)
     topic = audit_topic or states.topic
 
     account = _account()
     user = cluster.settings.sasl_username or account
-    line = audit_line(user, socket.gethostname(), action, {"consumer": reader, **details, "account": account})
+    line = format_audit_line(
+        user, socket.gethostname(), action, {"consumer": reader, **details, "account": account}
+    )
     # The key must be unique, because state topics are compacted.
     key = f"audit {current_ports().entropy.below(2**60):015x}".encode()
 

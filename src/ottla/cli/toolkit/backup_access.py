@@ -14,19 +14,19 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import tiered_topics
 from ottla.cli.toolkit.options import FILE
-from ottla.cli.toolkit.output import printable
+from ottla.cli.toolkit.output import escape_control_chars
 from ottla.client.runtime.ports import wall_ms
 from ottla.host.allocator import share_one_arena
-from ottla.host.object_stores.urls import store_at
+from ottla.host.object_stores.urls import store_from_url
 from ottla.host.ports import StoreUnavailable
 from ottla.ottla_command import ottla_command
-from ottla.overview.phrases import duration_text
+from ottla.overview.phrases import format_duration
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_duration, parse_time
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.tiering import StoreSettings, store_settings
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 
 KEY_VARIABLE: Final = "OTTLA_BACKUP_KEY"
 _KEY_LENGTH_MIN: Final = 16
@@ -89,7 +89,7 @@ keep_expired_option = click.option(
 
 def tier_settings(file: str) -> StoreSettings:
     """Read the tiered storage settings from a broker's properties file. Raises ConfigException if invalid."""
-    return store_settings(BrokerValues(file_properties(file)))
+    return store_settings(BrokerValues(read_properties_file(file)))
 
 
 def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) -> None:
@@ -98,30 +98,32 @@ def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) ->
     `option` is the flag or variable to suggest for keeping expired records.
     """
     for omission in manifest.restore_point.omissions:
-        click.echo(printable(f"Warning: {omission}"), err=True)
+        click.echo(escape_control_chars(f"Warning: {omission}"), err=True)
     if excluded := ", ".join(manifest.restore_point.excluded):
-        click.echo(printable(f"Warning: The backup was made without these topics: {excluded}"), err=True)
+        click.echo(
+            escape_control_chars(f"Warning: The backup was made without these topics: {excluded}"), err=True
+        )
 
     if not manifest.history_object and (tiered := ", ".join(tiered_topics(manifest))):
         advice = "The backup has no mirror, so all their records are restored to the disks."
-        click.echo(printable(f"Warning: These topics were tiered: {tiered}. {advice}"), err=True)
+        click.echo(escape_control_chars(f"Warning: These topics were tiered: {tiered}. {advice}"), err=True)
 
     if (age_ms := wall_ms() - manifest.point_ms) > _OLD_MS and not keeps_expired:
         click.echo(
-            f"Warning: The restore point is {duration_text(age_ms)} old. Brokers will delete the records "
+            f"Warning: The restore point is {format_duration(age_ms)} old. Brokers will delete the records "
             f"whose retention has expired since then. To keep them, restore with {option}.",
             err=True,
         )
 
 
-def ends_text(manifest: Manifest) -> str:
+def format_end_offsets(manifest: Manifest) -> str:
     """Format the restored end offsets, with one line per topic."""
     lines = [
         f"  {topic}: " + " ".join(f"{index}={end}" for index, end in enumerate(ends))
         for topic, ends in manifest.restored_ends().items()
     ]
     title = "Restored end offsets, as PARTITION=OFFSET. Offsets that are stored elsewhere must not be higher:"
-    return printable("\n".join([title, *lines]), keep="\n")
+    return escape_control_chars("\n".join([title, *lines]), keep="\n")
 
 
 def backup_command(action: str, url: str, key_file: str | None, *more: str) -> str:
@@ -136,10 +138,10 @@ def log_to_stderr() -> None:
 
 async def open_backup(url: str, key_file: str | None) -> Repository:
     """Open an existing backup, raising BackupError or StoreUnavailable on failure."""
-    return await Repository.open(store_at(url), read_key(key_file))
+    return await Repository.open(store_from_url(url), read_key(key_file))
 
 
-def run_reporting(work: Coroutine[None, None, Result]) -> Result:
+def run_reporting_errors(work: Coroutine[None, None, Result]) -> Result:
     """Run `work` and return its result, reporting backup and storage failures as command errors."""
     log_to_stderr()
     share_one_arena()
@@ -161,4 +163,4 @@ def run_on_backup(url: str, key_file: str | None, work: Callable[[Repository], A
                 f"{damage}\n{advice}\nTo skip damaged objects, restore with --skip-damage."
             ) from None
 
-    return run_reporting(run())
+    return run_reporting_errors(run())

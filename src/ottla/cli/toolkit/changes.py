@@ -7,7 +7,7 @@ from typing import Final
 import click
 
 from ottla.cli.toolkit.options import confirm
-from ottla.cli.toolkit.output import printable
+from ottla.cli.toolkit.output import escape_control_chars
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, check_plan
 from ottla.overview.phrases import join_truncated
 from ottla.protocol.errors import KafkaError
@@ -44,12 +44,16 @@ def _show(changes: Sequence[PlannedChange], undeclared: Sequence[str]) -> None:
     for change in changes:
         details = [*change.details, *(f"! {warning}" for warning in change.warnings)]
         for line in (f"{_SIGNS[change.action]} {change.resource}", *(f"    {line}" for line in details)):
-            click.secho(printable(line), fg=_COLOURS.get(line.lstrip()[0]))
+            click.secho(escape_control_chars(line), fg=_COLOURS.get(line.lstrip()[0]))
 
     if not changes:
         print("The cluster already matches the files.")
     if undeclared:
-        print(printable(f"Not in the files, and deleted only with --prune: {join_truncated(undeclared)}."))
+        print(
+            escape_control_chars(
+                f"Not in the files, and deleted only with --prune: {join_truncated(undeclared)}."
+            )
+        )
 
 
 def _as_json(changes: Sequence[PlannedChange], *, dry_run: bool) -> dict[str, object]:
@@ -78,4 +82,4 @@ async def _make(changes: Sequence[PlannedChange], *, is_quiet: bool) -> None:
                 "applied. Run the command again to continue."
             ) from None
         if not is_quiet:
-            print(printable(f"{change.action.capitalize()}d {change.resource}."), flush=True)
+            print(escape_control_chars(f"{change.action.capitalize()}d {change.resource}."), flush=True)

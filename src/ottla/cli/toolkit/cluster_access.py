@@ -10,12 +10,12 @@ from typing import Any, Final, TypeVar
 import click
 
 from ottla.cli.shared.client_properties import ClientProperties
-from ottla.cli.shared.cluster_connection import addresses_of
+from ottla.cli.shared.cluster_connection import resolve_bootstrap
 from ottla.cli.shared.files import UnreadableFile
 from ottla.cli.toolkit.addresses import BROKERS, resolve_target
 from ottla.cli.toolkit.addresses import TargetCluster as TargetCluster
 from ottla.cli.toolkit.options import Callback, Decorator, config_option
-from ottla.cli.toolkit.output import suggestion_text
+from ottla.cli.toolkit.output import format_suggestion
 from ottla.client.administering.groups import NodesUnknown
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -35,7 +35,7 @@ Completer = Callable[[click.Context, click.Parameter, str], list[str]]
 Result = TypeVar("Result")
 
 
-def target_of(words: Sequence[str], options: dict[str, Any], *, is_service: bool = False) -> TargetCluster:
+def parse_target(words: Sequence[str], options: dict[str, Any], *, is_service: bool = False) -> TargetCluster:
     """Resolve the target cluster, treating the last HOST:PORT in `words` as `--bootstrap-server`."""
     if options.get(BROKERS.parameter) is None:
         addresses = (word for word in reversed(words) if _ADDRESS.fullmatch(word))
@@ -66,7 +66,7 @@ def cluster_options(
         def with_target(words: Sequence[str], **options: Any) -> Any:
             is_only_name = is_required and len(words) == 1  # a group id can look like an address
             is_service = bool(options.get(service_flag))
-            target = target_of(() if is_only_name else words, options, is_service=is_service)
+            target = parse_target(() if is_only_name else words, options, is_service=is_service)
 
             names = [word for word in words if word != target.bootstrap]
             if is_required and not names:
@@ -95,7 +95,9 @@ def reporting_failures(target: TargetCluster) -> Iterator[None]:
             f"find out why: {ottla_command('status', target.bootstrap.partition(',')[0])}"
         ) from None
     except NotFound as error:
-        raise click.ClickException(f"{error} " + "\n".join(map(suggestion_text, error.suggestions))) from None
+        raise click.ClickException(
+            f"{error} " + "\n".join(map(format_suggestion, error.suggestions))
+        ) from None
     except UnreadableFile as error:
         raise click.ClickException(error.sentence) from None
     except (KafkaError, ConfigException, UnsupportedVersion) as error:
@@ -116,7 +118,7 @@ def run_connected(
     settings = ClientProperties(_TIMEOUTS | target.properties()).settings("ottla-cli")
 
     async def run() -> Result:
-        cluster = Cluster(addresses_of(target.bootstrap), settings)
+        cluster = Cluster(resolve_bootstrap(target.bootstrap), settings)
         try:
             async with asyncio.timeout(timeout_s):
                 # Opening a channel fails at once if no broker is listening, whereas a call would retry.

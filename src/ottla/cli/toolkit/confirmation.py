@@ -7,7 +7,7 @@ from typing import NamedTuple
 import click
 
 from ottla.cli.toolkit.addresses import TargetCluster
-from ottla.cli.toolkit.options import check_json_needs_no_prompt, combined, confirm, json_option, yes_option
+from ottla.cli.toolkit.options import combined, confirm, json_option, reject_json_with_prompt, yes_option
 from ottla.cli.toolkit.output import Screen, render
 
 change_options = combined(
@@ -39,7 +39,7 @@ class Confirmation(NamedTuple):
         With `--json`, `fields` is printed instead. If `is_risky` is false, the change is made without asking.
         """
         is_agreed = self.yes or not is_risky
-        check_json_needs_no_prompt(as_json=self.as_json, yes=is_agreed, dry_run=self.dry_run)
+        reject_json_with_prompt(as_json=self.as_json, yes=is_agreed, dry_run=self.dry_run)
 
         if not self.as_json:
             print(render(effect), flush=True)

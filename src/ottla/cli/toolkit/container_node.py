@@ -7,7 +7,7 @@ from typing import Final
 
 from ottla.host.mounts import mount_sources
 from ottla.server.config.listeners import inter_broker_listener
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.configuration.node_config import node_config
 
 _CONFIG: Final = Path("/opt/kafka/config/server.properties")
@@ -30,7 +30,7 @@ def inter_broker_address() -> str | None:
     if not path.exists():
         return None
 
-    config = node_config(file_properties(str(path)))
+    config = node_config(read_properties_file(str(path)))
     if "broker" not in config.roles:
         return None
 

@@ -9,14 +9,14 @@ import click
 
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.manifest import Manifest, MirroredHistory
-from ottla.backup.repository.points import find_point, time_text
+from ottla.backup.repository.points import find_point, format_point_time
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster, restored_cluster_id
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.nodes import restore_nodes
-from ottla.backup.restoring.stage import Stage, confirming_emptiness, find_stage
+from ottla.backup.restoring.stage import Stage, find_stage, serve_empty_status
 from ottla.backup.restoring.staged_logs import StagedLogs
-from ottla.cli.toolkit.backup_access import ends_text, open_backup, warn_about_point
+from ottla.cli.toolkit.backup_access import format_end_offsets, open_backup, warn_about_point
 from ottla.cli.toolkit.node_restore import HAND_OVER, check_history
 from ottla.cli.toolkit.standby import lock
 from ottla.host.allocator import share_one_arena
@@ -65,7 +65,7 @@ class ContainerRestore:
 
     async def _restore_if_needed(self, node: NodeToRestore) -> None:
         is_interrupted = any(node.disk.exists(f"{path}/{RESTORING_FILE}") for path in node.directories)
-        async with confirming_emptiness(node.config):
+        async with serve_empty_status(node.config):
             stage = await find_stage(node.config, self.cluster_id, click.echo)
             if stage is Stage.MOVED_ON and not is_interrupted:
                 click.echo("The restored cluster is running, so this node joins it with empty directories.")
@@ -79,7 +79,7 @@ class ContainerRestore:
             manifest, keeps_expired=self._keeps_expired, option="OTTLA_RESTORE_KEEP_EXPIRED=true"
         )
 
-        click.echo(f"Restoring the state as of {time_text(manifest.point_ms)} ...")
+        click.echo(f"Restoring the state as of {format_point_time(manifest.point_ms)} ...")
         cluster = NewCluster(
             manifest, self._brokers, self._label, history=history, keeps_expired=self._keeps_expired
         )
@@ -90,7 +90,7 @@ class ContainerRestore:
         with lock([node]):
             await restore_nodes(repository, cluster, [node], _ProgressLog())
 
-        click.echo(ends_text(manifest))
+        click.echo(format_end_offsets(manifest))
         if cluster.is_tiered:
             click.echo(HAND_OVER)
 
@@ -101,7 +101,7 @@ class ContainerRestore:
             return None, manifest, stage.held.history(manifest)
 
         if times := stage.held.times():
-            window = f"{time_text(times[0])} to {time_text(times[-1])}"
+            window = f"{format_point_time(times[0])} to {format_point_time(times[-1])}"
             click.echo(
                 "OTTLA_RESTORE_AT is not one of the standby's intact restore points, which range from "
                 f"{window}."
@@ -113,7 +113,7 @@ class ContainerRestore:
         manifest = await find_point(repository, self._point_ms)
         # Require an exact match, since nodes could otherwise choose different points from a running backup.
         if manifest.point_ms != self._point_ms:
-            time = time_text(manifest.point_ms)
+            time = format_point_time(manifest.point_ms)
             raise BackupError(f"OTTLA_RESTORE_AT is not a restore point. The latest one before it is {time}.")
         return repository, manifest, await repository.history(manifest)
 

@@ -19,7 +19,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.host.signals import add_signal_handler, remove_signal_handler
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.mover.mover import Mover
-from ottla.operations.mover.permissions import refusal_of_moves
+from ottla.operations.mover.permissions import move_permission_error
 from ottla.operations.planner.layout import Goal, Layout, Move, PlanningError
 from ottla.operations.planner.plan import moves_in_progress, plan_moves
 from ottla.ottla_command import ottla_command
@@ -95,13 +95,15 @@ class MoveCommand:
             return moves
 
         if moves or leaving:
-            if refusal := run_connected(self.target, lambda cluster: refusal_of_moves(cluster, moves)):
+            if refusal := run_connected(self.target, lambda cluster: move_permission_error(cluster, moves)):
                 raise PlanningError(f"Nothing was changed. {refusal}")
             if not self.yes:
                 confirm("Carry out this plan?")
 
         # Run even an empty plan, to remove any throttle left behind by a command that was killed.
-        run_connected(self.target, lambda cluster: reach_goal(cluster, self.goal, moves, self.throttle))
+        run_connected(
+            self.target, lambda cluster: run_moves_with_progress(cluster, self.goal, moves, self.throttle)
+        )
 
         for broker in leaving:
             self._print(
@@ -129,7 +131,9 @@ class MoveCommand:
             print(render(screen), flush=True)
 
 
-async def reach_goal(cluster: Cluster, goal: Goal, moves: Sequence[Move], bytes_per_s: int) -> None:
+async def run_moves_with_progress(
+    cluster: Cluster, goal: Goal, moves: Sequence[Move], bytes_per_s: int
+) -> None:
     """Move replicas while showing a progress bar, cancelling unfinished moves on an error or a signal."""
     display = ProgressDisplay()
     mover = Mover(cluster, bytes_per_s, on_progress=display.show, on_notice=display.notify)

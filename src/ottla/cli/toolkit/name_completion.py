@@ -4,8 +4,8 @@ from collections.abc import Awaitable, Callable
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Completer, reporting_failures, run_connected, target_of
-from ottla.client.administering.groups import all_groups
+from ottla.cli.toolkit.cluster_access import Completer, parse_target, reporting_failures, run_connected
+from ottla.client.administering.groups import list_all_groups
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import describe_credentials
 
@@ -15,7 +15,7 @@ _TIMEOUT_S = 1
 def _completer(fetch_names: Callable[[Cluster], Awaitable[list[str]]]) -> Completer:
     def complete(context: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
         try:
-            target = target_of(context.params.get("words") or (), dict(context.params))
+            target = parse_target(context.params.get("words") or (), dict(context.params))
             with reporting_failures(target):
                 names = run_connected(target, fetch_names, _TIMEOUT_S)
         except (click.ClickException, TimeoutError):
@@ -32,7 +32,7 @@ async def complete_topics(cluster: Cluster) -> list[str]:
 
 @_completer
 async def complete_groups(cluster: Cluster) -> list[str]:
-    return [group.id for group in await all_groups(cluster)]
+    return [group.id for group in await list_all_groups(cluster)]
 
 
 @_completer

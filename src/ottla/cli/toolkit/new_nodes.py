@@ -14,9 +14,9 @@ from ottla.cli.toolkit.options import FILE, Callback, Decorator, combined, overr
 from ottla.config.config_exception import ConfigException
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.ottla_command import ottla_command
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.configuration.node_config import NodeConfig, node_config, with_overrides
-from ottla.server.node.first_start.quick_start import Ports, alone_properties
+from ottla.server.node.first_start.quick_start import Ports, single_node_properties
 from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
@@ -83,9 +83,9 @@ class NewNodes:
         if self.local_nodes:
             return [node_config(node.settings) for node in self.local_nodes]
         given = (
-            file_properties(self.config)
+            read_properties_file(self.config)
             if self.config
-            else alone_properties(self.directory, Ports(9092, 9093))
+            else single_node_properties(self.directory, Ports(9092, 9093))
         )
         return [node_config(with_overrides(given, self._overrides()))]
 

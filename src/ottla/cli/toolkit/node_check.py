@@ -12,7 +12,7 @@ from ottla.net.connection_security import PLAINTEXT, Security
 from ottla.ottla_command import ottla_command
 from ottla.protocol.errors import AuthenticationFailed
 from ottla.server.config.listener_values import listener_values
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.configuration.node_config import node_config
 from ottla.server.runtime.loop.clock import Clock
 
@@ -48,7 +48,7 @@ def _address(node: str) -> tuple[str, int, list[Security]]:
     if colon and port.isdecimal():
         return host.strip("[]"), int(port), [PLAINTEXT, Security(_unverified)]
 
-    config = node_config(file_properties(node))
+    config = node_config(read_properties_file(node))
     listener = config.listeners[0]
     # A listener on all interfaces can be reached as localhost.
     host = "localhost" if listener.host in ("", "0.0.0.0") else listener.host

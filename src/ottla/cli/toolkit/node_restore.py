@@ -9,15 +9,15 @@ import click
 
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.manifest import Manifest, MirroredHistory
-from ottla.backup.repository.points import time_text
+from ottla.backup.repository.points import format_point_time
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.nodes import check_restore, restore_nodes
 from ottla.backup.restoring.tier_check import TierCheck
-from ottla.cli.toolkit.backup_access import ends_text, warn_about_point
+from ottla.cli.toolkit.backup_access import format_end_offsets, warn_about_point
 from ottla.cli.toolkit.new_nodes import NewNodes
-from ottla.cli.toolkit.output import printable, progress_bar
+from ottla.cli.toolkit.output import escape_control_chars, progress_bar
 from ottla.cli.toolkit.standby import lock_for_restore
 from ottla.ottla_command import ottla_command
 from ottla.server.node.local_cluster.configuration import prepare
@@ -25,7 +25,7 @@ from ottla.server.node.local_cluster.configuration import prepare
 HAND_OVER: Final = "Until the hand-over, the cluster is a drill and doesn't modify tiered storage."
 
 
-def cluster_at(
+def plan_new_cluster(
     new: NewNodes, point: Manifest, history: MirroredHistory, *, keeps_expired: bool
 ) -> NewCluster:
     """Describe the new cluster that results from applying the options to a restore point."""
@@ -42,7 +42,7 @@ def require_exact_point(cluster: NewCluster, nodes: Sequence[NodeToRestore], at_
     if not is_alone and at_ms != cluster.manifest.point_ms:
         raise BackupError(
             "All nodes need the same restore point, so specify it exactly, for example: --at "
-            f"{time_text(cluster.manifest.point_ms)}"
+            f"{format_point_time(cluster.manifest.point_ms)}"
         )
 
 
@@ -54,7 +54,7 @@ async def check_history(
         if problem := await TierCheck(node, mirror_of).problem(cluster):
             if not only_warns:
                 raise BackupError(f"{problem} Nothing was changed.")
-            click.echo(printable(f"Warning: {problem}"), err=True)
+            click.echo(escape_control_chars(f"Warning: {problem}"), err=True)
 
 
 async def write_nodes(
@@ -70,14 +70,14 @@ async def write_nodes(
         await restore_nodes(repository, cluster, nodes, progress)
 
 
-def conclude(new: NewNodes, cluster: NewCluster, *, as_json: bool, damages: Sequence[str] = ()) -> None:
+def finish_restore(new: NewNodes, cluster: NewCluster, *, as_json: bool, damages: Sequence[str] = ()) -> None:
     """Write the local nodes' properties files, and print the result along with the next steps."""
     if new.local_nodes:
         prepare(new.local_nodes)
 
     point = cluster.manifest
-    time = time_text(point.point_ms)
-    lines = [f"Restored the state as of {time}.", ends_text(point)]
+    time = format_point_time(point.point_ms)
+    lines = [f"Restored the state as of {time}.", format_end_offsets(point)]
     if cluster.is_tiered:
         lines.append(f"{HAND_OVER} See: {ottla_command('backup', 'hand-over', '--help')}")
     if new.config:
@@ -91,4 +91,4 @@ def conclude(new: NewNodes, cluster: NewCluster, *, as_json: bool, damages: Sequ
         "endOffsets": point.restored_ends(),
         "damages": damages,
     }
-    print(json.dumps(fields, indent=2) if as_json else printable("\n".join(lines), keep="\n"))
+    print(json.dumps(fields, indent=2) if as_json else escape_control_chars("\n".join(lines), keep="\n"))

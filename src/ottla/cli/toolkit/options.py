@@ -56,7 +56,7 @@ def interruptible_prompt() -> Iterator[None]:
         signal.signal(signal.SIGINT, handler)
 
 
-def check_json_needs_no_prompt(*, as_json: bool, **waivers: bool) -> None:
+def reject_json_with_prompt(*, as_json: bool, **waivers: bool) -> None:
     """Reject `--json` unless it is combined with a flag that skips the confirmation, such as `--yes`."""
     if as_json and not any(waivers.values()):
         flags = " or ".join(f"--{name.replace('_', '-')}" for name in waivers)

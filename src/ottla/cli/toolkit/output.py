@@ -34,7 +34,7 @@ _UNLIMITED: Final = 10**8
 Screen = list["str | Text | Table"]
 
 
-def printable(text: str, keep: str = "") -> str:
+def escape_control_chars(text: str, keep: str = "") -> str:
     """Escape any characters that could control a terminal, except for those in `keep`."""
     return "".join(char if char.isprintable() or char in keep else ascii(char)[1:-1] for char in text)
 
@@ -43,13 +43,13 @@ def styled(text: str, style: str, rest: str = "") -> "Text":
     """Return `text` in a `rich` style such as `bold red`, followed by the unstyled `rest`."""
     from rich.text import Text
 
-    return Text.assemble((printable(text), style), printable(rest))
+    return Text.assemble((escape_control_chars(text), style), escape_control_chars(rest))
 
 
-def wrapped(paragraph: str, prefix: str) -> list[str]:
+def wrap_paragraph(paragraph: str, prefix: str) -> list[str]:
     """Format a paragraph after `prefix`, wrapping and indenting it only if the output is a terminal."""
     return textwrap.wrap(
-        printable(paragraph),
+        escape_control_chars(paragraph),
         100 if sys.stdout.isatty() else _UNLIMITED,
         initial_indent=prefix,
         subsequent_indent=" " * len(prefix),
@@ -66,7 +66,9 @@ def table(titles: Sequence[str], rows: Iterable[Sequence[object]]) -> "Table":
     result = Table(*titles, box=None, pad_edge=False)
     for row in rows:
         cells = ("" if cell is None else cell for cell in row)
-        result.add_row(*(cell if isinstance(cell, Text) else Text(printable(str(cell))) for cell in cells))
+        result.add_row(
+            *(cell if isinstance(cell, Text) else Text(escape_control_chars(str(cell))) for cell in cells)
+        )
 
     for column in result.columns:
         column.no_wrap = True
@@ -86,7 +88,7 @@ def render(screen: Screen) -> str:
     lines = []
     for part in screen:
         if isinstance(part, str):
-            lines.append(printable(part, keep="\n\t"))
+            lines.append(escape_control_chars(part, keep="\n\t"))
         else:
             with console.capture() as capture:
                 console.print(part)
@@ -112,11 +114,11 @@ def progress_bar(text: str) -> Iterator[Callable[[int, int], None]]:
     from rich.progress import Progress
 
     with Progress(console=Console(stderr=True), transient=True, disable=not sys.stderr.isatty()) as bar:
-        task = bar.add_task(escape(printable(text)), total=None)
+        task = bar.add_task(escape(escape_control_chars(text)), total=None)
         yield lambda completed, total: bar.update(task, completed=completed, total=total)
 
 
-def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:
+def format_suggestion(suggestion: Suggestion | None, separator: str = " ") -> str:
     """Format a suggestion, followed by its command in a form that the user can run."""
     if suggestion is None:
         return ""
@@ -124,12 +126,12 @@ def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:
     return f"{text}{separator}{ottla_command(*command)}" if command else text
 
 
-def number_text(number: int | None) -> str:
+def format_number(number: int | None) -> str:
     """Format a number, or `?` if it is unknown."""
     return "?" if number is None else str(number)
 
 
-def size_text(size: int) -> str:
+def format_size(size: int) -> str:
     """Format a size in bytes using a suitable unit and at most three digits."""
     amount = float(size)
     unit = 0
@@ -139,7 +141,7 @@ def size_text(size: int) -> str:
     return f"{amount:.{0 if unit == 0 or amount >= 99.95 else 1}f} {_UNITS[unit]}"
 
 
-def time_text(time_ms: int | None, *, with_ms: bool = False) -> str:
+def format_local_time(time_ms: int | None, *, with_ms: bool = False) -> str:
     """Format a time in the local time zone, including the zone's name. An unknown time becomes a dash."""
     if time_ms is None or time_ms < 0:
         return "-"

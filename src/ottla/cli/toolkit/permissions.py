@@ -9,7 +9,7 @@ from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.permissions import cluster_permissions, hidden_topics
 from ottla.client.producing.deliveries import EarlierRecordFailed
-from ottla.operations.missing_permission import missing_permission
+from ottla.operations.missing_permission import describe_missing_permission
 from ottla.overview.findings import NotFound
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import AuthorizationFailed
@@ -18,7 +18,7 @@ from ottla.protocol.errors import AuthorizationFailed
 async def require_cluster_permission(cluster: Cluster, operation: Operation) -> None:
     """If the user lacks a cluster permission, raise a ClickException that shows how to grant it."""
     if operation not in await cluster.call(cluster_permissions()):
-        raise click.ClickException(missing_permission(cluster, operation, subject="This command"))
+        raise click.ClickException(describe_missing_permission(cluster, operation, subject="This command"))
 
 
 @contextmanager
@@ -48,6 +48,6 @@ def describe_denial(
     """Return a message that names the missing topic permission and the command that grants it."""
 
     async def describe(cluster: Cluster) -> str:
-        return missing_permission(cluster, operation, topic, subject=subject)
+        return describe_missing_permission(cluster, operation, topic, subject=subject)
 
     return run_connected(target, describe)

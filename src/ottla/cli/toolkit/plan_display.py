@@ -8,7 +8,7 @@ from rich.console import Console
 from rich.progress import BarColumn, TextColumn, TimeRemainingColumn
 from rich.progress import Progress as Bar
 
-from ottla.cli.toolkit.output import Screen, size_text, table
+from ottla.cli.toolkit.output import Screen, format_size, table
 from ottla.operations.mover.mover import MoveProgress
 from ottla.operations.planner.layout import Layout, Move, Replicas
 from ottla.protocol.ids import TopicPartition
@@ -46,7 +46,7 @@ def plan_screen(layout: Layout, moves: Sequence[Move], bytes_per_s: int) -> Scre
             "up" if broker.is_up else "down",
             broker.rack,
             *(f"{before[id_][load]} -> {after[id_][load]}" for load in ("replicas", "leaders")),
-            f"{size_text(before[id_]['bytes'])} -> {size_text(after[id_]['bytes'])}",
+            f"{format_size(before[id_]['bytes'])} -> {format_size(after[id_]['bytes'])}",
         )
         for id_, broker in sorted(layout.brokers.items())
     ]
@@ -55,8 +55,8 @@ def plan_screen(layout: Layout, moves: Sequence[Move], bytes_per_s: int) -> Scre
         table(("BROKER", "STATE", "RACK", "REPLICAS", "LEADS", "SIZE"), rows),
         "",
         f"Replicas to copy: {sum(len(move.added) for move in moves)}, totalling "
-        f"{size_text(sum(move.bytes_to_copy for move in moves))}, at up to {size_text(bytes_per_s)}/s per "
-        "broker.",
+        f"{format_size(sum(move.bytes_to_copy for move in moves))}, "
+        f"at up to {format_size(bytes_per_s)}/s per broker.",
     ]
 
 
@@ -68,7 +68,7 @@ def moves_screen(moves: Sequence[Move]) -> Screen:
             move.name,
             ",".join(map(str, move.before)),
             ",".join(map(str, move.after)),
-            size_text(move.bytes_to_copy) if move.added else None,
+            format_size(move.bytes_to_copy) if move.added else None,
             "in progress"
             if move.has_started
             else "new leader"
@@ -106,7 +106,7 @@ class ProgressDisplay:
     def show(self, progress: MoveProgress) -> None:
         text = (
             f"{progress.moves_done} of {progress.moves} partitions, "
-            f"{size_text(progress.bytes_done)} of {size_text(progress.bytes)}"
+            f"{format_size(progress.bytes_done)} of {format_size(progress.bytes)}"
         )
 
         # Count each move as one extra byte, so that the bar also advances for empty partitions.

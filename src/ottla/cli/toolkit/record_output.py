@@ -6,10 +6,10 @@ from typing import Final
 
 import click
 
-from ottla.cli.toolkit.output import time_text
+from ottla.cli.toolkit.output import format_local_time
 from ottla.overview.records.decoding import Content, DisplayRecord
-from ottla.overview.records.display import in_full, one_line, tokens, visible
-from ottla.overview.records.export import json_line
+from ottla.overview.records.display import format_full, format_preview, tokens, visible
+from ottla.overview.records.export import format_json_line
 from ottla.overview.records.fields import Fields
 from ottla.overview.records.registered import REGISTRY_PROBLEMS
 from ottla.overview.records.words import Word
@@ -31,7 +31,7 @@ def as_json(records: Sequence[DisplayRecord]) -> Iterator[bytes]:
     for record in records:
         _check_decoded(record.key)
         _check_decoded(record.value)
-        yield json_line(record.topic, record)
+        yield format_json_line(record.topic, record)
 
 
 def as_values(records: Sequence[DisplayRecord], paths: Sequence[str]) -> Iterator[bytes]:
@@ -89,12 +89,12 @@ class FieldTable:
     def _cells(self, record: DisplayRecord) -> list[str]:
         columns = map(Fields(record).column, self._paths)
         return [
-            time_text(record.timestamp_ms, with_ms=True),
+            format_local_time(record.timestamp_ms, with_ms=True),
             *[record.topic] * self._shows_topic,
             str(record.partition),
             str(record.offset),
-            one_line(record.key, _LINE_MAX) if record.key else "-",
-            *(one_line(Content("text", text), _LINE_MAX) or "-" for text in columns),
+            format_preview(record.key, _LINE_MAX) if record.key else "-",
+            *(format_preview(Content("text", text), _LINE_MAX) or "-" for text in columns),
         ]
 
 
@@ -114,18 +114,19 @@ def _dead_letter_mark(record: DisplayRecord) -> str:
 
 
 def _block(record: DisplayRecord, word: Word | None, *, shows_topic: bool) -> str:
-    title = click.style(time_text(record.timestamp_ms, with_ms=True), dim=True)
+    title = click.style(format_local_time(record.timestamp_ms, with_ms=True), dim=True)
     if shows_topic:
         title += f"  {click.style(record.topic, 'magenta')}"
     title += click.style(f"  partition {record.partition}  offset {record.offset}", dim=True)
     if record.key is not None:
-        title += f"  {click.style('key', dim=True)} {click.style(one_line(record.key, _LINE_MAX), bold=True)}"
+        key = click.style(format_preview(record.key, _LINE_MAX), bold=True)
+        title += f"  {click.style('key', dim=True)} {key}"
     title += _dead_letter_mark(record)
 
     lines = [
         click.style(
-            f"{one_line(Content('text', name), _LINE_MAX)}: "
-            f"{'null' if content is None else one_line(content, _LINE_MAX)}",
+            f"{format_preview(Content('text', name), _LINE_MAX)}: "
+            f"{'null' if content is None else format_preview(content, _LINE_MAX)}",
             dim=True,
         )
         for name, content in record.headers[:_HEADERS_MAX]
@@ -140,10 +141,10 @@ def _value_lines(value: Content | None, word: Word | None) -> list[str]:
     if value is None:
         return [click.style("(no value: a tombstone)", dim=True)]
 
-    text = one_line(value, _LINE_MAX)
+    text = format_preview(value, _LINE_MAX)
     is_cut = False
     if not value.is_json or text.endswith("…"):
-        text, is_cut = in_full(value, _VALUE_MAX)
+        text, is_cut = format_full(value, _VALUE_MAX)
 
     parts = [(_COLOURS.get(kind), part) for kind, part in tokens(text)] if value.is_json else [(None, text)]
     text = "".join(_styled(part, colour, word) for colour, part in parts)

@@ -17,13 +17,13 @@ class SearchSummary:
         self._topics = 0
         self._older_hint = ""
 
-    def note_start(self, timeline: Timeline) -> None:
+    def record_start(self, timeline: Timeline) -> None:
         """Note whether the search skips older records because it starts at a given time or offset."""
         if any(unread.low for cursor in timeline.cursors.values() for unread in cursor.ranges.values()):
             option = "--offset" if self._search.since_ms is None else "--since"
             self._older_hint = f"Older matches may exist, because records before {option} were not searched."
 
-    def note_end(self, timeline: Timeline) -> None:
+    def record_end(self, timeline: Timeline) -> None:
         """Note how far the search got, and whether it left any records unread."""
         self._scanned = sum(cursor.total - cursor.remaining for cursor in timeline.cursors.values())
         self._topics = len(timeline.cursors)
@@ -47,7 +47,7 @@ class SearchSummary:
         elif not has_gaps:
             yield "The search reached the oldest record."
 
-    def missing_fields(self, timeline: Timeline) -> Iterator[str]:
+    def describe_missing_fields(self, timeline: Timeline) -> Iterator[str]:
         """Report fields that never appeared, and topics in which a condition could never have matched."""
         found_paths = {topic: timeline.found_paths[topic] for topic in sorted(timeline.fetched_topics)}
         if not found_paths:

@@ -9,12 +9,12 @@ from typing import Final
 
 import click
 
-from ottla.backup.repository.points import time_text
+from ottla.backup.repository.points import format_point_time
 from ottla.backup.restoring.node import STAGING, NodeToRestore
 from ottla.backup.restoring.standby import AGE_MAX_MS, Standby
 from ottla.cli.toolkit.output import progress_bar
 from ottla.client.runtime.ports import wall_ms
-from ottla.host.health_socket import reporting_health
+from ottla.host.health_socket import serve_health_checks
 from ottla.metrics.prometheus import gauge
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.log_directories import StorageError
@@ -24,7 +24,7 @@ from ottla.web.listeners import Listener
 from ottla.web.messages import Request, Response
 from ottla.web.metrics import metrics_response
 from ottla.web.routes import Route
-from ottla.web.server import serving
+from ottla.web.server import serve_http
 from ottla.web.service import Service
 
 _PROMOTION: Final = f"{STAGING}/promote"
@@ -89,8 +89,8 @@ async def follow(standby: Standby, node: NodeToRestore, metrics: Listener | None
     async with AsyncExitStack() as stack:
         if metrics is not None:
             service = Service(name="The standby's metrics", listeners=[metrics])
-            await stack.enter_async_context(serving(service, status.routes()))
-        await stack.enter_async_context(reporting_health(status.problem))
+            await stack.enter_async_context(serve_http(service, status.routes()))
+        await stack.enter_async_context(serve_health_checks(status.problem))
 
         until_first_point = stack.enter_context(ExitStack())
         running = asyncio.create_task(standby.run(until_first_point.enter_context(progress_bar("Copying"))))
@@ -101,7 +101,7 @@ async def follow(standby: Standby, node: NodeToRestore, metrics: Listener | None
             if standby.point and not has_point:
                 has_point = True
                 until_first_point.close()
-                time = time_text(standby.point.point_ms)
+                time = format_point_time(standby.point.point_ms)
                 click.echo(
                     f"The standby is up to date as of {time}. Following the backup. Press Ctrl+C to stop."
                 )

@@ -4,21 +4,21 @@ from collections.abc import Iterable
 from typing import Any
 
 from ottla.cli.toolkit.cluster_access import TargetCluster
-from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrapped
+from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrap_paragraph
 from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.ottla_command import ottla_command
 from ottla.overview.readers import wait_finding
 
 
-def wait_lines(reports: Iterable[WaitReport], target: TargetCluster) -> Screen:
+def describe_waits(reports: Iterable[WaitReport], target: TargetCluster) -> Screen:
     """Describe each blocked record in a paragraph, along with the command that skips it."""
     config = ("--command-config", target.command_config) if target.command_config else ()
     lines: Screen = []
     for report in reports:
         severity, what, suggestion = wait_finding(report, target.bootstrap)
         assert suggestion is not None, "each wait has a remedy"
-        lines += ["", *(styled(line, SEVERITY_STYLES[severity]) for line in wrapped(what, ""))]
-        lines += wrapped(suggestion.text, "  ")
+        lines += ["", *(styled(line, SEVERITY_STYLES[severity]) for line in wrap_paragraph(what, ""))]
+        lines += wrap_paragraph(suggestion.text, "  ")
         if suggestion.command:
             lines.append(styled(f"    {ottla_command(*suggestion.command, *config)}", "bold"))
     return lines

@@ -26,7 +26,7 @@ class NodesUnknown(KafkaError):
     """The cluster's nodes could not be listed."""
 
 
-async def all_groups(
+async def list_all_groups(
     cluster: Cluster,
     states: Iterable[GroupState] = (),
     types: Iterable[GroupType] = (),
@@ -50,7 +50,9 @@ async def all_groups(
     return [group for node_groups in listed for group in node_groups]
 
 
-async def described_group(cluster: Cluster, group: str, timeout_ms: int | None = None) -> DescribedGroup:
+async def fetch_group_description(
+    cluster: Cluster, group: str, timeout_ms: int | None = None
+) -> DescribedGroup:
     """Describe a consumer group (classic or new protocol). Raises ApiError or NotAConsumerGroup.
 
     Java: `Admin.describeConsumerGroups`.

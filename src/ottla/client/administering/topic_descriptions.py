@@ -8,7 +8,7 @@ from ottla.client.core.admin.topics import DescribedTopic, describe_topics
 PARTITIONS_PER_RESPONSE = 2_000
 
 
-async def described_topics(
+async def fetch_topic_descriptions(
     cluster: Cluster, names: Sequence[str], limit: int = PARTITIONS_PER_RESPONSE
 ) -> list[DescribedTopic]:
     """Describe topics in the order of `names`, sending as many requests as it takes."""

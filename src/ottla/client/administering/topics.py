@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
 from ottla.client.administering.configs import ConfigValue, config_strings
-from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.administering.topic_descriptions import fetch_topic_descriptions
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import topics as calls
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT, DescribedTopic
@@ -136,7 +136,7 @@ async def describe_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, An
         leaders = [partition.leader for partition in topic.partitions]
         ```
     """
-    found = {topic.name: topic for topic in await described_topics(cluster, _unique_names(topics))}
+    found = {topic.name: topic for topic in await fetch_topic_descriptions(cluster, _unique_names(topics))}
     return [found[name_of(topic)] for topic in topics]
 
 

@@ -15,7 +15,7 @@ from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 
 
-async def all_transactions(
+async def list_all_transactions(
     cluster: Cluster,
     *,
     producer_ids: Collection[int] = (),
@@ -39,7 +39,7 @@ async def all_transactions(
     return [transaction for node_transactions in listed for transaction in node_transactions]
 
 
-async def producers_of(
+async def fetch_active_producers(
     cluster: Cluster, partitions: Collection[TopicPartition], broker: int | None = None
 ) -> Mapping[TopicPartition, Sequence[ActiveProducer]]:
     """Return each partition's active producers, as seen by its leader or by the replica on `broker`.

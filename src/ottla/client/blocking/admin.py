@@ -33,7 +33,7 @@ class Admin(BlockingClient[admin.Admin]):
         return self
 
     def __exit__(self, *error: object) -> None:
-        self._caller.end_block(self.close)
+        self._caller.close_on_exit(self.close)
 
     list_topics = waiting(admin.Admin.list_topics)
     create_topic = waiting(admin.Admin.create_topic)

@@ -40,7 +40,7 @@ class BackgroundCall(Generic[Result]):
         finally:
             self._error = None  # break the reference cycle through the traceback
 
-    async def until_ended(self) -> None:
+    async def wait_until_ended(self) -> None:
         if self._task is not None:
             await asyncio.wait([self._task])
 

@@ -14,7 +14,13 @@ from ottla.client.blocking.background_call import BackgroundCall
 from ottla.client.blocking.greenlets import LazyQueue
 from ottla.client.blocking.loop_bridge import Caller
 from ottla.client.consuming import rebalance_listener
-from ottla.client.consuming.user_code import Exit, call_in_loop, call_plain, check_plain, raising_exits
+from ottla.client.consuming.user_code import (
+    Exit,
+    call_in_loop,
+    call_synchronous,
+    check_synchronous,
+    unwrap_exits,
+)
 from ottla.protocol.ids import TopicPartition
 
 Result = TypeVar("Result")
@@ -55,7 +61,7 @@ class Callbacks(Executor):
         return outcome
 
     def _run(self, work: Callable[[], Awaitable[Result]], handler_calls: deque[Callable[[], None]]) -> Result:
-        self._caller.check_may_wait()
+        self._caller.check_can_block()
         if self._callback_thread == threading.get_ident():
             raise RuntimeError("A callback can't read from its consumer, or close it.")
 
@@ -69,12 +75,12 @@ class Callbacks(Executor):
                     handler_calls.popleft()()
         except BaseException:  # such as KeyboardInterrupt
             call.cancel()
-            self._caller.run(call.until_ended)  # so that the next call can't overlap with this one
+            self._caller.run(call.wait_until_ended)  # so that the next call can't overlap with this one
             raise
         finally:
             self._due.put(None)  # a signal handler's call may have consumed the outer call's wake-up
 
-        with raising_exits():
+        with unwrap_exits():
             return call.result()
 
     def post(self, callback: Callable[[Any], None], argument: Any) -> None:
@@ -87,7 +93,7 @@ class Callbacks(Executor):
     async def call(self, callback: Callable[[Any], Result], argument: Any) -> Result:
         """Run `callback` in the current or next `run`, and return its result or raise its error."""
         outcome = Future[Result]()
-        self._due.put(partial(_settle, outcome, partial(call_plain, callback, argument)))
+        self._due.put(partial(_settle, outcome, partial(call_synchronous, callback, argument)))
         return await asyncio.wrap_future(outcome)
 
     def _call(self, callback: Callable[[], None] | None) -> None:
@@ -143,7 +149,7 @@ class ForwardingListener(rebalance_listener.RebalanceListener):
         if not isinstance(listener, RebalanceListener):
             raise TypeError("A blocking consumer needs a RebalanceListener from ottla.client.blocking.")
         for name in ("on_partitions_assigned", "on_partitions_revoked", "on_partitions_lost"):
-            check_plain(name, getattr(listener, name))
+            check_synchronous(name, getattr(listener, name))
         self.listener = listener
         self._callbacks = callbacks
 

@@ -13,8 +13,8 @@ from ottla.client.configuring.arguments import check_ranges
 from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.consumer import Topics
 from ottla.client.consuming.record_reader import blocking_deserializer
-from ottla.client.consuming.stop_signals import stopped_by_signals
-from ottla.client.consuming.user_code import check_plain
+from ottla.client.consuming.stop_signals import handle_stop_signals
+from ottla.client.consuming.user_code import check_synchronous
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.failure_policy import (
@@ -86,7 +86,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         return self
 
     def __exit__(self, *error: object) -> None:
-        self._caller.end_block(self.close)
+        self._caller.close_on_exit(self.close)
 
     def __iter__(self) -> Self:
         return self
@@ -123,7 +123,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
 
     def stop_on_signals(self) -> AbstractContextManager[None]:
         """Return a context manager in which SIGINT and SIGTERM call `stop`. Use it in the main thread."""
-        return stopped_by_signals(self._client.stop, self._caller.loop)
+        return handle_stop_signals(self._client.stop, self._caller.loop)
 
     @property
     def rebalance_listener(self) -> RebalanceListener | None:
@@ -147,7 +147,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
 
     @stored_offsets.setter
     def stored_offsets(self, load: Callable[[Sequence[TopicPartition]], Offsets]) -> None:
-        check_plain("stored_offsets", load)
+        check_synchronous("stored_offsets", load)
         self._client.stored_offsets = partial(self._callbacks.call, load)
         self._stored_offsets = load
 

@@ -59,13 +59,13 @@ class Caller:
                 "a new client in this process."
             )
 
-    def check_may_wait(self) -> None:
+    def check_can_block(self) -> None:
         """Raise RuntimeError after a fork, or if the background thread would be waiting for itself."""
         self.check_process()
         if threading.current_thread().name == _THREAD_NAME:
             raise RuntimeError("A blocking client can't be called from the clients' background thread.")
 
-    def end_block(self, close: Callable[[], None]) -> None:
+    def close_on_exit(self, close: Callable[[], None]) -> None:
         """Close a client at the end of its `with` block.
 
         The garbage collector may finalize an abandoned generator, and so exit its `with` block, in the
@@ -78,7 +78,7 @@ class Caller:
 
     def run(self, work: Callable[[], Awaitable[Result]]) -> Result:
         """Run `work` in the background thread and return its result. Raises RuntimeError after a fork."""
-        self.check_may_wait()
+        self.check_can_block()
 
         wake_ups: queue.SimpleQueue[None] = queue.SimpleQueue()
         call = BackgroundCall[Result](self.loop, wake_ups)

@@ -71,7 +71,7 @@ class Producer(BlockingClient[producer.Producer]):
         return self
 
     def __exit__(self, *error: object) -> None:
-        self._caller.end_block(self.close)
+        self._caller.close_on_exit(self.close)
 
     @property
     def health(self) -> Health:

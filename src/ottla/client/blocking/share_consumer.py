@@ -10,8 +10,8 @@ from ottla.client.blocking.callbacks import Callbacks
 from ottla.client.blocking.loop_bridge import BlockingClient, plain, waiting
 from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.consuming.record_reader import blocking_deserializer
-from ottla.client.consuming.stop_signals import stopped_by_signals
-from ottla.client.consuming.user_code import check_plain
+from ottla.client.consuming.stop_signals import handle_stop_signals
+from ottla.client.consuming.user_code import check_synchronous
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.core.failure_policy import (
@@ -59,7 +59,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         return self
 
     def __exit__(self, *error: object) -> None:
-        self._caller.end_block(self.close)
+        self._caller.close_on_exit(self.close)
 
     def __iter__(self) -> Self:
         return self
@@ -78,7 +78,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
             polled.extend(await self._deliveries.poll(max_records, timeout_ms))
 
         async def end_decoding(error: BaseException) -> bool:
-            return self._deliveries.end_decoding(polled, len(records), error)
+            return self._deliveries.handle_decode_error(polled, len(records), error)
 
         try:
             self._callbacks.run(fetch)
@@ -127,7 +127,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
 
     def stop_on_signals(self) -> AbstractContextManager[None]:
         """Return a context manager in which SIGINT and SIGTERM call `stop`. Use it in the main thread."""
-        return stopped_by_signals(self._client.stop, self._caller.loop)
+        return handle_stop_signals(self._client.stop, self._caller.loop)
 
     @property
     def health(self) -> Health:
@@ -147,6 +147,6 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
     @on_acknowledged.setter
     def on_acknowledged(self, callback: AcknowledgementCallback | None) -> None:
         if callback is not None:
-            check_plain("on_acknowledged", callback)
+            check_synchronous("on_acknowledged", callback)
         self._on_acknowledged = callback
         self._client.on_acknowledged = None if callback is None else partial(self._callbacks.post, callback)

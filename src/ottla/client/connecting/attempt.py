@@ -18,7 +18,7 @@ class Attempt:
         self.tries = 0
         self.failed = 0
 
-    def timed_out(self, name: str) -> CallTimedOut:
+    def timeout_error(self, name: str) -> CallTimedOut:
         if not self.tries:
             return CallTimedOut(f"Timed out waiting for a node assignment. Call: {name}")
         deadline_ms = int(self.deadline_s * 1000)

@@ -12,7 +12,7 @@ from ottla.client.connecting.failure_detector import FailureDetector
 from ottla.client.connecting.notices import ExtraWarning, Notice, TopicErrors, Unreachable
 from ottla.client.connecting.responsiveness import Responsiveness
 from ottla.client.connecting.security import NoToken, security_of
-from ottla.client.connecting.staggered import first_to_open
+from ottla.client.connecting.staggered import open_staggered
 from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
 from ottla.client.core.call import (
     MOVED,
@@ -129,7 +129,7 @@ class Cluster:
             async with asyncio.timeout(within_s):
                 return await self._call_with_retries(call, attempt, connection_name)
         except TimeoutError:
-            raise attempt.timed_out(call.name) from None
+            raise attempt.timeout_error(call.name) from None
 
     async def call_all(self, calls: Iterable[Call[Result]], timeout_ms: int | None = None) -> list[Result]:
         """Make all calls in parallel and return their results in order.
@@ -214,7 +214,7 @@ class Cluster:
     async def open_first(self, nodes: Iterable[NodeAddress], connection_name: str = "") -> Channel:
         """Return a channel to the first of `nodes` that accepts a connection. Raises Disconnected."""
         head_start_s = min(_HEAD_START_S, self.settings.socket_connection_setup_timeout_ms / 4000)
-        return await first_to_open(
+        return await open_staggered(
             (partial(self._open, node, connection_name) for node in nodes), head_start_s
         )
 

@@ -62,7 +62,7 @@ async def call_leaders(
         async with asyncio.timeout(within_ms / 1000):
             await _call_with_retries(cluster, pending, create_call, outcome, attempt)
     except TimeoutError:
-        outcome.errors.update(dict.fromkeys(pending, attempt.timed_out(f"{name}(api=METADATA)")))
+        outcome.errors.update(dict.fromkeys(pending, attempt.timeout_error(f"{name}(api=METADATA)")))
     return outcome
 
 

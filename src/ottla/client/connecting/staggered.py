@@ -11,7 +11,7 @@ from ottla.net.channel import Channel, Disconnected
 Opener = Callable[[], Coroutine[Any, Any, Channel]]
 
 
-async def first_to_open(openers: Iterable[Opener], head_start_s: float) -> Channel:
+async def open_staggered(openers: Iterable[Opener], head_start_s: float) -> Channel:
     """Return the first channel that opens, and cancel the other attempts.
 
     The next attempt starts as soon as one fails, or after `head_start_s`. If all attempts fail, the last

@@ -14,7 +14,7 @@ from ottla.client.dead_letters.creation import create_dead_letter_topic
 from ottla.client.dead_letters.states import DeadLetterStatus, State, StateTopic
 from ottla.client.producer import Producer
 from ottla.client.runtime.ports import wall_ms
-from ottla.client.serdes.invalid_data import describe_error, frames_of, text_of
+from ottla.client.serdes.invalid_data import describe_error, format_safe_traceback, raw_error_message
 from ottla.protocol.errors import ApiError, KafkaError, RecordRejected, RecordTooLarge
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
@@ -48,17 +48,19 @@ class DeadLetters:
         endless loop.
         """
         if record.topic == self.topic:
-            _log.warning("%s stays a dead letter: %s", described(record), loggable(error))
+            _log.warning("%s stays a dead letter: %s", described(record), format_safe_error(error))
             return LetterId(record.partition, record.offset)
 
-        _log.warning("%s is being sent to topic %s: %s", described(record), self.topic, with_frames(error))
+        _log.warning(
+            "%s is being sent to topic %s: %s", described(record), self.topic, format_error_with_frames(error)
+        )
         await create_dead_letter_topic(cluster_of(self.producer), self.topic)
         headers = self._headers(record, record.headers, error, attempts)
 
         try:
             written = await self.producer.send(self.topic, record.value, key=record.key, headers=headers)
         except ApiError as rejection:
-            if self.producer.has_transactions or not is_refused_content(rejection):
+            if self.producer.has_transactions or not is_content_rejection(rejection):
                 raise
             return await self.send_without_content(record, error, attempts)
         return LetterId(written.partition, written.offset)
@@ -97,8 +99,8 @@ class DeadLetters:
     ) -> list[Header]:
         reason = {
             "exception.class.name": type(error).__name__,
-            "exception.message": text_of(error),
-            "exception.stacktrace": frames_of(error),
+            "exception.message": raw_error_message(error),
+            "exception.stacktrace": format_safe_traceback(error),
         }
         return letter_headers(
             record_headers,
@@ -112,7 +114,7 @@ class DeadLetters:
 
 
 @asynccontextmanager
-async def dead_letters_to(
+async def open_dead_letters(
     topic: str | None, settings: ClientSettings, reader: str | None
 ) -> AsyncIterator[DeadLetters | None]:
     """Yield a `DeadLetters` with its own producer, or None if no topic is configured."""
@@ -127,20 +129,20 @@ async def dead_letters_to(
         yield DeadLetters(topic, producer, reader)
 
 
-def is_refused_content(error: Exception) -> bool:
+def is_content_rejection(error: Exception) -> bool:
     """Return whether the producer or broker rejected a record for its size or for a missing key."""
     return isinstance(error, RecordTooLarge | RecordRejected)
 
 
-def loggable(error: Exception) -> str:
+def format_safe_error(error: Exception) -> str:
     """Describe a record or handler error for the log, without revealing the record's content."""
     is_ours = isinstance(error, KafkaError)
-    return f"{type(error).__name__}: {text_of(error)}" if is_ours else describe_error(error)
+    return f"{type(error).__name__}: {raw_error_message(error)}" if is_ours else describe_error(error)
 
 
-def with_frames(error: Exception) -> str:
-    """Like `loggable`, but append the error's stack frames."""
-    return f"{loggable(error)}\n{frames_of(error)}".rstrip()
+def format_error_with_frames(error: Exception) -> str:
+    """Like `format_safe_error`, but append the error's stack frames."""
+    return f"{format_safe_error(error)}\n{format_safe_traceback(error)}".rstrip()
 
 
 def described(record: ConsumerRecord[Any, Any]) -> str:

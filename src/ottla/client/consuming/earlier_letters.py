@@ -28,7 +28,7 @@ class EarlierLetters:
         recreated topic from its predecessor."""
         self._reading = asyncio.Lock()
 
-    def start_at(self, offsets: Mapping[TopicPartition, int]) -> None:
+    def set_start_offsets(self, offsets: Mapping[TopicPartition, int]) -> None:
         """Note the stored offsets of new partitions, whose last owner may have written dead letters."""
         self._starts = self._starts | dict(offsets)
         self._origins = None

@@ -109,7 +109,7 @@ class FetchSender:
         """
         return {key: value for key, value in positions.items() if not self._fetcher.may_be_deleted(key)}
 
-    async def until_positions(self, timeout_s: float) -> None:
+    async def wait_for_positions(self, timeout_s: float) -> None:
         """Wait up to `timeout_s` for `auto_offset_reset` to resolve an offset for every partition."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
@@ -149,7 +149,7 @@ class FetchSender:
 
     async def close(self) -> None:
         """Close the fetch sessions on all nodes, without waiting for the responses."""
-        for fetch in self._fetcher.last_fetches():
+        for fetch in self._fetcher.close_session_requests():
             with suppress(Disconnected, RetriableError):
                 channel = await self._cluster.channel(Node(fetch.node))
                 channel.send(fetch.request).add_done_callback(ignore_outcome)
@@ -205,7 +205,7 @@ class FetchSender:
 
         for leader, timestamps in by_leader.items():
             for partition in timestamps:
-                self._fetcher.set_looked_up(partition, None, self._now_ms())
+                self._fetcher.apply_offset_lookup(partition, None, self._now_ms())
             if leader == NO_LEADER:
                 self.metadata_is_stale.set()
             else:
@@ -220,13 +220,13 @@ class FetchSender:
             return
 
         for partition, result in results.items():
-            if not self._fetcher.is_looking_for(partition, timestamps[partition]):
+            if not self._fetcher.needs_lookup(partition, timestamps[partition]):
                 continue
             if result.error is ErrorCode.NONE and result.offset < 0:
                 self._fetcher.seek_to_time(partition, LATEST)  # every record is older than the timestamp
             elif result.error is ErrorCode.NONE:
                 self._check_reset(partition, result.offset)
-                if self._fetcher.set_looked_up(partition, result.offset, self._now_ms()):
+                if self._fetcher.apply_offset_lookup(partition, result.offset, self._now_ms()):
                     self.stream.queue.set_position(partition, CommittedOffset(result.offset))
             elif result.error.retriable:
                 self.metadata_is_stale.set()

@@ -52,7 +52,7 @@ class GroupReplays(ReplayTarget):
                 cluster_of(self._consumer).settings, self._letters.topic, self._letters.reader, self
             )
 
-    async def until_read(self) -> None:
+    async def wait_until_loaded(self) -> None:
         """Wait until the consumer knows which records it must skip."""
         if self._letters is not None and self._letters.reader is not None:
             await self.requests.first_reads[self._letters.topic].wait()

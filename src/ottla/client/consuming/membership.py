@@ -31,7 +31,7 @@ from ottla.client.runtime.ports import current_ports
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest
@@ -77,7 +77,7 @@ class Membership:
         self._member: ClassicMember | ConsumerMember = ClassicMember(settings, ())
         if joins and settings.first_protocol == "consumer":
             view = cluster.view
-            member_id = uuid_text(current_ports().entropy.uuid())
+            member_id = format_uuid(current_ports().entropy.uuid())
             self._member = ConsumerMember(settings, member_id, view.topic_id, view.name_of)
         self._coordinator = Coordinator(self._member.group_id)
 
@@ -135,7 +135,7 @@ class Membership:
         """The name of a coordinator connection that isn't blocked by a pending request."""
         return "during rebalance" if self._awaits_rebalance else ""
 
-    def topics_refreshed(self, topics: tuple[str, ...]) -> None:
+    def on_topics_refreshed(self, topics: tuple[str, ...]) -> None:
         """Called with the subscribed topics after a metadata refresh. Their partitions may have changed."""
         self._topics = topics
         self._changed.set()
@@ -228,7 +228,7 @@ class Membership:
         """Return the first unhandled position of each partition whose topic still exists."""
         return self._fetch_sender.without_deleted(self._stream.queue.handled())
 
-    async def resolve_doubt(self) -> None:
+    async def resolve_in_doubt_commit(self) -> None:
         """Check whether `offsets_in_doubt` were committed, and if so, resume reading from them.
 
         Raises ApiError, CallTimedOut.
@@ -236,7 +236,7 @@ class Membership:
         if doubted := self.offsets_in_doubt:
             call = fetch_offsets(self._member.group_id, list(doubted), require_stable=True)
             committed = await self._cluster.call(call)
-            self._stream.read_again(
+            self._stream.rewind_to(
                 {
                     key: position
                     for key, position in committed.items()
@@ -440,7 +440,7 @@ class Membership:
 
     async def _lose_all_when_ready(self) -> None:
         """Wait until the slow application polls again, then give up all partitions."""
-        await self._stream.until_reading()
+        await self._stream.wait_until_reading()
         partitions = tuple(self._fetch_sender.partitions)
         self._stop_reading(partitions)
         await self._call_listener(self._listener.on_partitions_lost, partitions)
@@ -478,7 +478,7 @@ class Membership:
 
         if self._has_listener:
             self._stream.set_paused(is_paused=True)
-            await self._fetch_sender.until_positions(_POSITIONS_TIMEOUT_S)
+            await self._fetch_sender.wait_for_positions(_POSITIONS_TIMEOUT_S)
         await self._call_listener(self._listener.on_partitions_assigned, partitions)
 
     def _stop_reading(self, partitions: tuple[TopicPartition, ...]) -> None:

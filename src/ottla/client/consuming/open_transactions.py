@@ -34,7 +34,11 @@ class OpenTransactions:
         The consumer stops being ready once the stall timeout has passed.
         """
         finding = self._finding
-        return finding[1] if finding and finding[0] in self._fetcher.held_up() else Health("running")
+        return (
+            finding[1]
+            if finding and finding[0] in self._fetcher.blocked_by_transactions()
+            else Health("running")
+        )
 
     async def watch(self) -> None:
         """Keep `health` up to date until cancelled."""
@@ -42,7 +46,7 @@ class OpenTransactions:
         while True:
             await asyncio.sleep(self._timeout_s / _SAMPLES_PER_STALL_TIMEOUT)
             now_s = asyncio.get_running_loop().time()
-            since_s = {place: since_s.get(place, now_s) for place in self._fetcher.held_up()}
+            since_s = {place: since_s.get(place, now_s) for place in self._fetcher.blocked_by_transactions()}
 
             place = min(since_s, key=since_s.__getitem__, default=None)
             if place is not None and since_s[place] < now_s:

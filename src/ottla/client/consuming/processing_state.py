@@ -11,10 +11,10 @@ from typing import Any, Final
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.consuming.dead_letters import described, loggable
+from ottla.client.consuming.dead_letters import described, format_safe_error
 from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.record_reader import TypedTopics, decode
-from ottla.client.consuming.user_code import AsyncHandler, call_handler, call_in_loop, raising_exits
+from ottla.client.consuming.user_code import AsyncHandler, call_handler, call_in_loop, unwrap_exits
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.failure_policy import Action, Decision, HandlerTimedOut
 from ottla.client.core.health import Health, WaitingRecord
@@ -98,7 +98,7 @@ class ProcessingState:
         pool = ThreadPoolExecutor(concurrency, "ottla.handler")
         self.threads = (self.caller_thread if concurrency == 1 else None) or pool
         try:
-            with raising_exits():
+            with unwrap_exits():
                 yield
         except Exception as error:
             self._failure = error
@@ -151,7 +151,7 @@ class ProcessingState:
             if call.has_ended:
                 self._calls.pop(call, None)
 
-    def give_up_call(self, partition: TopicPartition, offset: int, error: Exception) -> None:
+    def abandon_call(self, partition: TopicPartition, offset: int, error: Exception) -> None:
         """Cancel the running call for a record, if there is one."""
         for call, records in self._calls.items():
             if any(place_of(record) == (*partition, offset) for record in records):
@@ -228,20 +228,22 @@ class ProcessingState:
         """Called when a batch of `count` records fails. `firsts` holds each partition's first record."""
         for record in firsts:
             self.progress.fail(partition_of(record), record.offset, error)
-        _log.warning("Retrying a batch of %d records one record at a time: %s", count, loggable(error))
+        _log.warning(
+            "Retrying a batch of %d records one record at a time: %s", count, format_safe_error(error)
+        )
 
     def report(self, waiter: Hashable, subject: str, error: Exception, decision: Decision) -> None:
         """Log and count a failure, logging each outage only once. `subject` names `waiter` in the log."""
         if decision.action is Action.WAIT:
             if not self._outages:
-                _log.warning("%s is waiting for an outage to end: %s", subject, loggable(error))
+                _log.warning("%s is waiting for an outage to end: %s", subject, format_safe_error(error))
             self._outages.add(waiter)
             return
 
         self.end_outage(waiter)
         if decision.action is Action.RETRY:
             self._cluster.metrics.count("processing.retry")
-            _log.warning("%s, retrying in %d ms: %s", subject, decision.delay_ms, loggable(error))
+            _log.warning("%s, retrying in %d ms: %s", subject, decision.delay_ms, format_safe_error(error))
 
     def count_dead_letters(self, count: int = 1) -> None:
         self._cluster.metrics.count("processing.dead.letter", count)
@@ -286,7 +288,7 @@ class ProcessingState:
         is_open = is_started and not (self.is_closing or self._cluster.is_closed)
         error = self._failure or (failure if is_open else None)
         if isinstance(error, Exception):
-            return Health("failed", loggable(error))
+            return Health("failed", format_safe_error(error))
         if not is_open:
             return Health("stopped") if self.is_closing else self._cluster.health(is_started=is_started)
 

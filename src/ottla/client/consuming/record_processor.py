@@ -42,7 +42,7 @@ from ottla.client.core.failure_policy import (
     Decision,
     FailurePolicy,
     SkippedByOperator,
-    wait_for_outage,
+    outage_decision,
 )
 from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
@@ -101,7 +101,7 @@ class Replays(Protocol):
     async def follow(self, processor: Processor) -> None:
         """Forward operator requests to `processor` until cancelled."""
 
-    async def until_read(self) -> None:
+    async def wait_until_loaded(self) -> None:
         """Wait until the consumer knows which records it must skip."""
 
     async def confirm(self, record: RawRecord) -> bool:
@@ -187,7 +187,7 @@ class RecordProcessor(Generic[Key, Value]):
     def skip(self, partition: TopicPartition, offset: int) -> None:
         """Dead-letter a record that is already in progress, even if its handler call is hung."""
         error = SkippedByOperator()
-        self._state.give_up_call(partition, offset, error)
+        self._state.abandon_call(partition, offset, error)
 
         if not self._state.progress.is_unfinished(partition, offset):
             return
@@ -200,7 +200,7 @@ class RecordProcessor(Generic[Key, Value]):
 
     async def _read(self) -> None:
         # Load the operators' requests first, so that a skipped record doesn't reach the handler again.
-        await self._replays.until_read()
+        await self._replays.wait_until_loaded()
         while not self._state.stopped.is_set():
             if not self._backlog.wants_record:
                 self._wants_record.clear()
@@ -283,7 +283,7 @@ class RecordProcessor(Generic[Key, Value]):
                 self._state.finish(record)  # the attempt called `begin` only for these
             self._state.end_outage(pending)
         elif len(batch) > 1:
-            self._backlog.put_back(pending, has_failed=task.result() is _Outcome.FAILED)
+            self._backlog.requeue(pending, has_failed=task.result() is _Outcome.FAILED)
         elif task.result() is _Outcome.PAUSED:
             self._state.finish(pending.record)  # a deliberate pause must not count as a stall
             self._backlog.delay(pending, now_s + _CHECK_INTERVAL_S)
@@ -443,7 +443,7 @@ class RecordProcessor(Generic[Key, Value]):
         except Exception as error:
             if not is_kafka_outage(error):
                 raise
-            pending.decision = wait_for_outage(pending.decision)
+            pending.decision = outage_decision(pending.decision)
             self._state.fail(pending, record, error, pending.decision)
             return False
         return True
@@ -466,7 +466,7 @@ def decide(
         error, previous, is_permanent=is_permanent or isinstance(error, UndecodableRecord)
     )
     if decision.action is Action.GIVE_UP and has_letters and isinstance(error, RegistryError):
-        return wait_for_outage(previous)
+        return outage_decision(previous)
     return decision
 
 

@@ -77,7 +77,7 @@ class RecordQueue:
             try:
                 record = deserialize(raw)
             except Exception as error:
-                if self.deliver_error(raw, error):
+                if self.handle_decode_error(raw, error):
                     raise
                 return None
 
@@ -115,7 +115,7 @@ class RecordQueue:
                 for record in raw:
                     records.append(deserialize(record))  # noqa: PERF401  # keep the records before an error
             except Exception as error:
-                if not records and self.deliver_error(raw[0], error):
+                if not records and self.handle_decode_error(raw[0], error):
                     raise
             del raw[len(records) :]
 
@@ -219,7 +219,7 @@ class RecordQueue:
         before = self._handled_before.get(partition, HandledRanges())
         ahead = [range(max(offsets.start, unread.offset), offsets.stop) for offsets in before.ranges]
         leader_epoch = before.leader_epoch if any(ahead) else unread.leader_epoch
-        return HandledRanges(between + ahead, leader_epoch).added_to(unhandled[0])
+        return HandledRanges(between + ahead, leader_epoch).attach_to(unhandled[0])
 
     def set_position(self, partition: TopicPartition, position: CommittedOffset | None) -> None:
         """Set the position of `partition`. If `position` is None, forget the partition."""
@@ -249,7 +249,7 @@ class RecordQueue:
 
     # --- details ---------------------------------------------------------------------------------
 
-    def deliver_error(self, record: RawRecord, error: Exception) -> bool:
+    def handle_decode_error(self, record: RawRecord, error: Exception) -> bool:
         """Return whether the caller should raise `error`, which occurred decoding the first record.
 
         The result is False if the queue has changed in the meantime. After an UndecodableRecord error the

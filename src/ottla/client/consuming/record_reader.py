@@ -48,7 +48,7 @@ class RecordReader(Generic[Key, Value]):
                 await self._wait_for_schema(None)
                 continue
             except Exception as error:
-                queue.deliver_error(run[0], error)
+                queue.handle_decode_error(run[0], error)
                 raise
 
             queue.held = run.popleft()

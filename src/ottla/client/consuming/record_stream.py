@@ -152,7 +152,7 @@ class RecordStream:
         finally:
             self._is_processing = False
             self._postponed.clear()
-            self.read_again(self.queue.handled())
+            self.rewind_to(self.queue.handled())
             self.release()
 
     @contextmanager
@@ -241,7 +241,7 @@ class RecordStream:
             await self._until(lambda: self.queue.is_idle)
         await self._until(lambda: self.queue.held is None and not self._attempts[None])
 
-    async def until_reading(self) -> None:
+    async def wait_until_reading(self) -> None:
         """Wait until the application has handled its records and is waiting for more."""
         await self._until(lambda: self.in_progress is None and self.queue.is_idle)
 
@@ -250,7 +250,7 @@ class RecordStream:
             self._has_progressed.clear()
             await self._has_progressed.wait()
 
-    def read_again(self, positions: Positions) -> None:
+    def rewind_to(self, positions: Positions) -> None:
         """Resume reading at these positions, because the application hasn't handled the records there."""
         for partition in sorted(positions.keys() & self._fetcher.partitions):
             self._fetcher.seek(partition, positions[partition].offset, positions[partition].leader_epoch)

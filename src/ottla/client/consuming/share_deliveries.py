@@ -158,27 +158,29 @@ class ShareDeliveries:
         self._changed.set()
         return session.acknowledged
 
-    def put_back(self, records: Sequence[RawRecord]) -> None:
+    def requeue(self, records: Sequence[RawRecord]) -> None:
         """Requeue these records for the next `poll`, because they never reached the application."""
         for record in reversed(records):
             delivery = self._delivered.get(partition_of(record), {}).pop(record.offset, None)
             if delivery is not None:
                 self._arrived.appendleft(delivery)
 
-    def end_decoding(self, records: Sequence[RawRecord], decoded_count: int, error: BaseException) -> bool:
+    def handle_decode_error(
+        self, records: Sequence[RawRecord], decoded_count: int, error: BaseException
+    ) -> bool:
         """Handle an error from decoding a polled record, and return whether the caller should raise it.
 
         If earlier records were decoded successfully, the application receives those first, and the next
         `poll` raises the error.
         """
         if not isinstance(error, Exception):  # a cancellation
-            self.put_back(records)
+            self.requeue(records)
             return True
 
         is_rejected = not decoded_count and isinstance(error, UndecodableRecord)
         if is_rejected:
             self.acknowledge(records[0], Acknowledgement.REJECT)
-        self.put_back(records[decoded_count + is_rejected :])
+        self.requeue(records[decoded_count + is_rejected :])
         return not decoded_count
 
     async def wait(self) -> None:
@@ -221,7 +223,7 @@ class ShareDeliveries:
             is_accepted = error is None or record.is_replay
             self.acknowledge(record, Acknowledgement.ACCEPT if is_accepted else Acknowledgement.REJECT)
 
-    async def acknowledge_regularly(self, pending_records: Callable[[], list[RawRecord]]) -> None:
+    async def acknowledge_periodically(self, pending_records: Callable[[], list[RawRecord]]) -> None:
         """Send acknowledgements periodically, until cancelled.
 
         They can't wait for the next fetch, because the locks may have expired by then. This also renews the
@@ -376,7 +378,7 @@ class ShareDeliveries:
     ) -> None:
         """Report the outcome of the last request, and redeliver any renewed records."""
         outcomes: list[AcknowledgedOffsets] = []
-        for partition, kinds in session.take_sent().items():
+        for partition, kinds in session.pop_sent().items():
             error = error_of(partition)
             places = [(partition, offset) for offset, kind in kinds.items() if kind is Acknowledgement.RENEW]
             renewed = [self._renewed.pop(place) for place in places if place in self._renewed]

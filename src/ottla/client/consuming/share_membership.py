@@ -19,7 +19,7 @@ from ottla.net.channel import Disconnected
 from ottla.ottla_command import tool_command
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicIdPartition, TopicPartition
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _log = logging.getLogger("ottla.client")
@@ -36,7 +36,7 @@ class ShareMembership:
         self._cluster = cluster
         self._settings = settings
         self._names = names
-        self.member_id = uuid_text(current_ports().entropy.uuid())
+        self.member_id = format_uuid(current_ports().entropy.uuid())
         self._member = ShareMember(settings.group_id, self.member_id, settings.client_rack)
         self._coordinator = Coordinator(settings.group_id)
         self._lacks_leaders = asyncio.Event()

@@ -76,7 +76,7 @@ class ShareReplays(ReplayTarget):
         self._own_topic = topic
         self._follow(topic)
 
-    async def until_read(self) -> None:
+    async def wait_until_loaded(self) -> None:
         if self._own_topic is not None:
             await self.requests.first_reads[self._own_topic].wait()
 

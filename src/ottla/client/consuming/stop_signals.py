@@ -16,7 +16,7 @@ _earlier_handlers: dict[int, Any] = {}
 
 
 @contextmanager
-def stopped_by_signals(stop: Callable[[], Any], loop: asyncio.AbstractEventLoop) -> Iterator[None]:
+def handle_stop_signals(stop: Callable[[], Any], loop: asyncio.AbstractEventLoop) -> Iterator[None]:
     """On SIGINT or SIGTERM, call `stop` in `loop` instead of exiting. Works only in the main thread.
 
     A second signal terminates the process immediately, which is useful if the current work is taking too

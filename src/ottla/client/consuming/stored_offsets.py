@@ -8,7 +8,7 @@ from typing import Final
 from ottla.client.configuring.arguments import check_argument, check_offsets
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.consuming.dead_letters import loggable
+from ottla.client.consuming.dead_letters import format_safe_error
 from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.processing_state import ProcessingState
 from ottla.client.consuming.record_queue import Positions
@@ -41,7 +41,7 @@ async def load_positions(
     check_offsets({partition: offset for partition, (offset, _) in stored.items()})
     check_cluster(stored, cluster.view.cluster_id or "", _ADVICE)
 
-    letters.start_at(
+    letters.set_start_offsets(
         dict.fromkeys(partitions, 0) | {partition: offset for partition, (offset, _) in stored.items()}
     )
     return {partition: CommittedOffset(offset) for partition, (offset, _) in stored.items()}
@@ -61,7 +61,7 @@ async def _load(load: OffsetLoader, state: ProcessingState, partitions: Sequence
             state.report(load_positions, "Loading the stored offsets", error, decision)
             if decision.action is Action.GIVE_UP:
                 raise
-            state.start_problem = f"The stored offsets can't be loaded: {loggable(error)}"
+            state.start_problem = f"The stored offsets can't be loaded: {format_safe_error(error)}"
         await asyncio.sleep(decision.delay_ms / 1000)
 
     state.start_problem = ""

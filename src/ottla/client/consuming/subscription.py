@@ -75,7 +75,7 @@ class Subscription:
         group_obstacle = "" if self.membership is None else self.membership.obstacle
         return self._missing or group_obstacle or self._fetcher.obstacle
 
-    async def find_start(self) -> None:
+    async def resolve_start_offsets(self) -> None:
         """With `latest`, look up the end offsets right away, so that no later record is missed.
 
         This waits for at most `socket_connection_setup_timeout_ms`, because leaders may be down.
@@ -85,7 +85,7 @@ class Subscription:
             with suppress(TimeoutError, KafkaError):  # `run` retries, and the first poll raises its error
                 async with asyncio.timeout(timeout_s):
                     await self._refresh()
-                    await self._fetch_sender.until_positions(timeout_s)
+                    await self._fetch_sender.wait_for_positions(timeout_s)
 
     async def run(self) -> None:
         """Refresh the metadata periodically, and more often while a topic is unknown.
@@ -164,7 +164,7 @@ class Subscription:
             timestamps = dict.fromkeys(partitions, EARLIEST if self._has_refreshed else LATEST)
             await commit_start(self._cluster, membership.identity.group_id, timestamps)
             self._fetcher.has_group_start = True
-        membership.topics_refreshed(self._topics)
+        membership.on_topics_refreshed(self._topics)
 
     def _read(self, partitions: list[TopicPartition]) -> None:
         """Read every partition, for a consumer that has no group."""

@@ -36,7 +36,7 @@ from functools import partial
 from typing import Generic
 
 from ottla.client.connecting.cluster import cluster_of
-from ottla.client.consuming.dead_letters import DeadLetters, is_refused_content
+from ottla.client.consuming.dead_letters import DeadLetters, is_content_rejection
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
 from ottla.client.consuming.offset_renewal import RENEWAL_INTERVAL_S
@@ -57,7 +57,7 @@ from ottla.client.core.failure_policy import (
     FailurePolicy,
     HandlerTimedOut,
     SkippedByOperator,
-    wait_for_outage,
+    outage_decision,
 )
 from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import causes, is_kafka_outage
@@ -229,13 +229,13 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
         """Dead-letter a waiting record, even if its handler call is hung."""
-        self._state.give_up_call(partition, offset, SkippedByOperator())
+        self._state.abandon_call(partition, offset, SkippedByOperator())
         self._stream.end_postponement(partition, offset)
         self._replayed.end_delays(lambda pending: self._is_skipped(pending.record))
 
     async def _poll(self) -> list[RawRecord]:
         """Settle the last transaction, then return the next records, or [] after an idle second."""
-        await self._replays.until_read()
+        await self._replays.wait_until_loaded()
         await asyncio.sleep(self._aborts.delay_ms / 1000)
 
         try:
@@ -259,7 +259,7 @@ class TransactionalProcessor(Generic[Key, Value]):
             await producer.commit_transaction()
         if producer.transaction_state in (TransactionState.ABORTABLE, TransactionState.ABORTING):
             await producer.abort_transaction()
-        await self._membership.resolve_doubt()
+        await self._membership.resolve_in_doubt_commit()
 
     async def _process(self, records: list[RawRecord]) -> None:
         """Process records in as many transactions as necessary.
@@ -316,7 +316,7 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     def _read_again(self, records: list[RawRecord]) -> None:
         positions = first_positions(records)
-        self._stream.read_again(
+        self._stream.rewind_to(
             {partition: position for partition, position in positions.items() if self._owns(partition)}
         )
 
@@ -344,7 +344,7 @@ class TransactionalProcessor(Generic[Key, Value]):
 
         self._sizes.shrink()
         if _is_interruption(error):
-            self._aborts = wait_for_outage(self._aborts)
+            self._aborts = outage_decision(self._aborts)
         else:
             self._aborts = _ABORT_POLICY.decide(error, self._aborts)
         if self._aborts.action is Action.GIVE_UP:
@@ -389,7 +389,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         return False
 
     async def _handle_or_dead_letter(self, record: RawRecord) -> None:
-        self._producer.buffer.watch_for_records()
+        self._producer.buffer.reset_new_records()
         try:
             await self._handle(record)
         except Exception as error:
@@ -460,7 +460,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         try:
             await transact(partial(letters.send, error=error, attempts=decision.attempts))
         except _RecordFailed as rejected:
-            if not is_refused_content(rejected.error):
+            if not is_content_rejection(rejected.error):
                 raise
             await transact(partial(letters.send_without_content, error=error, attempts=decision.attempts))
         self._state.count_dead_letters()
@@ -620,7 +620,7 @@ class TransactionalProcessor(Generic[Key, Value]):
             await self._state.result_of(call)
         except asyncio.CancelledError:
             if self._state.caller_thread is None:  # its thread could write into a later transaction
-                await call.until_threads_have_ended()
+                await call.wait_for_threads()
             raise
         except Exception:
             writes.fence(self._producer)

@@ -29,7 +29,7 @@ class Exit(BaseException):
 
 
 @contextmanager
-def raising_exits() -> Iterator[None]:
+def unwrap_exits() -> Iterator[None]:
     """Unwrap an `Exit` and raise its error. Use this only in the application's own task or thread."""
     try:
         yield
@@ -37,7 +37,7 @@ def raising_exits() -> Iterator[None]:
         raise carrier.error from None
 
 
-def check_plain(name: str, function: object) -> None:
+def check_synchronous(name: str, function: object) -> None:
     """Raise TypeError unless `function` is synchronous, since the client won't await it."""
     if not callable(function) or inspect.iscoroutinefunction(function):
         raise TypeError(f"{name} must be a plain function, without `async`.")
@@ -83,7 +83,7 @@ async def call_handler(handler: AsyncHandler, argument: Any) -> Any:
     return result
 
 
-def call_plain(function: Callable[[Any], Any], argument: Any) -> Any:
+def call_synchronous(function: Callable[[Any], Any], argument: Any) -> Any:
     """Call a function, converting errors that a future can't carry into Exit or RuntimeError."""
     try:
         return function(argument)
@@ -94,5 +94,5 @@ def call_plain(function: Callable[[Any], Any], argument: Any) -> Any:
 
 
 async def _call_in_thread(threads: Executor | None, handler: Callable[[Any], Any], argument: Any) -> Any:
-    result = await run_in_thread(threads, contextvars.copy_context().run, call_plain, handler, argument)
+    result = await run_in_thread(threads, contextvars.copy_context().run, call_synchronous, handler, argument)
     return await result if inspect.isawaitable(result) else result  # a lambda can return a coroutine

@@ -11,7 +11,7 @@ From `add` until `remove`, a record is in exactly one of these states:
     delayed             `_delayed`             the time of its next attempt     ready, ready after outage
     ready after outage  `_ready_after_outage`  a slot                           running
 
-Two operations move records backwards: `put_back` returns a batch's records to ready or queued, and
+Two operations move records backwards: `requeue` returns a batch's records to ready or queued, and
 `end_delays` makes records in the last two states ready.
 
 The first record for a key is never queued, and all later ones are either queued or in its batch, which
@@ -224,7 +224,7 @@ class Backlog:
             self._batches[first] = batch
         return batch
 
-    def put_back(self, first: PendingRecord, *, has_failed: bool) -> None:
+    def requeue(self, first: PendingRecord, *, has_failed: bool) -> None:
         """Make a running batch's records ready again. After a failure, each one will run on its own."""
         batch = self._batches.pop(first)
         self._free_slot(first)

@@ -217,7 +217,7 @@ class DeadLetter:
             (obstacle for obstacle in ReplayObstacle if obstacle == self.context.get("obstacle")), None
         )
 
-    def copied_record(self) -> RawRecord:
+    def original_record(self) -> RawRecord:
         """Reconstruct the failed record from the dead letter, using -1 for any unknown number."""
         offset = self.number("offset")
         timestamp = self.stored.timestamp if self.is_from_broker else self.number("timestamp")

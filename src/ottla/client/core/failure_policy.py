@@ -109,7 +109,7 @@ class FailurePolicy:
         `is_permanent` skips the retries, for example for a record that can't be decoded.
         """
         if self.is_outage(error):
-            return wait_for_outage(previous)
+            return outage_decision(previous)
 
         is_permanent = is_permanent or self._is_permanent(error)
         if is_permanent or previous.attempts >= len(self._retry_delays_ms):
@@ -153,7 +153,7 @@ def is_panic(error: BaseException) -> bool:
     return type(error).__name__ == "PanicException" and not isinstance(error, Exception)
 
 
-def wait_for_outage(previous: Decision = NOT_FAILED) -> Decision:
+def outage_decision(previous: Decision = NOT_FAILED) -> Decision:
     """Return the decision for a failure that is known to be an outage."""
     outages = previous.outages + 1
     return previous._replace(

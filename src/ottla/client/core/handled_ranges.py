@@ -49,7 +49,7 @@ class HandledRanges(NamedTuple):
             index > 0 and record.offset in self.ranges[index - 1] and record.leader_epoch <= self.leader_epoch
         )
 
-    def added_to(self, position: CommittedOffset) -> CommittedOffset:
+    def attach_to(self, position: CommittedOffset) -> CommittedOffset:
         """Return `position` with these ranges as its metadata. No range may start before `position`."""
         pairs = ""
         stop = position.offset

@@ -11,7 +11,7 @@ NO_OFFSET: Final = -1
 topic."""
 
 
-def position_text(partition: TopicPartition, offset: int) -> str:
+def format_position(partition: TopicPartition, offset: int) -> str:
     """Format a position for `ottla groups skip --at`: `orders-0@17`, or `sums-0` for a Streams step."""
     return str(partition) if offset == NO_OFFSET else f"{partition}@{offset}"
 

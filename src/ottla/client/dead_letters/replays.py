@@ -16,7 +16,7 @@ from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, fetch_letters, find_topic, size_of
 from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, ResendReceipt
 from ottla.client.dead_letters.requests import OperatorRequests, Place, Replay, place_of
-from ottla.client.dead_letters.resends import next_records, reference_to
+from ottla.client.dead_letters.resends import next_records, placeholder_letter
 from ottla.client.dead_letters.skips import Skips
 from ottla.client.dead_letters.states import DeadLetterStatus, State, StateTopic
 from ottla.client.dead_letters.waits import WaitReporter
@@ -298,7 +298,7 @@ class _ReplayFinder:
         replays = [
             Replay(
                 id=resend.id,
-                letter=reference_to(record, resend),
+                letter=placeholder_letter(record, resend),
                 record=record._replace(is_replay=True),
                 receipt=states.entry(ResendReceipt(resend.id, record.offset)),
                 rejection=rejection,
@@ -364,11 +364,11 @@ class _ReplayFinder:
             original := await self._fetch_original(letter)
         ):
             return original
-        return letter.copied_record() if letter.has_content else ReplayObstacle.ORIGINAL_GONE
+        return letter.original_record() if letter.has_content else ReplayObstacle.ORIGINAL_GONE
 
     async def _fetch_original(self, letter: DeadLetter) -> RawRecord | None:
         """Read the failed record from its source topic. Returns None if it has been deleted."""
-        copy = letter.copied_record()
+        copy = letter.original_record()
         topic = await find_topic(self._cluster, copy.topic)
         if topic is None or copy.partition not in topic.partitions:
             return None

@@ -38,7 +38,7 @@ async def next_records(
     return []
 
 
-def reference_to(record: RawRecord, resend: Resend) -> DeadLetter:
+def placeholder_letter(record: RawRecord, resend: Resend) -> DeadLetter:
     """Return an empty stand-in dead letter, so that readers can treat the record like any other replay."""
     headers = letter_headers(
         None,

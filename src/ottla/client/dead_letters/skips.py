@@ -54,7 +54,7 @@ class Skips:
                 finished += [request] if report is None else [request, report]
 
         if finished:
-            await states.write(map(states.removal, finished))
+            await states.write(map(states.tombstone_for, finished))
 
     async def _committed_offsets(self) -> dict[TopicPartition, int]:
         group = group_of(self._reader)

@@ -205,9 +205,9 @@ class StateTopic:
     def entry(self, entry: Entry) -> StateRecord:
         """Return the record that adds or replaces an entry."""
         class_: type = type(entry)
-        return self.removal(entry)._replace(value=_serde(class_).serialize(entry))
+        return self.tombstone_for(entry)._replace(value=_serde(class_).serialize(entry))
 
-    def removal(self, entry: Entry) -> StateRecord:
+    def tombstone_for(self, entry: Entry) -> StateRecord:
         """Return the tombstone that deletes an entry."""
         return StateRecord(self.topic, f"{KINDS[type(entry)]} {entry.key}".encode(), None)
 

@@ -68,4 +68,4 @@ class WaitReporter:
             *ended.values(),
             *(skip for skip in skips if skip.key not in stored or skip.key in ended),
         ]
-        return list(map(self._states.removal, entries))
+        return list(map(self._states.tombstone_for, entries))

@@ -13,7 +13,7 @@ from ottla.metrics.otlp import encode_metrics
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.records.compression import Codec, compress
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.messages.get_telemetry_subscriptions_request import GetTelemetrySubscriptionsRequest
 from ottla.protocol.wire.messages.get_telemetry_subscriptions_response import (
     GetTelemetrySubscriptionsResponse,
@@ -104,7 +104,7 @@ class Telemetry:
         if not response.requested_metrics:
             return interval_ms
 
-        _log.info("Client telemetry registered with client instance id: %s", uuid_text(self._client_id))
+        _log.info("Client telemetry registered with client instance id: %s", format_uuid(self._client_id))
         self._subscription = response
         # Add jitter, so that clients that start together don't all push at the same time.
         return interval_ms * (0.5 + self._ports.entropy.below(1_000) / 1_000)

@@ -88,7 +88,7 @@ class RecordBuffer:
         self._inbox = Inbox[_CheckedRecord](self._append_all)
         self._is_closed = False
         self.has_new_records = False
-        """Whether any task or thread has tried to append a record since `watch_for_records`."""
+        """Whether any task or thread has tried to append a record since `reset_new_records`."""
         self.appender = Appender(partitioners, self._in_order, self._add_batch)
 
     def offer(
@@ -165,14 +165,14 @@ class RecordBuffer:
         if self._is_closed:
             raise RuntimeError("The producer is closed. Create another one.")
 
-    def revoke_allowance(self) -> None:
+    def disable_fast_path(self) -> None:
         """Force the next record through `wait_and_append`, since the fast paths don't check the state."""
         self.appender.bytes_left = 0
         self._inbox.close()
 
-    def watch_for_records(self) -> None:
+    def reset_new_records(self) -> None:
         """Reset `has_new_records`. Calls that are still waiting to append count as new."""
-        self.revoke_allowance()  # the fast paths don't set the flag
+        self.disable_fast_path()  # the fast paths don't set the flag
         self.has_new_records = bool(self._waiting)
 
     def halt(self, failure: Failed) -> None:
@@ -186,7 +186,7 @@ class RecordBuffer:
     async def close(self) -> None:
         """Reject new records, and wait for any calls that are already appending one."""
         self._is_closed = True
-        self.revoke_allowance()
+        self.disable_fast_path()
         for lock in list(self._in_order.values()):
             async with lock:
                 pass

@@ -84,7 +84,7 @@ class Sender:
         self._runner = asyncio.create_task(self._run())
         self._runner.add_done_callback(self._on_runner_end)
         if self._transactions is not None:
-            self._watchers.append(asyncio.create_task(self._transactions.watch_for_successor()))
+            self._watchers.append(asyncio.create_task(self._transactions.watch_for_fencing()))
 
     def wake(self) -> None:
         """Called when there may be something to send."""

@@ -102,7 +102,7 @@ class TransactionMethods(ABC):
 
         number = transactions.number
         transactions.start_ending(commit=True)
-        self.buffer.revoke_allowance()
+        self.buffer.disable_fast_path()
         await self.flush()
         await calls.end(number, commit=True)
 
@@ -114,7 +114,7 @@ class TransactionMethods(ABC):
         transactions, calls = self._transactional()
         number = transactions.number
         transactions.start_ending(commit=False)
-        self.buffer.revoke_allowance()
+        self.buffer.disable_fast_path()
 
         aborted = ApiError(ErrorCode.TRANSACTION_ABORTABLE, _ABORTED)
         self._deliveries.complete(self._core.fail_waiting(aborted))

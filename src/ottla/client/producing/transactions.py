@@ -47,7 +47,7 @@ class TransactionCalls:
         self._core.set_producer_id(*self._transactions.producer)
         self._known_s = asyncio.get_running_loop().time()
 
-    async def watch_for_successor(self) -> None:
+    async def watch_for_fencing(self) -> None:
         """While idle, periodically check whether another producer has fenced this one, until cancelled.
 
         We need to know before the id expires, because the coordinator would then let even a fenced producer

@@ -77,15 +77,15 @@ class TimedCall(Generic[Result]):
             self._settle(error)
             self._cancel()
 
-    async def ends_soon(self) -> bool:
+    async def wait_until_ended_or_hung(self) -> bool:
         """Wait until an abandoned call has either ended or hung, and return whether it ended."""
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self._hung_from_s if self._hung_from_s < inf else None):
                 await asyncio.wait([self.task])
-                await self.until_threads_have_ended()
+                await self.wait_for_threads()
         return self.has_ended
 
-    async def until_threads_have_ended(self) -> None:
+    async def wait_for_threads(self) -> None:
         for call in self._thread_calls:
             ended = asyncio.wrap_future(call)
             ended.add_done_callback(ignore_outcome)

@@ -21,7 +21,7 @@ from referencing import Registry, Resource
 from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7
 
-from ottla.client.schemas.avro_logical import decimal_bytes, encode_temporal, is_decimal, is_time
+from ottla.client.schemas.avro_logical import encode_decimal, encode_temporal, is_decimal, is_time
 from ottla.client.schemas.avro_plain import label_of, plain_avro
 from ottla.client.schemas.message_indexes import message_at, possible_messages, read_indexes
 from ottla.client.schemas.schema import ResolvedSchema, parsed
@@ -170,7 +170,7 @@ def _avro_datum(tree: Any, type_: Type, path: str, is_readable: bool) -> Any:
             }
 
     if is_readable and is_decimal(type_):
-        return decimal_bytes(tree, type_, path)
+        return encode_decimal(tree, type_, path)
     if is_readable and is_time(type_) and isinstance(tree, str):
         return encode_temporal(tree, type_, path)
 

@@ -14,14 +14,14 @@ from ottla.client.schemas.avro_defaults import convert_defaults
 from ottla.client.schemas.avro_models import dump_models, load_models
 from ottla.client.schemas.avro_objects import from_datum, to_datum, without_names
 from ottla.client.schemas.avro_plain import plain_avro, with_length, without_length
-from ottla.client.schemas.avro_references import standing_alone, with_references
+from ottla.client.schemas.avro_references import inline_references, with_references
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.json_serdes import PydanticJson, check_class, has_pydantic_model
 from ottla.client.serdes.pydantic_dataclasses import reject_pydantic_dataclasses
-from ottla.client.serdes.round_trip import Tolerance, check_reads_back, from_msgspec, is_equal
+from ottla.client.serdes.round_trip import Tolerance, check_round_trip, from_msgspec, is_equal
 
 T = TypeVar("T")
 _FLOAT_PRECISION: Final = 2**-23
@@ -58,7 +58,7 @@ class Avro(RegisteredSerde[T]):
         own = with_references(schema, references)
         super().__init__(registry, own, parsed(own).name, subject_strategy, id_in_header)
 
-        whole = standing_alone(own)
+        whole = inline_references(own)
         self._named: dict[str, Any] = {}
         self._type = type_
         self._models = PydanticJson(type_) if has_pydantic_model(type_) else None
@@ -84,7 +84,7 @@ class Avro(RegisteredSerde[T]):
             return _is_rounded(written, read) or (tolerates is not None and tolerates(written, read))
 
         if (read := self.deserialize(encoded)) != data:
-            check_reads_back(without_names(data), read, is_acceptable)
+            check_round_trip(without_names(data), read, is_acceptable)
 
     def _encode(self, data: T) -> bytes:
         out = BytesIO()
@@ -102,13 +102,13 @@ class Avro(RegisteredSerde[T]):
         if self._models is not None:
             self._check_model(self._models, data, output=output, datum=self._read(encoded, self.schema))
         elif (read := self._decode(encoded, self.schema)) != data:
-            check_reads_back(without_names(data), read, _is_converted)
+            check_round_trip(without_names(data), read, _is_converted)
         return encoded
 
     def _check_model(self, models: PydanticJson[T], data: T, *, output: Any, datum: Any) -> None:
         """Reject the model if Avro changed its `output`, or if it would be read back as another class."""
-        check_reads_back(output, without_names(datum), _is_converted)
-        if not models.chooses_its_output(data):
+        check_round_trip(output, without_names(datum), _is_converted)
+        if not models.has_custom_output(data):
             check_class(data, load_models(datum, models))
 
     def _decode(self, data: bytes, schema: ResolvedSchema) -> T:
@@ -130,7 +130,7 @@ class Avro(RegisteredSerde[T]):
         try:
             plain_avro(schema).check_bounds(data)
             if schema not in self._writers:
-                self._writers[schema] = _parse_in_envelope(standing_alone(schema), {})
+                self._writers[schema] = _parse_in_envelope(inline_references(schema), {})
             writer = self._writers[schema]
             data = with_length(data) if _is_bytes(writer) else data
             reader = None if writer is self._envelope else self._envelope

@@ -142,7 +142,7 @@ def encode_temporal(text: str, type_: Type, path: str) -> int:
     raise InvalidData(f"Expected a `{type_}`, such as {as_text(0, type_)} - at `{path}`")
 
 
-def decimal_bytes(number: Any, type_: Type, path: str) -> bytes:
+def encode_decimal(number: Any, type_: Type, path: str) -> bytes:
     """Encode a decimal, given as a number or a string, without rounding. Raises InvalidData."""
     precision = type_.attributes["precision"]
     scale = type_.attributes.get("scale", 0)

@@ -25,7 +25,7 @@ def with_references(text: str, references: Sequence[str]) -> ResolvedSchema:
     return build(text)
 
 
-def standing_alone(schema: ResolvedSchema) -> Any:
+def inline_references(schema: ResolvedSchema) -> Any:
     """Return a schema's JSON with all referenced types inlined. Raises ValueError."""
     return json.loads(write(parsed(schema).model, (), is_sorted=False) if schema.references else schema.text)
 

@@ -9,7 +9,7 @@ from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.json_serdes import Json, PydanticJson, has_pydantic_model, model_serde
-from ottla.client.serdes.round_trip import Tolerance, check_reads_back
+from ottla.client.serdes.round_trip import Tolerance, check_round_trip
 
 T = TypeVar("T")
 _DRAFT: Final = "https://json-schema.org/draft/2020-12/schema"
@@ -61,7 +61,7 @@ class JsonSchema(RegisteredSerde[T]):
         return parsed(schema).name == self.name
 
     def check_exact(self, data: T, encoded: bytes, tolerates: Tolerance | None = None) -> None:
-        check_reads_back(data, self.deserialize(encoded), tolerates)
+        check_round_trip(data, self.deserialize(encoded), tolerates)
 
     def _encode(self, data: T) -> bytes:
         return self._json.serialize(data)

@@ -12,7 +12,7 @@ from ottla.schemas.subjects.compatibility import conflicts_with
 from ottla.schemas.subjects.config import Config
 
 
-def local_problems(
+def find_incompatibilities(
     client: RegistryClient, subject: str, schema: ResolvedSchema, rules: Mapping[str, str]
 ) -> list[str]:
     """Return why `schema` can't be the subject's next version. `rules` override its configuration."""

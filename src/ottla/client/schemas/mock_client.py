@@ -9,7 +9,7 @@ from ottla.client.serdes.serde import RegistryError
 from ottla.extras import needs_extra
 from ottla.schemas.errors import Refusal
 from ottla.schemas.schema import SchemaDefinition, Version
-from ottla.schemas.subjects.lookup import find_id, find_version, subject_name
+from ottla.schemas.subjects.lookup import find_id, find_version, parse_subject_name
 from ottla.schemas.subjects.registering import Registrar
 from ottla.schemas.subjects.state import State
 
@@ -35,7 +35,7 @@ class MockClient:
 
     def register(self, subject: str, schema: SchemaDefinition, normalize: bool) -> SchemaResponse:
         def execute() -> Version:
-            change = self._registrar.register(subject_name(subject), schema, normalize=normalize)
+            change = self._registrar.register(parse_subject_name(subject), schema, normalize=normalize)
             for record in change.records:
                 self._state.apply(record)
             return change.result

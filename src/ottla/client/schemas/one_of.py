@@ -3,7 +3,7 @@
 from itertools import permutations
 from typing import Any, Generic, TypeVar, overload
 
-from ottla.client.schemas.registered import RegisteredSerde, written_with
+from ottla.client.schemas.registered import RegisteredSerde, split_writer_schema
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.round_trip import Tolerance
 
@@ -83,7 +83,7 @@ class OneOf(Generic[T]):
         return self._serde_for(data).header_size(data) if self.id_in_header else 0
 
     def _serde_for(self, data: bytes | None) -> RegisteredSerde[Any]:
-        schema, content = written_with(self._first.registry, data)
+        schema, content = split_writer_schema(self._first.registry, data)
         for serde in self.serdes:
             if serde.schema.kind == schema.kind and serde.is_for_content(content, schema):
                 return serde

@@ -92,7 +92,7 @@ class RegisteredSerde(ABC, Generic[T]):
 
     def deserialize(self, data: bytes | None) -> T:
         """Decode data. If its schema is not loaded yet, block the thread until the registry responds."""
-        schema, content = written_with(self.registry, data)
+        schema, content = split_writer_schema(self.registry, data)
         if schema.kind != self.schema.kind:
             raise InvalidData(f"its schema is {schema.kind}, not {self.schema.kind}")
         return self._decode(content, schema)
@@ -143,7 +143,7 @@ class RegisteredSerde(ABC, Generic[T]):
         """Decode data that was written with `schema`. Raises ValueError."""
 
 
-def written_with(registry: SchemaRegistry, data: bytes | None) -> tuple[ResolvedSchema, bytes]:
+def split_writer_schema(registry: SchemaRegistry, data: bytes | None) -> tuple[ResolvedSchema, bytes]:
     """Return the writer schema, and the payload that follows its id. Raises RegistryError or ValueError."""
     id_, size = split_id(data or b"")
     if data is None or id_ is None:

@@ -49,7 +49,7 @@ def parsed(schema: ResolvedSchema) -> Parsed:
         raise RegistryError(str(error), is_temporary=True) from None
 
 
-def readable_lines(kind: Kind | None, text: str) -> list[str]:
+def format_schema_lines(kind: Kind | None, text: str) -> list[str]:
     """Split a schema into lines for display, pretty-printing it if it is JSON."""
     readable = text if kind == "PROTOBUF" else json.dumps(json.loads(text), indent=2, ensure_ascii=False)
     return readable.splitlines()

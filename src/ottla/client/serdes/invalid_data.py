@@ -21,7 +21,7 @@ def describe_error(error: BaseException) -> str:
     returned. The line is the innermost one in the user's own code, even if a library raised the error.
     """
     if isinstance(error, InvalidData):
-        return text_of(error)
+        return raw_error_message(error)
 
     frames = list(walk_tb(error.__traceback__))
     if not frames:
@@ -30,7 +30,7 @@ def describe_error(error: BaseException) -> str:
     return f"{type(error).__name__} ({frame.f_code.co_filename.rpartition('/')[2]}, line {line})"
 
 
-def frames_of(error: BaseException) -> str:
+def format_safe_traceback(error: BaseException) -> str:
     """Format a traceback that is safe to log for an error and its explicit causes, innermost frame last.
 
     Each frame shows only its file, line and function, because messages and variables could quote a record.
@@ -78,7 +78,7 @@ def _is_installed(path: str) -> bool:
     return "-packages/" in path or not path.endswith(".py")  # compiled libraries have relative paths
 
 
-def text_of(error: BaseException) -> str:
+def raw_error_message(error: BaseException) -> str:
     """Return `str(error)`, which may quote a record.
 
     If `str` fails, return the same placeholder that tracebacks use.

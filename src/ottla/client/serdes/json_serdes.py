@@ -9,7 +9,7 @@ from typing import Any, ClassVar, Generic, NamedTuple, TypeVar, cast, get_args, 
 
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.pydantic_dataclasses import reject_pydantic_dataclasses
-from ottla.client.serdes.round_trip import ChangedData, Tolerance, check_reads_back, field_names, from_msgspec
+from ottla.client.serdes.round_trip import ChangedData, Tolerance, check_round_trip, field_names, from_msgspec
 from ottla.client.serdes.type_hints import unwrap
 
 T = TypeVar("T")
@@ -67,7 +67,7 @@ class Json(Generic[T]):
 
         check_class(data, read)
         if is_exact:
-            check_reads_back(data, read, tolerates)
+            check_round_trip(data, read, tolerates)
         return encoded
 
     def deserialize(self, data: bytes | None) -> T:
@@ -156,16 +156,16 @@ class PydanticJson(Generic[T]):
         except InvalidData as error:
             if is_exact:
                 raise ChangedData(str(error)) from None
-            if self.chooses_its_output(data):
+            if self.has_custom_output(data):
                 return encoded
             raise
 
         check_class(data, read)
         if is_exact:
-            check_reads_back(data, read, tolerates)
+            check_round_trip(data, read, tolerates)
         return encoded
 
-    def chooses_its_output(self, data: T) -> bool:
+    def has_custom_output(self, data: T) -> bool:
         """Return whether `data` is of the declared type, and has custom output that may not read back."""
         return self._may_omit_data and self._adapter.validator.isinstance_python(data, strict=True)
 

@@ -21,7 +21,7 @@ class ChangedData(InvalidData):
     """The data can be encoded, but wouldn't decode to an equal value."""
 
 
-def check_reads_back(written: Any, read: Any, tolerates: Tolerance | None = None) -> None:
+def check_round_trip(written: Any, read: Any, tolerates: Tolerance | None = None) -> None:
     """Raise ChangedData, with the path of the first difference, unless `read` matches `written`.
 
     Objects are compared field by field, so their classes don't need to define `__eq__`.

@@ -48,7 +48,7 @@ def schema_id_of(data: bytes, headers: Sequence[Header], name: str) -> tuple[int
     return (id_, start) if isinstance(id_, int) and 0 < id_ < _ID_MAX else (None, 0)
 
 
-def ids_from_headers(record: RawRecord, names: Sequence[str]) -> RawRecord:
+def move_ids_from_headers(record: RawRecord, names: Sequence[str]) -> RawRecord:
     """Move the schema ids out of the named headers, and prepend them to the key and the value.
 
     The headers are removed so that an application can't copy them to a record with a different schema.

@@ -15,7 +15,7 @@ from ottla.client.serdes.json_serdes import (
     has_pydantic_model,
     has_set,
 )
-from ottla.client.serdes.round_trip import Tolerance, check_reads_back
+from ottla.client.serdes.round_trip import Tolerance, check_round_trip
 from ottla.client.serdes.scalars import Converter, plain_class, plain_value, union_converter
 from ottla.client.serdes.type_hints import allows_none, union_members, unwrap, without_none
 from ottla.protocol.errors import KafkaError
@@ -240,7 +240,7 @@ class _Validated:
         return self._convert(self.serde.deserialize(data))
 
     def check_exact(self, data: Any, encoded: bytes | None, tolerates: Tolerance | None = None) -> None:
-        check_reads_back(data, self.deserialize(encoded), tolerates)
+        check_round_trip(data, self.deserialize(encoded), tolerates)
 
 
 class _Nullable(Generic[T]):

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, move_ids_from_headers
 from ottla.client.serdes.serde import Serde, UsesSchemas, all_schema_serdes, schema_serde
 from ottla.protocol.records.records import Header
 
@@ -35,7 +35,7 @@ class TopicSchemas:
         for serde, data in self._parts(record):
             await serde.look_up(data)
 
-    def ids_to_headers(
+    def move_ids_to_headers(
         self, value: bytes | None, key: bytes | None, headers: Sequence[Header]
     ) -> tuple[bytes | None, bytes | None, Sequence[Header]]:
         """Move schema ids into headers, for serdes with `id_in_header`.
@@ -51,7 +51,7 @@ class TopicSchemas:
         return parts[VALUE_HEADER], parts[KEY_HEADER], kept
 
     def _parts(self, record: RawRecord) -> Iterator[tuple[UsesSchemas, bytes]]:
-        whole = ids_from_headers(record, self.id_headers) if record.headers else record
+        whole = move_ids_from_headers(record, self.id_headers) if record.headers else record
         for header, data in ((KEY_HEADER, whole.key), (VALUE_HEADER, whole.value)):
             if header in self._by_header and data is not None:
                 yield self._by_header[header], data

@@ -40,7 +40,7 @@ class SnapshotRequest(msgspec.Struct, forbid_unknown_fields=True):
         return _ID in (partition or {})
 
     @classmethod
-    def all_in(cls, offsets: Iterable[tuple[Position, Position]]) -> list[tuple[Position, Self]]:
+    def from_offsets(cls, offsets: Iterable[tuple[Position, Position]]) -> list[tuple[Position, Self]]:
         """Return the stored requests, each with its source partition."""
         return [
             (partition, cls(offset["action"], json.loads(offset["tables"])))
@@ -65,7 +65,7 @@ class SnapshotSource(Source, SelfReconnecting):
         """Called when one of the table's records fails and is skipped under the error tolerance."""
 
 
-def stop_text(table: str, reason: str) -> str:
+def describe_capture_stop(table: str, reason: str) -> str:
     """Return the status for a task that can't deliver a row or change. `reason` must be full sentences."""
     return (
         f"Capture has stopped at the table {table}, and will resume in order once the cause is fixed. "

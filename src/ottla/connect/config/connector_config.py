@@ -129,7 +129,7 @@ def configure_connector(properties: Mapping[str, str], worker: WorkerConfig) -> 
     return Configured(connector, config, resolved)
 
 
-def internal_topic_text(topic: str) -> str:
+def describe_internal_topic(topic: str) -> str:
     return f"The topic {topic} is reserved for the workers, so connectors can't use it."
 
 
@@ -151,4 +151,4 @@ def _check_topics(config: ConnectorConfig, properties: Mapping[str, str], worker
 
     for key, topics in topics_by_setting.items():
         for topic in filter(worker.internal_topics.__contains__, topics):
-            raise ConfigException(f"{internal_topic_text(topic)} Change {key}.", key=key)
+            raise ConfigException(f"{describe_internal_topic(topic)} Change {key}.", key=key)

@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING
 from typing import Any, Final, NamedTuple
 
-from ottla.config.config_exception import java_text
+from ottla.config.config_exception import format_java_value
 from ottla.config.settings import Definition, Secret, definitions, documentation, setting
 from ottla.connect.api.connector import Connector, Sink, Source
 from ottla.connect.api.converter import Converter
@@ -26,7 +26,7 @@ class PluginDescriptor(NamedTuple):
     settings: dict[str, dict[str, Any]]
     """The arguments of each `setting(...)` call, keyed by attribute name."""
 
-    def stand_in(self) -> type[Plugin]:
+    def placeholder_class(self) -> type[Plugin]:
         """Return a placeholder class with the same names and settings as the plugin."""
         settings = {attribute: setting(**arguments) for attribute, arguments in self.settings.items()}
         created: Any = type(self.simple_name, (self.base,), {**self.attributes, **settings})
@@ -44,7 +44,7 @@ def plugin_names(properties: Mapping[str, str]) -> set[str]:
     }
 
 
-async def outline_named(worker: WorkerConfig, name: str) -> list[PluginDescriptor]:
+async def describe_named_plugins(worker: WorkerConfig, name: str) -> list[PluginDescriptor]:
     """Describe the plugins with this name. Runs as a job, and raises UnknownPlugin if none match."""
     descriptors = []
     errors = []
@@ -59,7 +59,7 @@ async def outline_named(worker: WorkerConfig, name: str) -> list[PluginDescripto
     return descriptors
 
 
-async def outline_installed(worker: WorkerConfig) -> list[PluginDescriptor]:
+async def describe_installed_plugins(worker: WorkerConfig) -> list[PluginDescriptor]:
     """Describe the plugins provided by extras and installed packages. Runs as a job."""
     worker.plugins.import_extras()
     plugins = [plugin for kind in KINDS for plugin in worker.plugins.all(kind)]
@@ -101,5 +101,5 @@ def _setting_arguments(key: Definition) -> dict[str, Any]:
     }
     if key.default is not MISSING:
         is_plain = type(key.default) in (type(None), bool, int, float, str, list, Secret)
-        arguments["default"] = key.default if is_plain else java_text(key.default)
+        arguments["default"] = key.default if is_plain else format_java_value(key.default)
     return arguments

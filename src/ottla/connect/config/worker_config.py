@@ -11,7 +11,7 @@ from ottla.client.configuring.properties import CLIENT_RULES
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.key_rules import applied, prefixed
 from ottla.config.providers import PROVIDERS, Source, is_among, resolve_variables
-from ottla.config.settings import Configurable, definitions, not_empty, setting
+from ottla.config.settings import Configurable, check_not_empty, definitions, setting
 from ottla.connect.config.credential_files import credential_files
 from ottla.connect.config.plugins import Plugins
 from ottla.web.config import TLS_RULES, ServiceConfig
@@ -182,13 +182,13 @@ class DistributedConfig(WorkerConfig):
         ["config.storage.*", "offset.storage.*", "status.storage.*"]
     )
 
-    group_id: str = setting(check=not_empty)
+    group_id: str = setting(check=check_not_empty)
     """The name of the worker group. It must not clash with any consumer group id."""
-    config_storage_topic: str = setting(check=not_empty)
+    config_storage_topic: str = setting(check=check_not_empty)
     """The topic that stores connector and task configurations."""
-    offset_storage_topic: str = setting(check=not_empty)
+    offset_storage_topic: str = setting(check=check_not_empty)
     """The topic that stores source offsets."""
-    status_storage_topic: str = setting(check=not_empty)
+    status_storage_topic: str = setting(check=check_not_empty)
     """The topic that stores connector and task statuses."""
     config_storage_replication_factor: int = setting(default=3, type="SHORT", at_least=-1)
     """The replication factor for the configuration topic. Use -1 for the brokers' default."""

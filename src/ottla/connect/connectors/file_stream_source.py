@@ -10,7 +10,7 @@ from zlib import crc32
 
 from ottla import KAFKA_VERSION
 from ottla.client.runtime.ports import current_ports
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position, SourceRecord
@@ -35,7 +35,7 @@ class FileStreamSource(Source):
 
     file: Path | None = setting(default=None, importance="HIGH")
     """The file to read. It doesn't have to exist yet."""
-    topic: str = setting(check=not_empty, importance="HIGH")
+    topic: str = setting(check=check_not_empty, importance="HIGH")
     """The topic to write the lines to."""
     batch_size: int = setting(default=2000, type="INT", importance="LOW")
     """The maximum number of lines per poll."""

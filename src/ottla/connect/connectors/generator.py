@@ -9,7 +9,7 @@ from typing import Any, Final
 from ottla import __version__
 from ottla.client.runtime.ports import current_ports
 from ottla.config.config_exception import invalid
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position, SourceRecord
@@ -31,7 +31,7 @@ class GeneratorSource(Source):
     can_resume_exactly = True
     poll_interval_ms = 50
 
-    topic: str = setting(check=not_empty, importance="HIGH")
+    topic: str = setting(check=check_not_empty, importance="HIGH")
     """The topic to write the records to."""
     template: str = '{"number": "{number}", "bed": "bed-{1..9}", "pulse": "{55..110}", "time": "{now}"}'
     """The JSON template for each record's value."""

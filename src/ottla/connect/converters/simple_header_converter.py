@@ -8,7 +8,7 @@ from ottla.connect.api.converter import Converter
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.values.invalid_value import TOO_DEEP, InvalidValue
 from ottla.connect.converters.values.parse_string import parse_string
-from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.python_types import simplify_value
 from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
 from ottla.connect.converters.values.to_string import to_string
 
@@ -23,7 +23,9 @@ class SimpleHeaderConverter(Converter):
         if value is None:
             return None
         try:
-            return (value if type(value) is str else header_text(schema, value)).encode("utf-8", "replace")
+            return (value if type(value) is str else format_header_value(schema, value)).encode(
+                "utf-8", "replace"
+            )
         except RecursionError:
             raise InvalidValue(TOO_DEEP) from None
 
@@ -34,20 +36,21 @@ class SimpleHeaderConverter(Converter):
             return Schema(Type.BYTES), data
 
 
-def header_text(schema: Schema | None, value: Any, is_embedded: bool = False) -> str:
+def format_header_value(schema: Schema | None, value: Any, is_embedded: bool = False) -> str:
     """Format a value the same way as Java's `Values.convertToString`. Raises DataError."""
     if type(value) in (str, bytes):
         text = to_string(schema, value)
         return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"' if is_embedded else text
     if type(value) is list:
-        return f"[{','.join([header_text(schema and schema.value_schema, item, True) for item in value])}]"
+        items = [format_header_value(schema and schema.value_schema, item, True) for item in value]
+        return f"[{','.join(items)}]"
     if type(value) is dict:
         return f"{{{','.join(_entry_texts(schema, value))}}}"
     if isinstance(value, date | time):
         return _iso_text(to_ms(value))
     if value is None or type(value) in (bool, int, float) or isinstance(value, Decimal):
         return to_string(schema, value)
-    return header_text(schema, simplified(value), is_embedded)
+    return format_header_value(schema, simplify_value(value), is_embedded)
 
 
 def _entry_texts(schema: Schema | None, value: dict[Any, Any]) -> list[str]:
@@ -61,7 +64,10 @@ def _entry_texts(schema: Schema | None, value: dict[Any, Any]) -> list[str]:
         entries = [(key, schema and schema.value_schema, item) for key, item in value.items()]
 
     keys = schema and schema.key_schema
-    return [f"{header_text(keys, key, True)}:{header_text(kind, item, True)}" for key, kind, item in entries]
+    return [
+        f"{format_header_value(keys, key, True)}:{format_header_value(kind, item, True)}"
+        for key, kind, item in entries
+    ]
 
 
 def _iso_text(wall_ms: int) -> str:

@@ -172,7 +172,7 @@ class SinkBacklog:
     def is_skipped(self, record: RawRecord) -> bool:
         return record.offset in self._queues[partition_of(record)].skipped
 
-    def finished_earlier(self, records: Sequence[RawRecord]) -> list[RawRecord]:
+    def filter_already_finished(self, records: Sequence[RawRecord]) -> list[RawRecord]:
         """Return those of `records` that a previous task already finished."""
         finished: list[RawRecord] = []
         for partition, run in _by_partition(records):

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from ottla.connect.api.errors import ConnectError, as_connect_error
 from ottla.connect.api.plugin import Plugin
-from ottla.connect.config.outlines import KINDS, outline_installed, outline_named
+from ottla.connect.config.outlines import KINDS, describe_installed_plugins, describe_named_plugins
 from ottla.connect.config.plugins import Plugins, UnknownPlugin, built_in
 from ottla.connect.herder.changes import Changes, now_ms
 from ottla.connect.hosts.host import Host, Job
@@ -54,11 +54,11 @@ class Catalog(Plugins):
     async def learn(self, name: str) -> None:
         """Reload a plugin's descriptor. Raises ConnectError if the plugin is missing or broken."""
         if not Plugins.is_built_in(name):
-            await self._add(outline_named, name)
+            await self._add(describe_named_plugins, name)
 
     async def learn_installed(self) -> None:
         """Load the descriptors for all installed plugins. Raises ConnectError."""
-        await self._add(outline_installed)
+        await self._add(describe_installed_plugins)
 
     async def close(self) -> None:
         searches = [search for _, search in self._searches.values()]
@@ -81,7 +81,7 @@ class Catalog(Plugins):
 
         with as_connect_error():
             for outline in outlines:
-                self._stand_ins[outline.base, outline.attributes["class_name"]] = outline.stand_in()
+                self._stand_ins[outline.base, outline.attributes["class_name"]] = outline.placeholder_class()
         self._changes.notify()
 
     def _candidates(self, name: str) -> Iterator[list[type[Plugin]]]:

@@ -80,7 +80,7 @@ class ConnectorOffsets:
 
     async def store_request(self, name: str, properties: Properties, request: SnapshotRequest) -> None:
         """Store a request for a source task to apply when it next starts. Raises BadRequest."""
-        if refusal := await self._worker.host.call(jobs.why_refused, properties, request):
+        if refusal := await self._worker.host.call(jobs.rejection_reason, properties, request):
             raise BadRequest(refusal)
         with as_connect_error():
             await self._sources.store(name, properties, [SourceOffset(*request.as_offset(wall_ms()))])

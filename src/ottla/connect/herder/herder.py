@@ -39,7 +39,7 @@ from ottla.connect.herder.supervisor import Supervisor
 from ottla.connect.herder.worker_state import WorkerState
 from ottla.connect.hosts.host import Host
 from ottla.connect.storage.file_log import FileLog
-from ottla.connect.storage.logs import logs_of
+from ottla.connect.storage.logs import create_logs
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.uuid import is_restored
 
@@ -61,7 +61,7 @@ class Herder:
 
     def __init__(self, config: WorkerConfig, host: Host) -> None:
         """Create a herder without starting it. Raises ConfigException."""
-        self.state = state = WorkerState(config=config, host=host, logs=logs_of(config))
+        self.state = state = WorkerState(config=config, host=host, logs=create_logs(config))
         self.loggers = Loggers(host)
         self.cluster_id: str | None = None
         self.is_started = False

@@ -90,7 +90,9 @@ async def check_offsets(
             connector.check_offset(partition, offset)
 
 
-async def why_refused(worker: WorkerConfig, properties: Mapping[str, str], request: SnapshotRequest) -> str:
+async def rejection_reason(
+    worker: WorkerConfig, properties: Mapping[str, str], request: SnapshotRequest
+) -> str:
     """Return the reason that a connector can't fulfil a request, or an empty string if it can."""
     connector = configure_connector(properties, worker).connector
     if not isinstance(connector, SnapshotSource):

@@ -21,7 +21,7 @@ from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.task_spec import TaskSpec
-from ottla.connect.hosts.garbage_collection import collect_regularly
+from ottla.connect.hosts.garbage_collection import collect_periodically
 from ottla.connect.hosts.host import Job, Report, Supervision, run_task
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.hosts.pipe import Pipe
@@ -76,7 +76,7 @@ async def _serve(end: socket.socket, spec: ChildSpec) -> None:
     worker = _Worker(await Pipe.open(end), spec.config)
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, worker.stop.set)
     listening = asyncio.create_task(worker.listen())
-    collecting = asyncio.create_task(collect_regularly())
+    collecting = asyncio.create_task(collect_periodically())
     supervision = Supervision(worker, worker.report, worker.stop, on_start=report_uncaught_errors)
 
     try:

@@ -23,7 +23,7 @@ _LIBRARY_MODULES: Final = 20
 """If this many new modules appear, assume that the connector has imported a library."""
 
 
-async def collect_regularly() -> NoReturn:
+async def collect_periodically() -> NoReturn:
     """Run full collections until cancelled, using about 3 % of the process's CPU time."""
     frozen_modules = 0
     while True:

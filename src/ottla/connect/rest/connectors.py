@@ -110,7 +110,7 @@ async def patch_config(context: Context, request: Request) -> Response:
 
     async with context.changing(name):
         await context.herder.refresh()
-        removed = list(map(context.secrets_of(name).shown_key, removed))
+        removed = list(map(context.secrets_of(name).masked_key, removed))
         kept = {key: text for key, text in _info(context, name)["config"].items() if key not in removed}
         properties = await _validate_properties(context, name, kept | changed, [])
         await context.herder.put_connector(name, properties, may_replace=True)

@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import cache
 from typing import Any, Final, NamedTuple
 
-from ottla.config.config_exception import java_text
+from ottla.config.config_exception import format_java_value
 from ottla.config.settings import HIDDEN, Configurable, Definition, definitions, documentation
 from ottla.connect.api.connector import Connector, Source
 from ottla.connect.config.connector_config import SinkConfig, SourceConfig
@@ -41,7 +41,7 @@ class Key(NamedTuple):
             return None
         if self.definition.type == "PASSWORD":
             return HIDDEN
-        return ",".join(value) if isinstance(value, list) else java_text(value)
+        return ",".join(value) if isinstance(value, list) else format_java_value(value)
 
     def describe(self) -> dict[str, Any]:
         definition = self.definition

@@ -28,7 +28,7 @@ def rest_service(config: WorkerConfig, key: str = "listeners") -> Service:
         host_names=[(config.rest_advertised_host_name or "").lower()],
     )
     for listener in service.listeners:
-        if (lacks := service.weakness(listener)) and not config.rest_behind_proxy:
+        if (lacks := service.missing_protection(listener)) and not config.rest_behind_proxy:
             tls_advice = f"Use https://, and set {key}.https.ssl.keystore.location. " * ("TLS" in lacks)
             login_advice = f"Set {_OWN_LOGINS}. " * (service.authenticator is None)
             raise ConfigException(
@@ -53,7 +53,7 @@ def advertised_url(config: WorkerConfig, listeners: list[Listener]) -> str:
     return Listener(scheme or listener.scheme, host, config.rest_advertised_port or listener.port).url
 
 
-def other_workers(config: WorkerConfig, service: Service) -> HttpClient:
+def build_worker_client(config: WorkerConfig, service: Service) -> HttpClient:
     """Return an HTTP client for other workers that uses the listener's key store and trust store."""
     tls = peer_context(tls_settings(config.properties, "listeners.https."))
     return HttpClient(tls, allows_plain=service.authenticator is None or config.rest_behind_proxy)

@@ -23,8 +23,8 @@ from ottla.connect.rest import (
     plugins,
 )
 from ottla.connect.rest.context import Context
-from ottla.connect.rest.security import advertised_url, other_workers, rest_service
-from ottla.host.health_socket import reporting_health
+from ottla.connect.rest.security import advertised_url, build_worker_client, rest_service
+from ottla.host.health_socket import serve_health_checks
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import KafkaError
 from ottla.web import server as web
@@ -82,20 +82,22 @@ _FORWARD_S: Final = 85
 
 
 @asynccontextmanager
-async def serving(herder: Herder) -> AsyncIterator[str]:
+async def serve_rest_api(herder: Herder) -> AsyncIterator[str]:
     """Start listening, before the herder starts, and yield the advertised URL. Raises ConfigException."""
     config = herder.state.config
     service = rest_service(config)
     async with AsyncExitStack() as stack:
-        context = Context(herder, await stack.enter_async_context(aclosing(other_workers(config, service))))
+        context = Context(
+            herder, await stack.enter_async_context(aclosing(build_worker_client(config, service)))
+        )
         routes = [Route("GET", "/health", partial(health.get_health, context), is_public=True)]
         routes += _routes(context, _PATHS | (_ADMIN_PATHS if config.admin_listeners is None else {}))
 
-        listeners = await stack.enter_async_context(web.serving(service, routes))
+        listeners = await stack.enter_async_context(web.serve_http(service, routes))
         if config.admin_listeners:
             admin = rest_service(config, "admin.listeners")
-            await stack.enter_async_context(web.serving(admin, _routes(context, _ADMIN_PATHS)))
-        await stack.enter_async_context(reporting_health(partial(health.find_problem, context)))
+            await stack.enter_async_context(web.serve_http(admin, _routes(context, _ADMIN_PATHS)))
+        await stack.enter_async_context(serve_health_checks(partial(health.find_problem, context)))
         yield advertised_url(config, listeners)
 
 

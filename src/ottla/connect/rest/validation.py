@@ -148,7 +148,7 @@ class _Validation:
             # Only scrub the text around the value, so that variable names stay intact.
             texts = [error.replace(resolved.strip() or shown, shown).split(shown) for error in errors]
             errors = [shown.join(map(self._scrub, parts)) for parts in texts]
-        if (shown_name := self._secrets.shown_key(name)) != name:
+        if (shown_name := self._secrets.masked_key(name)) != name:
             errors = list(map(self._scrub, errors))
 
         value = {"name": shown_name, "value": shown, "recommended_values": list(entry.recommended)}
@@ -162,7 +162,7 @@ class _Validation:
 
     def _check_keys(self, keys: Sequence[Key]) -> None:
         for declared in keys:
-            key = declared._replace(definition=declared.definition.as_given(self._properties))
+            key = declared._replace(definition=declared.definition.with_key_in_use(self._properties))
             text = self._properties.get(key.name)
             entry = self._entries[key.name] = _Entry(key, recommended=key.definition.choices)
             try:

@@ -23,7 +23,7 @@ class Logs(NamedTuple):
     statuses: Log
 
 
-def logs_of(config: WorkerConfig) -> Logs:
+def create_logs(config: WorkerConfig) -> Logs:
     """Create the logs that a worker's configuration specifies. Raises ConfigException."""
     if not isinstance(config, DistributedConfig):
         if config.offset_storage_file_filename is None:

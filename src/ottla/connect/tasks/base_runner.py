@@ -118,7 +118,7 @@ class BaseRunner(ABC):
                 raise
             return producer
 
-        started = await self._steps.of_kafka("a connection to Kafka", attempt)
+        started = await self._steps.call_kafka("a connection to Kafka", attempt)
         self._spawn(creation.watch(cluster_of(started)))
         return started
 
@@ -164,6 +164,8 @@ class BaseRunner(ABC):
                 yield
         except Exception as error:  # noqa: BLE001  # `run` re-raises it later
             if timeout.expired():
-                self._steps.survive(f"{what} took longer than task.shutdown.graceful.timeout.ms allows.")
+                self._steps.report_nonfatal_error(
+                    f"{what} took longer than task.shutdown.graceful.timeout.ms allows."
+                )
             else:
                 self._fail(error)

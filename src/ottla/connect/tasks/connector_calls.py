@@ -37,7 +37,7 @@ class ConnectorCalls:
     async def call(self, name: str, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
         """Call a method, retrying whenever it raises Retry. Raises CallFailed or Interrupted."""
         attempt = partial(self.attempt, name, method, *arguments)
-        return await self.steps.of_connector(f"the {self.kind}'s {name}", attempt)
+        return await self.steps.call_connector(f"the {self.kind}'s {name}", attempt)
 
     async def attempt(self, name: str, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
         """Call a method once. Raises Retry, TaskStopped or CallFailed."""

@@ -22,7 +22,7 @@ from ottla.client.core.dead_letter import (
     reader_name,
 )
 from ottla.client.runtime.ports import wall_ms
-from ottla.client.serdes.invalid_data import frames_of
+from ottla.client.serdes.invalid_data import format_safe_traceback
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError, explain
 from ottla.connect.api.records import Header, Position, SourceRecord
@@ -58,7 +58,7 @@ class DeadLetters:
         self._formats = Formats(worker)
         self._scrub = scrubber(spec.properties, worker) if self.topic else str
 
-    def of_sink(self, record: RawRecord, error: StageError, *, has_content: bool = True) -> Encoded:
+    def for_sink_record(self, record: RawRecord, error: StageError, *, has_content: bool = True) -> Encoded:
         """Return the dead letter for a record that a sink task has consumed."""
         headers = self._headers(
             record.headers if has_content else None,
@@ -74,7 +74,7 @@ class DeadLetters:
         timestamp_ms = None if self._has_context or record.timestamp < 0 else record.timestamp
         return self.topic, record.value, record.key, headers, None, timestamp_ms
 
-    def of_refused(
+    def for_rejected_record(
         self, record: Encoded, partition: Position | None, offset: Position | None, error: StageError
     ) -> Encoded:
         """Return the dead letter for a source record that Kafka rejected."""
@@ -84,7 +84,7 @@ class DeadLetters:
         headers = self._headers(valid, location, error, timestamp_ms=timestamp_ms)
         return self.topic, value, key, headers, None, None
 
-    def of_source(self, record: SourceRecord, error: StageError) -> Encoded:
+    def for_source_record(self, record: SourceRecord, error: StageError) -> Encoded:
         """Return the dead letter for a record as the source produced it, before any transformations."""
         key_format, key = self._formats.encode(record.key_schema, record.key)
         value_format, value = self._formats.encode(record.value_schema, record.value)
@@ -106,7 +106,7 @@ class DeadLetters:
         headers = self._headers(own, location, error, timestamp_ms=record.timestamp_ms, obstacle=obstacle)
         return self.topic, value, key, headers, None, None
 
-    def of_too_large(
+    def for_oversized_record(
         self, partition: Position | None, offset: Position | None, error: StageError, start: bytes | None
     ) -> Encoded:
         """Return an oversized record's dead letter, with its source offset and at most its first bytes."""
@@ -170,7 +170,7 @@ class DeadLetters:
             "class.name": error.class_name,
             "exception.class.name": f"{type(cause).__module__}.{type(cause).__qualname__}",
             "exception.message": self._scrub(explain(cause)),
-            "exception.stacktrace": frames_of(cause),
+            "exception.stacktrace": format_safe_traceback(cause),
         }
         return letter_headers(
             original,

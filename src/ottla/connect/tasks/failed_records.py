@@ -9,7 +9,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.api.errors import ConnectError, RejectedByReceiver, SchemaRefused
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.reporting_sink import ReportingSink
-from ottla.connect.api.snapshot_source import SnapshotSource, stop_text
+from ottla.connect.api.snapshot_source import SnapshotSource, describe_capture_stop
 from ottla.connect.config.connector_config import Configured
 from ottla.connect.core.task_spec import TaskId, TaskProgress
 from ottla.connect.tasks.dead_letters import as_json
@@ -85,7 +85,7 @@ class FailedRecords:
         self._progress.last_error = text
 
     @contextmanager
-    def naming_table(self, source_topic: str, topic: str | None = None) -> Iterator[None]:
+    def table_error_context(self, source_topic: str, topic: str | None = None) -> Iterator[None]:
         """Wrap a call to `tolerate` so that the resulting error or warning names the captured table.
 
         Args:
@@ -100,7 +100,7 @@ class FailedRecords:
             yield
         except ConnectError as error:
             reason = f"The change is for the topic {topic}. {error}" if topic else str(error)
-            raise ConnectError(stop_text(table, reason)) from error.__cause__
+            raise ConnectError(describe_capture_stop(table, reason)) from error.__cause__
         self._capture.on_left_out(table)
 
     def _behavior(self, error: StageError) -> str | None:

@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import FailurePolicy
-from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, move_ids_from_headers
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.settings import Configurable, setting, with_prefix
 from ottla.connect.api.connector import Sink, Source
@@ -15,7 +15,7 @@ from ottla.connect.api.errors import ConnectError, DataError, RejectedByReceiver
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
 from ottla.connect.api.transformation import Predicate, Transformation
-from ottla.connect.config.connector_config import Configured, internal_topic_text
+from ottla.connect.config.connector_config import Configured, describe_internal_topic
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.converters.json.converter import JsonConverter
@@ -147,7 +147,9 @@ class Pipeline:
         topic = record.topic
         headers = record.headers
         if topic in self._internal_topics:
-            raise StageError(Stage.KAFKA_PRODUCE, self._source_class, DataError(internal_topic_text(topic)))
+            raise StageError(
+                Stage.KAFKA_PRODUCE, self._source_class, DataError(describe_internal_topic(topic))
+            )
 
         raw_headers = self._encode_headers(topic, headers) if headers else ()
         if self._type_headers is not None and (added := self._type_headers(record)):
@@ -171,7 +173,7 @@ class Pipeline:
     def decode(self, raw: RawRecord) -> SinkRecord | None:
         """Deserialize and transform a record, or return None if it is dropped. Raises StageError."""
         if self._id_headers and raw.headers:
-            raw = ids_from_headers(raw, self._id_headers)
+            raw = move_ids_from_headers(raw, self._id_headers)
         topic, partition, offset, timestamp_ms, raw_key, raw_value, headers = raw[:7]
 
         try:

@@ -63,7 +63,7 @@ class Reporter:
     ) -> None:
         for topic in self._topics:
             self._creation.add(topic.name, topic.partitions, topic.replication_factor)
-            await self._creation.ensure(topic.name)
+            await self._creation.ensure_topic(topic.name)
         if self._topics:
             self._producer = await start_producer(self._settings, self._creation)
 
@@ -99,7 +99,9 @@ class Reporter:
         try:
             await self._producer.send(topic, value, key=record.key, headers=[*origin, *headers])
         except RecordTooLarge:
-            self._steps.survive(f"{location_in_kafka(record)} has a response that is too large for {topic}.")
+            self._steps.report_nonfatal_error(
+                f"{location_in_kafka(record)} has a response that is too large for {topic}."
+            )
             await self._producer.send(topic, None, headers=origin)
 
 

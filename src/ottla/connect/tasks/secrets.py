@@ -96,13 +96,13 @@ class Secrets:
         changed = (key for key in {*self._properties, *given} if given.get(key) != self._properties.get(key))
         return sorted({shown.get(key, key) for key in changed})
 
-    def shown_key(self, key: str) -> str:
+    def masked_key(self, key: str) -> str:
         """Return a setting's name with any salt masked."""
         return self._salted.get(key, key)
 
     def redacted(self) -> dict[str, str]:
         return {
-            self.shown_key(key): HIDDEN if key in self._secrets else text
+            self.masked_key(key): HIDDEN if key in self._secrets else text
             for key, text in self._properties.items()
         }
 
@@ -112,12 +112,12 @@ class Secrets:
 
         def redact(key: str, text: str) -> str:
             if text == self._properties.get(key):
-                return redacted[self.shown_key(key)]
+                return redacted[self.masked_key(key)]
             if self._declaration(key) and self.is_secret(key, text):
                 return HIDDEN
             return self.scrub(text)
 
-        return {self.shown_key(key): redact(key, text) for key, text in task.items()}
+        return {self.masked_key(key): redact(key, text) for key, text in task.items()}
 
     def scrub(self, text: str) -> str:
         """Return a message with any secrets masked."""
@@ -146,7 +146,7 @@ class Secrets:
                 )
 
         changed = {
-            self._owner(key): self.shown_key(key)
+            self._owner(key): self.masked_key(key)
             for key in {**self._properties, **restored}
             if restored.get(key) != self._properties.get(key) and not self._is_harmless(key)
         }

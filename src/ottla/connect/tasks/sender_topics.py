@@ -79,5 +79,5 @@ class SenderTopics:
 
     async def _is_missing(self, topic: str) -> bool:
         refresh = partial(self._cluster.refresh, [topic], create=True)
-        metadata = (await self._steps.of_kafka(f"the topic {topic}", refresh)).topics.get(topic)
+        metadata = (await self._steps.call_kafka(f"the topic {topic}", refresh)).topics.get(topic)
         return metadata is None or metadata.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

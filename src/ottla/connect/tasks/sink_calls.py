@@ -136,7 +136,7 @@ class SinkCalls:
         may_have_buffer = type(sink).flush is not Sink.flush and not self.needs_reopening
         attempt = self._calls.attempt if may_have_buffer else self._attempt
         call = partial(attempt, "stored_offsets", sink.stored_offsets, partitions)
-        return await self._calls.steps.of_connector("the sink's stored_offsets", call)
+        return await self._calls.steps.call_connector("the sink's stored_offsets", call)
 
     async def release(self, partitions: Sequence[TopicPartition]) -> None:
         """Call `release`, retrying after Retry. Raises CallFailed or Interrupted."""
@@ -167,7 +167,7 @@ class SinkCalls:
         try:
             await call.result()
         except (HandlerTimedOut, SkippedByOperator):
-            self.is_hung = not await call.ends_soon()
+            self.is_hung = not await call.wait_until_ended_or_hung()
             raise
         finally:
             self._write = None

@@ -13,7 +13,7 @@ from ottla.client.core.failure_policy import (
     Decision,
     FailurePolicy,
     SkippedByOperator,
-    wait_for_outage,
+    outage_decision,
 )
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
@@ -62,7 +62,7 @@ class SinkFailures:
         self.producer: Producer | None = None
         """The producer for dead letters, or None if there is no dead-letter topic."""
 
-    def ends_task(self, cause: Exception) -> bool:
+    def is_fatal(self, cause: Exception) -> bool:
         """Return whether a `write` or `flush` error is fatal, regardless of which record caused it."""
         if isinstance(cause, Retry | DataError):
             return False
@@ -74,7 +74,7 @@ class SinkFailures:
         """Decide what to do with a record that failed on its own."""
         cause = error.cause
         if error.is_outage or not isinstance(cause, Exception):
-            return wait_for_outage(previous) if error.is_outage else Decision(Action.GIVE_UP, 0, 1)
+            return outage_decision(previous) if error.is_outage else Decision(Action.GIVE_UP, 0, 1)
 
         attempts = previous.attempts + 1
         retry = Decision(Action.RETRY, self._backoff.without_jitter_ms(attempts), attempts)
@@ -94,7 +94,7 @@ class SinkFailures:
     def report_wait(self, record: RawRecord, error: StageError, previous: FailedAttempt | None) -> None:
         """Report that a record will be retried. For repeated rejections, log only the first response."""
         location = location_in_kafka(record)
-        self._steps.survive(f"{location} will be retried after {error}")
+        self._steps.report_nonfatal_error(f"{location} will be retried after {error}")
         was_refused = previous is not None and isinstance(previous.error, RetryAfterRefusal)
         if isinstance(error.cause, RetryAfterRefusal) and not was_refused:
             self._failed_records.log_response(location, error.cause.refusal)
@@ -130,7 +130,7 @@ class SinkFailures:
         cover = partial(
             self.earlier_letters.cover, record, cluster_of(self.producer), letters.topic, letters.reader
         )
-        return await self._steps.of_kafka("the earlier dead letters", cover)
+        return await self._steps.call_kafka("the earlier dead letters", cover)
 
     def _waited_ms(self, attempts: int) -> int:
         return sum(map(self._backoff.without_jitter_ms, range(1, attempts)))
@@ -140,12 +140,12 @@ class SinkFailures:
         location = location_in_kafka(record)
         try:
             try:
-                await self._send(self._dead_letters.of_sink(record, error))
+                await self._send(self._dead_letters.for_sink_record(record, error))
             except RecordTooLarge:
-                self._steps.survive(
+                self._steps.report_nonfatal_error(
                     f"{location} is too large for {topic}. Its dead letter omits the content."
                 )
-                await self._send(self._dead_letters.of_sink(record, error, has_content=False))
+                await self._send(self._dead_letters.for_sink_record(record, error, has_content=False))
         except ApiError as cause:
             raise ConnectError(
                 f"{location} is invalid, and {topic} rejected its dead letter: {explain(cause)}"

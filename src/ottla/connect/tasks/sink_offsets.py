@@ -82,7 +82,7 @@ class SinkOffsets:
             self._written[partition] = _Next(offset, self._topic_id(partition.topic))
             self._steps.progress.topics.add(partition.topic)
 
-    def mark_given_up(self, records: Iterable[RawRecord]) -> None:
+    def mark_dead_lettered(self, records: Iterable[RawRecord]) -> None:
         """Remember dead-lettered records, because the task may have to re-read the records around them."""
         for record in records:
             self._given_up.setdefault(partition_of(record), set()).add((record.offset, record.timestamp))
@@ -113,7 +113,9 @@ class SinkOffsets:
         forgotten = [partition for partition in partitions if self._written.pop(partition, None)]
         return {partition: self._unflushed_from.pop(partition) for partition in forgotten}
 
-    def continue_at(self, partitions: Iterable[TopicPartition], stored: Mapping[TopicPartition, int]) -> None:
+    def seek_past_stored(
+        self, partitions: Iterable[TopicPartition], stored: Mapping[TopicPartition, int]
+    ) -> None:
         """Seek newly assigned partitions past the records that are known to be in the target."""
         for partition in partitions:
             flushed = self._flushed.pop(partition, None)
@@ -143,11 +145,11 @@ class SinkOffsets:
         except (AuthenticationFailed, AuthorizationFailed, FencedInstanceId):
             raise
         except TimeoutError:
-            self._steps.survive(
+            self._steps.report_nonfatal_error(
                 f"The offsets were not committed within offset.flush.timeout.ms={self._timeout_ms}."
             )
         except ApiError as error:
-            self._steps.survive(f"The offsets were not committed: {explain(error)}")
+            self._steps.report_nonfatal_error(f"The offsets were not committed: {explain(error)}")
         else:
             for partition, commit in offsets.items():
                 flushed = self._flushed.pop(partition)

@@ -111,7 +111,7 @@ class SinkPartitions(RebalanceListener):
                 raise ConnectError(
                     "The sink's flush is hanging and can't be cancelled. Set a timeout on its calls."
                 ) from None
-            if isinstance(error, CallFailed) and self._failures.ends_task(error.cause):
+            if isinstance(error, CallFailed) and self._failures.is_fatal(error.cause):
                 raise
 
             unflushed = self.offsets.unflushed()
@@ -122,7 +122,9 @@ class SinkPartitions(RebalanceListener):
             self._backlog.fail_flush(
                 {name: offsets.start for name, offsets in unflushed.items()}, cause, began_s
             )
-            self._calls.steps.survive(f"The records since the last flush will be written again. {error}")
+            self._calls.steps.report_nonfatal_error(
+                f"The records since the last flush will be written again. {error}"
+            )
         else:
             self.may_have_lost_records = False
             self.offsets.mark_flushed()
@@ -166,7 +168,7 @@ class SinkPartitions(RebalanceListener):
     async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
         if not partitions or self._ended.is_set():
             return
-        async with self.interrupting():
+        async with self.interrupt_and_lock():
             pass  # interrupt any flush that is retrying; it will run again later
         # Only a shutdown may interrupt this call, because without its stored offsets the sink could receive
         # records twice.
@@ -177,7 +179,7 @@ class SinkPartitions(RebalanceListener):
     async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
         if self.is_closed:
             return
-        async with self.interrupting():
+        async with self.interrupt_and_lock():
             self.open.difference_update(partitions)
             try:
                 await self.commit()
@@ -194,7 +196,7 @@ class SinkPartitions(RebalanceListener):
         await self.on_partitions_revoked(partitions)
 
     @asynccontextmanager
-    async def interrupting(self) -> AsyncIterator[None]:
+    async def interrupt_and_lock(self) -> AsyncIterator[None]:
         """Take exclusive use of the sink once its current call returns, interrupting any retries."""
         self._interrupters += 1
         self._calls.steps.interrupt.set()
@@ -213,21 +215,21 @@ class SinkPartitions(RebalanceListener):
         check_cluster(stored, self._consumer.cluster_id, _ADVICE)
         offsets = {partition: offset for partition, (offset, _) in stored.items()}
 
-        self.offsets.continue_at(sorted({*partitions} & {*self._consumer.assignment}), offsets)
+        self.offsets.seek_past_stored(sorted({*partitions} & {*self._consumer.assignment}), offsets)
         if self._commits_ranges:
             group_id = group_id_of(self._consumer)
             commits, _ = await start_positions(cluster_of(self._consumer), group_id, partitions)
             for partition, commit in commits.items():
                 self._backlog.resume(partition, HandledRanges.of(commit))
 
-        self._failures.earlier_letters.start_at(offsets)
+        self._failures.earlier_letters.set_start_offsets(offsets)
         self.at_stored_offset.update(offsets)
         self.open.update(partitions)
         return offsets
 
     def _with_metadata(self, partition: TopicPartition, offset: int) -> CommittedOffset:
         if self._commits_ranges:
-            return self._backlog.finished_ranges(partition, offset).added_to(CommittedOffset(offset))
+            return self._backlog.finished_ranges(partition, offset).attach_to(CommittedOffset(offset))
         return CommittedOffset(offset)
 
     def _seek(self, offsets: Mapping[TopicPartition, int]) -> None:

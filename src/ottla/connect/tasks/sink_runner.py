@@ -142,12 +142,12 @@ class SinkRunner(BaseRunner):
         if self._dead_letters.topic:
             check_settings("producer", Producer, self._producer_settings)
             self._failures.producer = await self._start_producer(self._producer_settings)
-            await self._topics.ensure(self._dead_letters.topic)
+            await self._topics.ensure_topic(self._dead_letters.topic)
         if self._reporter is not None:
             await self._reporter.start(self._start_producer)
 
         self._closers.append(self._consumer.close)
-        await self._steps.of_kafka("a connection to Kafka", self._consumer.start)
+        await self._steps.call_kafka("a connection to Kafka", self._consumer.start)
         self._spawn(self._watch())
         self._spawn(self._report_late_rejections())
 
@@ -202,7 +202,7 @@ class SinkRunner(BaseRunner):
             self._task.late_rejections.task_done()
 
     async def _finish(self) -> None:
-        async with self._partitions.interrupting():
+        async with self._partitions.interrupt_and_lock():
             self._consuming.cancel()
             await self._partitions.commit()
             if self._task.may_reject_late:

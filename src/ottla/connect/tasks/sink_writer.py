@@ -91,7 +91,7 @@ class SinkWriter:
         The target doesn't store an offset for a dead letter, so handled records can appear after its stored
         offset.
         """
-        earlier = self._backlog.finished_earlier(batch)
+        earlier = self._backlog.filter_already_finished(batch)
         if unsure := self._partitions.at_stored_offset:
             after_stored = [record for record in batch if partition_of(record) in unsure]
             earlier += [record for record in after_stored if await self._failures.has_dead_letter(record)]
@@ -212,7 +212,7 @@ class SinkWriter:
                 f"{write.postponed[first]}"
             )
             if text != self._steps.progress.last_error:
-                self._steps.survive(text)
+                self._steps.report_nonfatal_error(text)
 
     async def _recover(self, write: Write, raised: Exception, *, is_buffered: bool) -> None:
         """Apply the failure policy after a `write` or its accompanying `flush` fails or is cancelled."""
@@ -221,7 +221,7 @@ class SinkWriter:
         loses_state = self._task.needs_reopening and has_state(self._sink)
         is_declared = isinstance(cause, _DELIBERATE_ERRORS) and not is_buffered and not loses_state
         self._partitions.may_have_lost_records = not is_declared
-        if isinstance(raised, CallFailed) and self._failures.ends_task(cause):
+        if isinstance(raised, CallFailed) and self._failures.is_fatal(cause):
             raise raised
 
         was_flushed = not self._partitions.offsets.needs_flush
@@ -229,7 +229,9 @@ class SinkWriter:
         if len(write.originals) > 1:
             self._backlog.split(write.originals, cause, _now_s(), is_outage=error.is_outage)
             if not isinstance(cause, DataError):
-                self._steps.survive(f"The records in a write will be retried one by one after {error}")
+                self._steps.report_nonfatal_error(
+                    f"The records in a write will be retried one by one after {error}"
+                )
         elif not skipped:
             await self._settle([(write.originals[0], error)])
 
@@ -278,7 +280,7 @@ class SinkWriter:
         await self._failures.give_up(failed)
         records = [record for record, _ in failed]
         if records and not records[0].is_replay and has_state(self._sink):
-            self._partitions.offsets.mark_given_up(records)
+            self._partitions.offsets.mark_dead_lettered(records)
         self._finish(records)
 
     def _decide(self, record: RawRecord, error: StageError) -> Decision:

@@ -185,7 +185,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
         with self._steps.step("the stored offsets"):
             stored = await self._storage.load()
         if self._dead_letters.topic:
-            await self._topics.ensure(self._dead_letters.topic)
+            await self._topics.ensure_topic(self._dead_letters.topic)
 
         is_strict = self._configured.config.errors_tolerance != "all"
         parts = Parts(
@@ -214,12 +214,12 @@ class SourceRunner(BaseRunner, ReplayTarget):
 
     async def _poll(self) -> None:
         while not self._ended.is_set():
-            records = await self._steps.of_connector("the source's poll", self._poll_once)
+            records = await self._steps.call_connector("the source's poll", self._poll_once)
             self._check_running()
             if records:
                 self._writer.accept(records)
                 del records  # let the writer free each record once it is encoded
-                await self._writer.until_room()
+                await self._writer.wait_for_capacity()
             else:
                 await asyncio.sleep(self._source.poll_interval_ms / 1000)
 
@@ -266,7 +266,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
                         outage.enter_context(self._steps.step("the source's run"))
                     await self._steps.back_off("the source's run", error, failures)
                     if self._source_calls.needs_reopening:
-                        await self._steps.of_connector("the source's open", self._reopen)
+                        await self._steps.call_connector("the source's open", self._reopen)
                 else:
                     self.progress.has_run_returned = not self._ended.is_set()
                     return
@@ -286,7 +286,9 @@ class SourceRunner(BaseRunner, ReplayTarget):
             except Exception as error:  # noqa: BLE001  # a metric must not interrupt the data
                 # OpenSSL serves some certificates that the stricter parser in `cryptography` rejects.
                 if not has_warned:
-                    self._steps.survive(f"The certificate's expiry time is not exported: {explain(error)}")
+                    self._steps.report_nonfatal_error(
+                        f"The certificate's expiry time is not exported: {explain(error)}"
+                    )
                 has_warned = True
             await asyncio.sleep(_CERTIFICATE_CHECK_S)
 
@@ -305,9 +307,11 @@ class SourceRunner(BaseRunner, ReplayTarget):
             async with asyncio.timeout(timeout_ms / 1000):
                 await self._storage.store(list(self._unstored.values()))
         except TimeoutError:
-            self._steps.survive(f"The offsets were not stored within offset.flush.timeout.ms={timeout_ms}.")
+            self._steps.report_nonfatal_error(
+                f"The offsets were not stored within offset.flush.timeout.ms={timeout_ms}."
+            )
         except ConnectError as error:
-            self._steps.survive(f"The offsets were not stored: {explain(error)}")
+            self._steps.report_nonfatal_error(f"The offsets were not stored: {explain(error)}")
         else:
             if not self.is_exactly_once:  # with exactly-once delivery, these offsets are only copies
                 self._writer.submitted.mark_stored(self._unstored)
@@ -343,7 +347,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             async with asyncio.timeout(timeout_s):
                 await self._wait_for_records(self._writing)
         except TimeoutError:
-            self._steps.survive(
+            self._steps.report_nonfatal_error(
                 "Kafka did not acknowledge the last records. The source must read them again."
             )
         await self._store()

@@ -93,7 +93,7 @@ class SourceWriter:
     """Delivers records at least once, using `write`, `confirm` and `watch` as background tasks.
 
     Records are accepted without waiting, so a cancelled call can't leave a gap. Backpressure is applied
-    afterwards, when the caller waits in `until_room`.
+    afterwards, when the caller waits in `wait_for_capacity`.
     """
 
     def __init__(self, parts: Parts, stored: Iterable[SourceOffset]) -> None:
@@ -177,7 +177,7 @@ class SourceWriter:
         self._has_work.set()
         await self._make_room(_RECORD_BYTES)
 
-    async def until_room(self) -> None:
+    async def wait_for_capacity(self) -> None:
         """Wait until the writer has picked up the accepted records and has room for more."""
         while self._inbox or self.submitted.count >= _SUBMITTED_MAX:
             await self._until_progress()
@@ -197,7 +197,7 @@ class SourceWriter:
     async def _make_room(self, size: int) -> None:
         self._inbox_bytes += size
         if self._inbox_bytes >= _INBOX_BYTES_MAX or self.submitted.count >= _SUBMITTED_MAX:
-            await self._wait_or_abandon(self.until_room(), size)
+            await self._wait_or_abandon(self.wait_for_capacity(), size)
 
     async def _wait_or_abandon(self, waiting: Awaitable[None], size: int) -> None:
         try:
@@ -369,13 +369,15 @@ class SourceWriter:
             if outgoing.is_offered and outgoing.original is None and final.is_invalid_record:
                 self._return_to_source(outgoing, final)
                 return None
-            with self._parts.failed_records.naming_table(record.topic):
+            with self._parts.failed_records.table_error_context(record.topic):
                 self._parts.failed_records.tolerate(location, final, record)
             final.attempts += outgoing.earlier_attempts
             outgoing.error = final
             outgoing.is_topic_from_sender = False
             return (
-                self._parts.dead_letters.of_source(record, final) if self._parts.dead_letters.topic else None
+                self._parts.dead_letters.for_source_record(record, final)
+                if self._parts.dead_letters.topic
+                else None
             )
 
     async def _append(self, outgoing: Outgoing) -> None:
@@ -400,10 +402,10 @@ class SourceWriter:
             self.refuse(outgoing, error)
 
     async def _find(self, topic: str, *, is_from_sender: bool) -> None:
-        await self._parts.topics.ensure(topic, is_from_sender=is_from_sender)
+        await self._parts.topics.ensure_topic(topic, is_from_sender=is_from_sender)
         if is_from_sender:
             await self._sender_topics.wait_for(topic)
-        await self._steps.of_kafka(f"the topic {topic}", partial(self._producer.partitions_for, topic))
+        await self._steps.call_kafka(f"the topic {topic}", partial(self._producer.partitions_for, topic))
         self._known_topics[topic] = self._shape_of(topic)
 
     def _shape_of(self, topic: str) -> tuple[bytes | None, int]:
@@ -440,12 +442,16 @@ class SourceWriter:
         if outgoing.error is None:
             outgoing.error = error = StageError(Stage.KAFKA_PRODUCE, _PRODUCER, cause)
             error.attempts += outgoing.earlier_attempts
-            with self._parts.failed_records.naming_table(outgoing.source_topic, outgoing.encoded[0]):
+            with self._parts.failed_records.table_error_context(outgoing.source_topic, outgoing.encoded[0]):
                 self._parts.failed_records.tolerate(location, error)
-            letter = dead_letters.of_refused(outgoing.encoded, outgoing.partition, outgoing.offset, error)
+            letter = dead_letters.for_rejected_record(
+                outgoing.encoded, outgoing.partition, outgoing.offset, error
+            )
         else:
             start = outgoing.original
-            letter = dead_letters.of_too_large(outgoing.partition, outgoing.offset, outgoing.error, start)
+            letter = dead_letters.for_oversized_record(
+                outgoing.partition, outgoing.offset, outgoing.error, start
+            )
             if outgoing.is_without_content or not isinstance(cause, RecordTooLarge):
                 message = f"{location} is invalid, and {dead_letters.topic} rejected its dead letter"
                 raise ConnectError(f"{message}: {explain(cause)}") from cause
@@ -453,7 +459,7 @@ class SourceWriter:
                 outgoing.original = start[: len(start) * 7 // 8]
             else:
                 outgoing.is_without_content = True
-                self._steps.survive(
+                self._steps.report_nonfatal_error(
                     f"{location} is too large for {dead_letters.topic}. Its dead letter omits the content."
                 )
 
@@ -523,7 +529,7 @@ class SourceWriter:
         self._on_acknowledged(callbacks)
 
     def _on_acknowledged(self, callbacks: list[OnDurable]) -> None:
-        call_all(callbacks)
+        notify_durable(callbacks)
 
     async def _until_progress(self) -> None:
         if self._is_closed:
@@ -557,7 +563,7 @@ def _complete(durable: "asyncio.Future[None]") -> None:
         durable.set_result(None)
 
 
-def call_all(callbacks: list[OnDurable]) -> None:
+def notify_durable(callbacks: list[OnDurable]) -> None:
     """Notify the source that its records are durable. Raises ConnectError."""
     for callback in callbacks:
         try:

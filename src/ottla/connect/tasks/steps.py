@@ -54,17 +54,17 @@ class PendingOperations:
                 self.progress.outage = None
             self._show()
 
-    def survive(self, text: str) -> None:
+    def report_nonfatal_error(self, text: str) -> None:
         """Report a non-fatal error."""
         self.progress.last_error = text
         _log.warning("Task %s: %s", self.task, text)
 
-    async def of_connector(self, name: str, attempt: Callable[[], Awaitable[Result]]) -> Result:
+    async def call_connector(self, name: str, attempt: Callable[[], Awaitable[Result]]) -> Result:
         """Call a connector method, retrying for as long as it raises Retry."""
         with self.step(name):
             return await self._repeat(name, attempt, (Retry,), self._backoff)
 
-    async def of_kafka(self, name: str, attempt: Callable[[], Awaitable[Result]]) -> Result:
+    async def call_kafka(self, name: str, attempt: Callable[[], Awaitable[Result]]) -> Result:
         """Call Kafka, retrying for as long as no broker responds."""
         with self.step(name):
             return await self._repeat(name, attempt, _KAFKA_UNAVAILABLE, _KAFKA_BACKOFF)
@@ -86,7 +86,7 @@ class PendingOperations:
                 if error.is_outage:
                     await self._report_and_pause(name, error, delay_s)
                 else:
-                    self.survive(f"{location} will be retried after {error}")
+                    self.report_nonfatal_error(f"{location} will be retried after {error}")
                     await self._pause(min(remaining_s, delay_s))
                     remaining_s -= delay_s
                     attempts += 1
@@ -122,7 +122,7 @@ class PendingOperations:
 
     async def _report_and_pause(self, name: str, error: BaseException, delay_s: float) -> None:
         self.progress.outage = name
-        self.survive(f"Waiting for {name}, which will be retried: {explain(error)}")
+        self.report_nonfatal_error(f"Waiting for {name}, which will be retried: {explain(error)}")
         await self._pause(delay_s)
 
     async def _pause(self, delay_s: float) -> None:

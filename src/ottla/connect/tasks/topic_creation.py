@@ -142,9 +142,9 @@ class TopicCreation:
                 if topic in self._compacted:
                     raise ConnectError(f"The offsets can't be stored: The topic {topic} does not exist.")
                 with suppress(Interrupted):
-                    await self.ensure(topic)
+                    await self.ensure_topic(topic)
 
-    async def ensure(self, topic: str, *, is_from_sender: bool = False) -> None:
+    async def ensure_topic(self, topic: str, *, is_from_sender: bool = False) -> None:
         """Create a topic if it is missing and matches a group. Raises ConnectError or InvalidTopic.
 
         Raises AuthorizationFailed if a record's sender chose a forbidden topic.
@@ -154,7 +154,9 @@ class TopicCreation:
             return
 
         try:
-            await self._steps.of_kafka(f"the creation of topic {topic}", partial(self._create, topic, group))
+            await self._steps.call_kafka(
+                f"the creation of topic {topic}", partial(self._create, topic, group)
+            )
         except (InvalidConfiguration, AuthorizationFailed) as error:
             if is_from_sender and isinstance(error, AuthorizationFailed):
                 raise

@@ -11,7 +11,7 @@ from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset, encode_offset
 from ottla.connect.core.submitted_records import OnDurable
-from ottla.connect.tasks.source_writer import Outgoing, Parts, SourceWriter, call_all
+from ottla.connect.tasks.source_writer import Outgoing, Parts, SourceWriter, notify_durable
 from ottla.protocol.errors import ApiError
 
 _WRITTEN_BYTES_MAX: Final = 33_554_432
@@ -168,7 +168,7 @@ class TransactionalWriter(SourceWriter):
         callbacks = self._callbacks
         self._callbacks = []
         self._end()
-        call_all(callbacks)
+        notify_durable(callbacks)
 
     async def _write_again(self) -> None:
         written = self._written

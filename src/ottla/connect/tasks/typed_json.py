@@ -8,7 +8,7 @@ from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, Final
 
-from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.python_types import simplify_value
 
 _READERS: Final[Mapping[str, Callable[[Any], object]]] = {
     "$bytes": b64decode,
@@ -52,7 +52,7 @@ def _tagged(value: Any) -> object:
     for temporal in (datetime, date, time):  # check datetime first, as it subclasses date
         if isinstance(value, temporal):
             return {f"${temporal.__name__}": value.isoformat()}
-    return _tagged(simplified(value))
+    return _tagged(simplify_value(value))
 
 
 def _tagged_dict(value: dict[Any, Any]) -> object:

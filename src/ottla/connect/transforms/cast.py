@@ -10,12 +10,12 @@ from typing import Any, Final
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.simple_header_converter import header_text
-from ottla.connect.converters.values.hash_map import changed_copy
+from ottla.connect.converters.simple_header_converter import format_header_value
+from ottla.connect.converters.values.hash_map import hash_map_with_changes
 from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
-from ottla.connect.converters.values.numbers import BITS, FLOATS, fits, to_float, wrapped
+from ottla.connect.converters.values.numbers import BITS, FLOATS, fits, to_float, truncate_to_bits
 from ottla.connect.converters.values.parse_string import BLANKS
-from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.python_types import simplify_value
 from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.converters.values.times import DAY_MS, to_ms
 from ottla.connect.transforms.shared.checks import split_pair
@@ -74,7 +74,7 @@ class Cast(KeyOrValue, ReadsFields):
 
         if schema is None:
             entries = require_map(value, _PURPOSE)
-            return None, changed_copy(
+            return None, hash_map_with_changes(
                 entries, {name: self._field(name, None, entries) for name in self._casts}
             )
 
@@ -104,12 +104,12 @@ def _cast(schema: Schema | None, value: Any, target: Type) -> Any:
     if value is None:
         return None
     if not isinstance(value, Decimal | date | time) and value.__class__ not in (str, int, float, bool, bytes):
-        if isinstance(simple := simplified(value), list | dict):
+        if isinstance(simple := simplify_value(value), list | dict):
             raise InvalidValue(f"Cast transformation does not support casting from {type_name(value)}")
         return _cast(schema, simple, target)
 
     if target is Type.STRING:
-        return header_text(schema, value)
+        return format_header_value(schema, value)
     if isinstance(value, bytes):
         raise InvalidValue("Unexpected type in Cast transformation: bytes. Bytes can only become a string.")
     if isinstance(value, str):
@@ -145,5 +145,5 @@ def _from_number(number: float | Decimal, target: Type) -> Any:
     if isinstance(number, float):  # Java first converts to an int or long, clamping to its range
         limit = 1 << max(bits, 32) - 1
         number = 0 if math.isnan(number) else int(max(-limit, min(limit - 1, number)))
-    whole = wrapped(number, bits)
+    whole = truncate_to_bits(number, bits)
     return whole != 0 if target is Type.BOOLEAN else whole

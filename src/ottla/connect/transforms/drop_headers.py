@@ -3,7 +3,7 @@
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.transforms.shared.checks import has_names
+from ottla.connect.transforms.shared.checks import check_names
 from ottla.connect.transforms.shared.key_or_value import PACKAGE
 
 
@@ -12,7 +12,7 @@ class DropHeaders(Transformation):
 
     class_name = f"{PACKAGE}.DropHeaders"
 
-    headers: list[str] = setting(check=has_names, importance="HIGH")
+    headers: list[str] = setting(check=check_names, importance="HIGH")
     """The names of the headers to remove."""
 
     def apply(self, record: Record) -> Record:

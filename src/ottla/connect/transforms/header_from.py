@@ -7,9 +7,9 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema
-from ottla.connect.converters.values.hash_map import changed_copy
+from ottla.connect.converters.values.hash_map import hash_map_with_changes
 from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.transforms.shared.checks import has_entries
+from ottla.connect.transforms.shared.checks import check_has_entries
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
 
@@ -17,9 +17,9 @@ from ottla.connect.transforms.shared.structs import ReadsFields, require_map, st
 class HeaderFrom(KeyOrValue, ReadsFields):
     """Copies or moves fields into headers."""
 
-    fields: list[str] = setting(check=has_entries, importance="HIGH")
+    fields: list[str] = setting(check=check_has_entries, importance="HIGH")
     """The names of the fields to copy or move."""
-    headers: list[str] = setting(check=has_entries, importance="HIGH")
+    headers: list[str] = setting(check=check_has_entries, importance="HIGH")
     """The header names to use, one for each field."""
     operation: Literal["move", "copy"] = setting(importance="HIGH")
     """Whether to `move` the fields out of the key or value, or `copy` them and leave them in place."""
@@ -50,7 +50,7 @@ class HeaderFrom(KeyOrValue, ReadsFields):
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         if schema is None:
-            return None, self._kept(changed_copy(require_map(value, self._purpose), {}))
+            return None, self._kept(hash_map_with_changes(require_map(value, self._purpose), {}))
         if self.operation == "copy":
             return schema, value
         return self._schemas.get(schema), self._kept(self.fields_of(schema, value, self._purpose))

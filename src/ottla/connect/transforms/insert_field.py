@@ -8,7 +8,7 @@ from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record, SinkRecord
 from ottla.connect.api.schema import TIMESTAMP_SCHEMA, Schema, Type
-from ottla.connect.converters.values.hash_map import changed_copy
+from ottla.connect.converters.values.hash_map import hash_map_with_changes
 from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.converters.values.times import timestamp_at
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
@@ -64,7 +64,7 @@ class InsertField(KeyOrValue, ReadsFields):
             return schema, None
         if schema is None:
             facts = {name: fact for name, _, read in self._added if (fact := read(record)) is not None}
-            return None, changed_copy(require_map(value, _PURPOSE), facts)
+            return None, hash_map_with_changes(require_map(value, _PURPOSE), facts)
 
         fields = self.fields_of(schema, value, _PURPOSE)
         for name, field_schema, read in self._added:

@@ -7,12 +7,12 @@ from typing import Any, Final
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.hash_map import changed_copy, copy_capacity, hash_map
+from ottla.connect.converters.values.hash_map import copy_capacity, hash_map, hash_map_with_changes
 from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
-from ottla.connect.converters.values.numbers import BITS, parse_decimal, wrapped
-from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.numbers import BITS, parse_decimal, truncate_to_bits
+from ottla.connect.converters.values.python_types import simplify_value
 from ottla.connect.converters.values.times import timestamp_at
-from ottla.connect.transforms.shared.checks import has_names, is_not_empty
+from ottla.connect.transforms.shared.checks import check_names, check_not_blank
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map
 from ottla.java.double import short_float32
@@ -28,9 +28,9 @@ class MaskField(KeyOrValue, ReadsFields):
     Nulls are passed through unchanged.
     """
 
-    fields: list[str] = setting(check=has_names, importance="HIGH")
+    fields: list[str] = setting(check=check_names, importance="HIGH")
     """The names of the fields to mask. To mask nested fields, apply Flatten first."""
-    replacement: str | None = setting(default=None, check=is_not_empty, importance="LOW")
+    replacement: str | None = setting(default=None, check=check_not_blank, importance="LOW")
     """The value to mask all of the fields with. Only string and numeric fields support this."""
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
@@ -39,7 +39,7 @@ class MaskField(KeyOrValue, ReadsFields):
         if schema is None:
             entries = require_map(value, _PURPOSE)
             masked = {name: self._mask(name, None, entries.get(name)) for name in self.fields}
-            return None, changed_copy(entries, hash_map(masked, max(copy_capacity(masked), 16)))
+            return None, hash_map_with_changes(entries, hash_map(masked, max(copy_capacity(masked), 16)))
 
         fields = self.fields_of(schema, value, _PURPOSE)
         for name in self.fields:
@@ -52,7 +52,7 @@ class MaskField(KeyOrValue, ReadsFields):
             if value is None:
                 return None
             if not isinstance(value, date | time | Decimal) and value.__class__ not in _MASKED_TYPES:
-                value = simplified(value)
+                value = simplify_value(value)
             kind = schema.type if schema else None
             return (
                 _empty(kind, value) if self.replacement is None else _replaced(kind, value, self.replacement)
@@ -84,7 +84,7 @@ def _replaced(kind: Type | None, value: Any, replacement: str) -> Any:
     if kind is Type.FLOAT32:
         return short_float32(float(number))
     return (
-        wrapped(number, BITS.get(kind or Type.INT64, 64))
+        truncate_to_bits(number, BITS.get(kind or Type.INT64, 64))
         if value.__class__ is int
         else value.__class__(number)
     )

@@ -3,7 +3,7 @@
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Predicate
-from ottla.connect.transforms.shared.checks import is_not_empty, is_regex
+from ottla.connect.transforms.shared.checks import check_not_blank, check_regex
 from ottla.connect.transforms.shared.key_or_value import PACKAGE
 from ottla.java.regex import compile_java
 
@@ -13,7 +13,7 @@ class HasHeaderKey(Predicate):
 
     class_name = f"{PACKAGE}.predicates.HasHeaderKey"
 
-    name: str = setting(check=is_not_empty)
+    name: str = setting(check=check_not_blank)
     """The name of the header."""
 
     def test(self, record: Record) -> bool:
@@ -30,8 +30,8 @@ class RecordIsTombstone(Predicate):
 
 
 def _check_pattern(text: str) -> None:
-    is_not_empty(text)
-    is_regex(text)
+    check_not_blank(text)
+    check_regex(text)
 
 
 class TopicNameMatches(Predicate):

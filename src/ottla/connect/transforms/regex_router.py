@@ -10,7 +10,7 @@ from ottla.config.config_exception import invalid
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.transforms.shared.checks import is_regex
+from ottla.connect.transforms.shared.checks import check_regex
 from ottla.connect.transforms.shared.key_or_value import PACKAGE
 from ottla.java.regex import compile_java
 
@@ -22,7 +22,7 @@ class RegexRouter(Transformation):
 
     class_name = f"{PACKAGE}.RegexRouter"
 
-    regex: str = setting(check=is_regex, importance="HIGH")
+    regex: str = setting(check=check_regex, importance="HIGH")
     """The regular expression to match, in Java syntax."""
     replacement: str = setting(importance="HIGH")
     """The new topic name. Use `$1` or `${name}` to refer to capture groups."""

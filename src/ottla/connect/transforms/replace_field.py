@@ -8,7 +8,7 @@ from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
 from ottla.connect.converters.values.hash_map import hash_map
 from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.transforms.shared.checks import has_no_empty_names, split_pair
+from ottla.connect.transforms.shared.checks import check_no_empty_names, split_pair
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
 
@@ -25,9 +25,9 @@ def _parse_renames(renames: list[str]) -> dict[str, str]:
 class ReplaceField(KeyOrValue, ReadsFields):
     """Removes and renames fields."""
 
-    exclude: list[str] = setting(default=[], other_key="blacklist", check=has_no_empty_names)
+    exclude: list[str] = setting(default=[], other_key="blacklist", check=check_no_empty_names)
     """The fields to remove. This takes precedence over `include`."""
-    include: list[str] = setting(default=[], other_key="whitelist", check=has_no_empty_names)
+    include: list[str] = setting(default=[], other_key="whitelist", check=check_no_empty_names)
     """The fields to keep. If empty, all fields are kept."""
     renames: list[str] = setting(default=[], check=_parse_renames)
     """The fields to rename, as `old:new` pairs such as `hr:bpm,room:bed`."""

@@ -9,7 +9,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
-from ottla.connect.converters.values.hash_map import changed_copy
+from ottla.connect.converters.values.hash_map import hash_map_with_changes
 from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
 from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
@@ -72,7 +72,9 @@ class TimestampConverter(KeyOrValue, ReadsFields):
         try:
             if schema is None:
                 entries = require_map(value, _PURPOSE)
-                return changed_copy(entries, {self.field: self._convert(None, entries.get(self.field))})
+                return hash_map_with_changes(
+                    entries, {self.field: self._convert(None, entries.get(self.field))}
+                )
             fields = self.fields_of(schema, value, _PURPOSE)
             if self.field in schema.fields:
                 fields[self.field] = self._convert(schema.fields[self.field], fields[self.field])

@@ -8,7 +8,7 @@ from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.values.hash_map import hash_map
 from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.transforms.shared.checks import has_names
+from ottla.connect.transforms.shared.checks import check_names
 from ottla.connect.transforms.shared.key_or_value import PACKAGE
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map
 
@@ -20,7 +20,7 @@ class ValueToKey(ReadsFields):
 
     class_name = f"{PACKAGE}.ValueToKey"
 
-    fields: list[str] = setting(check=has_names, importance="HIGH")
+    fields: list[str] = setting(check=check_names, importance="HIGH")
     """The fields to copy from the value into the key."""
 
     def __post_init__(self) -> None:

@@ -10,7 +10,7 @@ from typing import Final
 from ottla.client import Admin, Producer
 from ottla.config.config_exception import ConfigException
 from ottla.console.config import ConsoleConfig
-from ottla.overview.audit import audit_line
+from ottla.overview.audit import format_audit_line
 from ottla.overview.text import Text
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.web.errors import unavailable
@@ -33,7 +33,7 @@ class AuditTrail:
 
         Raises HttpError if that fails, so that no action runs without being audited.
         """
-        line = audit_line(user, address, action, details)
+        line = format_audit_line(user, address, action, details)
         try:
             if self._producer is not None:
                 await self._producer.send(
@@ -50,7 +50,7 @@ class AuditTrail:
                 Text("The audit trail can't be written, so the request was rejected. See the console's log.")
             ) from None
 
-    async def write_refused_login(self, credentials: Credentials, address: str) -> None:
+    async def write_failed_login(self, credentials: Credentials, address: str) -> None:
         """Record a failed login attempt. Raises HttpError."""
         await self.write("ANONYMOUS", address, "login.refused", {"name": credentials.name[:100]})
 

@@ -98,9 +98,9 @@ async def delete_user(request: ConsoleRequest) -> Response:
     if not isinstance(mechanisms, dict):
         raise HttpError(HTTPStatus.NOT_FOUND, Text("The user {name} has no password.", name=name))
 
-    if reason := lockout.own_deletion_lockout(name, request.cluster.settings):
+    if reason := lockout.own_deletion_error(name, request.cluster.settings):
         raise HttpError(HTTPStatus.CONFLICT, reason)
-    if reason := await lockout.password_lockout(request.cluster, name, mechanisms):
+    if reason := await lockout.password_lockout_reason(request.cluster, name, mechanisms):
         raise _lockout_error(reason, "kafka-configs.sh")
 
     for mechanism in mechanisms:  # a request may mention each user only once
@@ -159,13 +159,13 @@ async def _check_password_change(request: ConsoleRequest, name: str, mechanisms:
         text = Text("The user {name} already exists. To change the password, click New password.", name=name)
         raise HttpError(HTTPStatus.CONFLICT, text)
 
-    if reason := await lockout.password_lockout(request.cluster, name, mechanisms):
+    if reason := await lockout.password_lockout_reason(request.cluster, name, mechanisms):
         raise _lockout_error(reason, "kafka-configs.sh")
     _require_confirmation(request, lockout.own_password_warning(name, request.cluster.settings))
 
 
 def _check_revocation(request: ConsoleRequest, acl: Acl, existing: list[Acl]) -> None:
-    if reason := lockout.acl_lockout([acl], existing, request.cluster.settings):
+    if reason := lockout.acl_lockout_reason([acl], existing, request.cluster.settings):
         raise _lockout_error(reason, "kafka-acls.sh")
 
 

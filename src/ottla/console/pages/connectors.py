@@ -76,7 +76,7 @@ async def show_connector(request: ConsoleRequest) -> Response:
 
     dead_topic = (config.get("errors.deadletterqueue.topic.name") or "").strip()
     if not dead_topic and takes_requests:
-        dead_topic = readers.states_of(reader).dead_letter_topic
+        dead_topic = readers.state_topic_of(reader).dead_letter_topic
     if not dead_topic and "MllpSource" in (config.get("connector.class") or ""):
         dead_topic = f"{config.get('topic')}.failed"  # the only source with a default dead-letter topic
 

@@ -50,7 +50,7 @@ async def list_letters(request: ConsoleRequest) -> Response:
     ends = " ".join(str(LetterId(*end)) for end in topic.ends.items())
     total = sum(count for owner, count in topic.open_counts().items() if reader in (None, owner))
     pages = max(1, -(-total // _ROWS))
-    page = max(1, min(request.whole_number("page", 1), pages))
+    page = max(1, min(request.int_parameter("page", 1), pages))
     ids = list(islice(topic.open_ids(reader), (page - 1) * _ROWS, page * _ROWS))
 
     await request.audit("dead-letters.read", topic=name, ids=list(map(str, ids)))

@@ -12,7 +12,7 @@ from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_topic
 from ottla.web.messages import Response
 
-_PATIENCE_S: Final = 6
+_TIMEOUT_S: Final = 6
 
 
 async def explain(request: ConsoleRequest) -> Response:
@@ -32,7 +32,7 @@ async def answers(
         return None
 
     try:
-        async with asyncio.timeout(_PATIENCE_S):
+        async with asyncio.timeout(_TIMEOUT_S):
             return await ask()
     except TimeoutError:
         return None

@@ -67,7 +67,7 @@ async def reset(request: ConsoleRequest) -> Response:
 
 
 async def _plan(request: ConsoleRequest, row: GroupRow) -> Plan:
-    number = request.whole_number("partition", -1)
+    number = request.int_parameter("partition", -1)
     brokers = request.watcher.groups.watched.state.brokers
     return await plan_reset(
         request.cluster,
@@ -86,7 +86,7 @@ def _target(request: ConsoleRequest) -> ResetTarget:
         case "latest":
             return ResetTarget("latest")
         case "offset":
-            return ResetTarget("offset", request.whole_number("offset"))
+            return ResetTarget("offset", request.int_parameter("offset"))
         case "shift" if _SHIFT.fullmatch(request.query.get("shift", "")):
             return ResetTarget("shift", int(request.query["shift"]))
         case "time":

@@ -38,7 +38,7 @@ async def show_topology(request: ConsoleRequest) -> Response:
     if not is_too_large:
         if described.subtopologies and len(parts) != 1:
             pictures[Text("All parts")] = _draw_overview(described, topic_box)
-        pictures |= {title: _steps(steps, topic_box) for title, steps in parts.items()}
+        pictures |= {title: _draw_steps(steps, topic_box) for title, steps in parts.items()}
 
     return request.render(
         "group_topology.html", row=row, pictures=pictures, has_steps=bool(parts), is_too_large=is_too_large
@@ -113,7 +113,7 @@ def _draw_overview(described: DescribedStreamsGroup, topic_box: TopicBoxFactory)
     return lay_out(boxes, list(dict.fromkeys(arrows)))
 
 
-def _steps(steps: Steps, topic_box: TopicBoxFactory) -> Drawing:
+def _draw_steps(steps: Steps, topic_box: TopicBoxFactory) -> Drawing:
     """Draw a sub-topology's steps, showing sources and sinks as their topics."""
     shown = {step.name: _boxes_of(step, topic_box) for step in steps}
     boxes = {key: box for step_boxes in shown.values() for key, box in step_boxes.items()}

@@ -14,7 +14,7 @@ from ottla.console.watching.snapshot import Snapshot
 from ottla.overview.flows import Application, Writer, fetch_application, fetch_writers
 from ottla.overview.groups import GroupProgress
 from ottla.overview.text import Text
-from ottla.overview.topic_names import holds_program_state
+from ottla.overview.topic_names import is_internal_state_topic
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
@@ -47,7 +47,7 @@ async def show_map(request: ConsoleRequest) -> Response:
     parties.sort(key=lambda party: (not party.matches(wanted), not party.is_running))
 
     related = {name for party in parties if party.matches(wanted) for name in party.topics}
-    public = [name for name in snapshot.topics if not holds_program_state(name) and name not in internal]
+    public = [name for name in snapshot.topics if not is_internal_state_topic(name) and name not in internal]
     matching = [name for name in public if wanted in name.casefold() or name in related]
     active = {name for name in matching if request.watcher.history.latest("rate", name)}
     matching.sort(key=lambda name: (name not in active, name not in related))

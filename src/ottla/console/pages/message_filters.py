@@ -12,7 +12,7 @@ from ottla.overview.records.decoding import DisplayRecord
 from ottla.overview.records.fields import parse_paths
 from ottla.overview.records.opening import LEFT_OUT, Selection
 from ottla.overview.records.search import Search, parse_condition
-from ottla.overview.records.threads import in_thread
+from ottla.overview.records.threads import run_in_thread
 from ottla.overview.records.times import parse_time
 from ottla.overview.records.topic_patterns import parse_topic_patterns
 from ottla.overview.records.words import Word
@@ -76,12 +76,12 @@ def used_filters(request: ConsoleRequest) -> list[str]:
     return [name for name in _FILTERS if request.query_values(name)]
 
 
-def given_cursor(request: ConsoleRequest) -> str:
+def cursor_parameter(request: ConsoleRequest) -> str:
     return (request.form if request.http.method == "POST" else request.query).get("cursor", "")
 
 
 def row_limit(request: ConsoleRequest) -> int:
-    return max(1, min(ROWS, request.whole_number("limit", ROWS)))
+    return max(1, min(ROWS, request.int_parameter("limit", ROWS)))
 
 
 def parse_filters(request: ConsoleRequest, now_ms: int, default_since_ms: int | None = None) -> Filters:
@@ -158,7 +158,7 @@ def _topic_patterns(text: str) -> list[str]:
     return patterns
 
 
-async def render_reading(
+async def render_results(
     request: ConsoleRequest,
     page: str,
     reading: Reading,
@@ -185,7 +185,7 @@ async def render_reading(
     return request.render(
         "message_rows.html" if request.http.method == "POST" else page,
         reading=reading,
-        rows=await in_thread(render_rows),  # rendering large values would block other users
+        rows=await run_in_thread(render_rows),  # rendering large values would block other users
         filters=used_filters(request),
         errors={},
         conditions_max=_LIST_MAX,

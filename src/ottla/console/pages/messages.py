@@ -15,11 +15,11 @@ from ottla.console.pages.message_filters import (
     SEARCHES,
     START,
     Reading,
-    given_cursor,
+    cursor_parameter,
     offset_ranges,
     parse_filters,
     render_errors,
-    render_reading,
+    render_results,
     row_limit,
     used_filters,
 )
@@ -27,13 +27,13 @@ from ottla.console.rendering import contents, message_rows
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.overview.records.cursor import Cursor
 from ottla.overview.records.decoding import Decoder, DisplayRecord
-from ottla.overview.records.export import json_line
+from ottla.overview.records.export import format_json_line
 from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import at_end, extend, open_cursor
+from ottla.overview.records.opening import cursor_at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.records.single_record import Found, read_record
-from ottla.overview.records.threads import in_thread
+from ottla.overview.records.threads import run_in_thread
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
@@ -56,7 +56,7 @@ async def list_messages(request: ConsoleRequest) -> Response:
     except InvalidFields as error:
         return render_errors(request, "messages.html", error, topic=topic)
 
-    return await render_reading(
+    return await render_results(
         request,
         "messages.html",
         reading,
@@ -79,19 +79,21 @@ async def export_messages(request: ConsoleRequest) -> Response:
         "count": len(records),
         "notices": [language.translated(notice) for notice in reading.notices],
     }
-    lines = await in_thread(lambda: [json_line(request.parts["topic"], record) for record in records])
+    lines = await run_in_thread(
+        lambda: [format_json_line(request.parts["topic"], record) for record in records]
+    )
     return Response(HTTPStatus.OK, b"".join([json.encode(state), b"\n", *lines]), _JSON_LINES)
 
 
 async def show_message(request: ConsoleRequest) -> Response:
-    found = await audited_record(request, "messages.read")
+    found = await audit_and_read_record(request, "messages.read")
     topic = request.parts["topic"]
     record = await shown(request, found.record)
     return request.render(
         "message.html",
         topic=topic,
         record=record,
-        fields=await in_thread(message_rows.all_fields, record),
+        fields=await run_in_thread(message_rows.all_fields, record),
         links=message_rows,
         transaction=found.transaction,
         mask=mask_of(request, found.record),
@@ -101,18 +103,18 @@ async def show_message(request: ConsoleRequest) -> Response:
 
 async def download_message(request: ConsoleRequest) -> Response:
     """Download a record as JSON, or as its raw value if the `bytes` query parameter is present."""
-    stored = (await audited_record(request, "messages.export")).record
+    stored = (await audit_and_read_record(request, "messages.export")).record
     record = await shown(request, stored)
     name = f"{request.parts['topic']}-{record.partition}-{record.offset}"
     topic = request.parts["topic"]
 
     if "bytes" not in request.query:
-        return _file(f"{name}.json", json_line(topic, record))
+        return _file(f"{name}.json", format_json_line(topic, record))
     check_not_masked(request, stored)
     return _file(f"{name}.bin", (record.value and record.value.data) or b"")
 
 
-async def audited_record(request: ConsoleRequest, action: str, **details: object) -> Found:
+async def audit_and_read_record(request: ConsoleRequest, action: str, **details: object) -> Found:
     """Audit the access, then read the record identified by the URL path."""
     topic = request.parts["topic"]
     numbers = [request.parts["partition"], request.parts["offset"]]
@@ -126,7 +128,7 @@ async def audited_record(request: ConsoleRequest, action: str, **details: object
 
 
 async def shown(request: ConsoleRequest, record: RawRecord) -> DisplayRecord:
-    return await in_thread(_decoder(request).show, record)
+    return await run_in_thread(_decoder(request).show, record)
 
 
 def mask_of(request: ConsoleRequest, record: RawRecord) -> DisplayMask | None:
@@ -152,7 +154,7 @@ async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bo
     details = {"topic": topic, "filters": used_filters(request)}
     request.audited = action, details  # so that a rejected request is audited too
 
-    cursor_text = given_cursor(request)
+    cursor_text = cursor_parameter(request)
     leaders = await Leaders.of(request.cluster, topic)
     if (
         not cursor_text
@@ -169,7 +171,7 @@ async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bo
             return Reading([], notices, cursor, search)
     else:
         cursor, notices = await open_cursor(leaders, selection)
-        cursor = at_end(cursor) if is_live else cursor
+        cursor = cursor_at_end(cursor) if is_live else cursor
 
     async with request.watcher.readers:
         step = await read_step(leaders, cursor, _decoder(request), search, limit=limit)

@@ -6,21 +6,21 @@ from http import HTTPStatus
 from typing import Final
 
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER
-from ottla.console.pages.messages import audited_record, check_not_masked, mask_of, shown
+from ottla.console.pages.messages import audit_and_read_record, check_not_masked, mask_of, shown
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.records.drafts import (
     Draft,
     draft_of,
     encode,
-    faithful,
-    header_lines,
+    format_headers,
     key_draft,
+    lossless_draft,
     parse_headers,
 )
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.mask_rules import MASK
 from ottla.overview.records.single_record import has_usual_partition, write_record
-from ottla.overview.records.threads import in_thread
+from ottla.overview.records.threads import run_in_thread
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
@@ -36,7 +36,7 @@ async def new_message(request: ConsoleRequest) -> Response:
 
 async def edit_message(request: ConsoleRequest) -> Response:
     """Show the form for editing a message."""
-    stored = (await audited_record(request, "messages.read")).record
+    stored = (await audit_and_read_record(request, "messages.read")).record
     if mask_of(request, stored):
         text = Text("The form would lose this topic's hidden fields. Produce a new message instead.")
         raise HttpError(HTTPStatus.FORBIDDEN, text)
@@ -45,17 +45,19 @@ async def edit_message(request: ConsoleRequest) -> Response:
     leaders = await Leaders.of(request.cluster, stored.topic)
     schemas = request.watcher.services.record_schemas
     names = dict(stored.headers)
-    key = await in_thread(
-        lambda: faithful(
+    key = await run_in_thread(
+        lambda: lossless_draft(
             key_draft(record.key), record.key, schemas, is_key=True, has_id_header=KEY_HEADER in names
         )
     )
-    value = await in_thread(
-        lambda: faithful(draft_of(record.value), record.value, schemas, has_id_header=VALUE_HEADER in names)
+    value = await run_in_thread(
+        lambda: lossless_draft(
+            draft_of(record.value), record.value, schemas, has_id_header=VALUE_HEADER in names
+        )
     )
 
     partition = None if has_usual_partition(leaders, stored) else stored.partition
-    return _form(request, key, value, header_lines(record), partition=partition)
+    return _form(request, key, value, format_headers(record), partition=partition)
 
 
 async def produce(request: ConsoleRequest) -> Response:
@@ -71,9 +73,9 @@ async def produce(request: ConsoleRequest) -> Response:
         Draft(form[f"{part}_format"], form.get(part, ""), form.get(f"{part}_schema", ""))
         for part in ("key", "value")
     ]
-    key, value = [await in_thread(encode, draft, schemas) for draft in drafts]
+    key, value = [await run_in_thread(encode, draft, schemas) for draft in drafts]
     headers = parse_headers(form.get("headers", ""))
-    number = request.whole_number("partition", -1)
+    number = request.int_parameter("partition", -1)
     ids = zip((KEY_HEADER, VALUE_HEADER), drafts, strict=True)
     outdated = [name for name, draft in ids if draft.format == "schema"]  # `encode` embeds its own schema id
 
@@ -85,7 +87,7 @@ async def produce(request: ConsoleRequest) -> Response:
         headers=[header for header in headers if header[0] not in outdated],
         partition=None if number < 0 else number,
     )
-    return await _written(request, topic, *position)
+    return await _confirm_write(request, topic, *position)
 
 
 async def copy_message(request: ConsoleRequest) -> Response:
@@ -94,7 +96,7 @@ async def copy_message(request: ConsoleRequest) -> Response:
     A copy within the same topic goes to the original's partition.
     """
     target = request.form["to"].strip()
-    record = (await audited_record(request, "messages.copy", to=target)).record
+    record = (await audit_and_read_record(request, "messages.copy", to=target)).record
     check_not_masked(request, record)
     _check_target(request, target)
 
@@ -105,7 +107,7 @@ async def copy_message(request: ConsoleRequest) -> Response:
         headers=record.headers,
         partition=record.partition if target == record.topic else None,
     )
-    return await _written(request, target, *position)
+    return await _confirm_write(request, target, *position)
 
 
 def _check_target(request: ConsoleRequest, topic: str) -> None:
@@ -122,7 +124,7 @@ def _check_target(request: ConsoleRequest, topic: str) -> None:
         raise HttpError(HTTPStatus.FORBIDDEN, text)
 
 
-async def _written(request: ConsoleRequest, topic: str, partition: int, offset: int) -> Response:
+async def _confirm_write(request: ConsoleRequest, topic: str, partition: int, offset: int) -> Response:
     with suppress(HttpError):  # already logged, and the user must still be told that the write succeeded
         await request.audit("messages.written", topic=topic, offsets={partition: [offset, offset]})
     text = Text(

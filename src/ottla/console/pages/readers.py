@@ -30,7 +30,7 @@ async def show_reader(request: ConsoleRequest) -> Response:
     snapshot = await request.watcher.snapshot()
     readers = request.watcher.groups.readers
     await readers.refresh(READING_S)
-    dead_letter_topic = readers.states_of(name).dead_letter_topic
+    dead_letter_topic = readers.state_topic_of(name).dead_letter_topic
 
     plan: ResendPlan | None = None
     refusal = None
@@ -57,8 +57,8 @@ async def show_reader(request: ConsoleRequest) -> Response:
 
 async def skip(request: ConsoleRequest) -> Response:
     name = request.form["consumer"]
-    partition = TopicPartition(request.form["topic"], request.whole_number("partition"))
-    offset = -1 if request.form.get("offset") == "-1" else request.whole_number("offset")  # see `Failure`
+    partition = TopicPartition(request.form["topic"], request.int_parameter("partition"))
+    offset = -1 if request.form.get("offset") == "-1" else request.int_parameter("offset")  # see `Failure`
     await request.audit("consumer.skip", consumer=name, origin=f"{partition}@{offset}")
 
     readers = request.watcher.groups.readers
@@ -69,7 +69,7 @@ async def skip(request: ConsoleRequest) -> Response:
     return request.redirect(request.url("dead-letters", topic, consumer=name), text)
 
 
-async def send_again(request: ConsoleRequest) -> Response:
+async def reprocess_records(request: ConsoleRequest) -> Response:
     """Reprocess exactly the previewed offsets, so that a time range can't grow after the user has seen it."""
     name = request.parts["consumer"]
     topic = request.form["topic"]
@@ -81,9 +81,9 @@ async def send_again(request: ConsoleRequest) -> Response:
     await check_identity(request, {topic})
     readers = request.watcher.groups.readers
     plan = await reader_requests.plan_resend(readers, name, topic, selection)
-    statuses = await reader_requests.send_again(readers, plan, _RESEND_S)
+    statuses = await reader_requests.execute_resend(readers, plan, _RESEND_S)
 
-    outcome = reader_requests.resend_outcome(statuses)
+    outcome = reader_requests.describe_resend_outcome(statuses)
     if any(status.obstacle for status in statuses):
         raise HttpError(HTTPStatus.CONFLICT, outcome)
     return request.redirect(request.url("consumers", name), outcome)
@@ -98,7 +98,7 @@ async def cancel(request: ConsoleRequest) -> Response:
 
 def _selection(request: ConsoleRequest) -> Sequence[OffsetSelection] | TimeSelection:
     offsets, since, until = (request.query.get(name, "") for name in ("offsets", "since", "until"))
-    partition = request.whole_number("partition") if request.query.get("partition") else None
+    partition = request.int_parameter("partition") if request.query.get("partition") else None
     if offsets and partition is not None and not (since or until):
         return [parse_offsets(partition, offsets)]
     if since and not offsets:
@@ -118,6 +118,6 @@ def _decode(text: str) -> list[OffsetSelection]:
 PAGES: Final = [
     Page("GET", "/consumers/{consumer}", show_reader),
     Page("POST", "/skip", skip),
-    Page("POST", "/consumers/{consumer}/reprocess", send_again),
+    Page("POST", "/consumers/{consumer}/reprocess", reprocess_records),
     Page("POST", "/consumers/{consumer}/cancel", cancel),
 ]

@@ -72,8 +72,8 @@ async def show_subject(request: ConsoleRequest) -> Response:
     path = ("subjects", subject, "versions")
     numbers = await registry.get(list[int], *path)
 
-    number = request.whole_number("version", max(numbers, default=1))
-    against = request.whole_number(
+    number = request.int_parameter("version", max(numbers, default=1))
+    against = request.int_parameter(
         "against", max((version for version in numbers if version < number), default=0)
     )
     new = await registry.get(Version, *path, number)

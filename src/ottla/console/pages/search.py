@@ -10,11 +10,11 @@ from ottla.console.pages.message_filters import (
     START,
     Filters,
     Reading,
-    given_cursor,
+    cursor_parameter,
     offset_ranges,
     parse_filters,
     render_errors,
-    render_reading,
+    render_results,
     row_limit,
     used_filters,
 )
@@ -22,7 +22,7 @@ from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.overview.records.counts import estimate_counts
 from ottla.overview.records.cursor import TOPICS_MAX, TimelineCursor
 from ottla.overview.records.decoding import DisplayRecord
-from ottla.overview.records.threads import in_thread
+from ottla.overview.records.threads import run_in_thread
 from ottla.overview.records.timeline import Timeline
 from ottla.overview.records.times import parse_duration
 from ottla.overview.records.topic_patterns import ALL_EXCLUDED, ResolvedTopics, resolve_topics
@@ -42,7 +42,7 @@ async def search_messages(request: ConsoleRequest) -> Response:
         request.query[name] = request.query.get(name, "").strip() or default
 
     try:
-        return await (_start(request) if given_cursor(request) in ("", START) else _continue(request))
+        return await (_start(request) if cursor_parameter(request) in ("", START) else _continue(request))
     except InvalidFields as error:
         return render_errors(request, "search.html", error)
 
@@ -53,7 +53,7 @@ async def _start(request: ConsoleRequest) -> Response:
     filters = _parse_filters(request, cursor)
     search = filters.search
     topics = await _resolve_topics(request, filters)
-    if len(topics.names) > _TOPICS_AT_ONCE and not given_cursor(request):
+    if len(topics.names) > _TOPICS_AT_ONCE and not cursor_parameter(request):
         return await _render(request, Reading([], [], None, search), topics=topics, counts=[])
 
     async with request.watcher.readers:
@@ -67,13 +67,13 @@ async def _start(request: ConsoleRequest) -> Response:
 
 
 async def _continue(request: ConsoleRequest) -> Response:
-    cursor = await in_thread(TimelineCursor.from_text, given_cursor(request))
+    cursor = await run_in_thread(TimelineCursor.from_text, cursor_parameter(request))
     reading = await _read(request, cursor, _parse_filters(request, cursor), new_topics=[])
     return await _render(request, reading, topics=None, counts=[])
 
 
 async def _render(request: ConsoleRequest, reading: Reading, **values: object) -> Response:
-    return await render_reading(
+    return await render_results(
         request, "search.html", reading, topic=None, is_live=False, is_search=True, **values
     )
 
@@ -112,7 +112,7 @@ async def _read(
     cursor.found_paths.update(*timeline.found_paths.values())
 
     await _audit(request, timeline, records)
-    return Reading(records, timeline.take_notices(), cursor, filters.search)
+    return Reading(records, timeline.pop_notices(), cursor, filters.search)
 
 
 async def _audit(request: ConsoleRequest, timeline: Timeline, records: list[DisplayRecord]) -> None:

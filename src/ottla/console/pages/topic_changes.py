@@ -11,7 +11,7 @@ from ottla.console.pages.topics import count_field, snapshot_with_topic
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.text import Text
 from ottla.overview.topic_changes import TopicChange, TopicPlanner
-from ottla.overview.units import without_unit
+from ottla.overview.units import to_base_unit
 from ottla.protocol.errors import ApiError
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
@@ -36,7 +36,7 @@ async def change_setting(request: ConsoleRequest) -> Response:
     await request.audit("topic.configure", topic=name, setting=key, value=value)
 
     await check_identity(request, [name])
-    added = {} if value is None else {key: without_unit(key, value)}
+    added = {} if value is None else {key: to_base_unit(key, value)}
     await alter_configs(request.cluster, name, added, deleted=[] if added else [key])
     await request.watcher.refresh()
     return request.redirect(request.url("topics", name, "settings"), Text("{key} was changed.", key=key))
@@ -46,7 +46,7 @@ async def preview_emptying(request: ConsoleRequest) -> Response:
     await request.watcher.refresh()
     partitions = (await snapshot_with_topic(request)).topics[request.parts["topic"]]
     ends = " ".join(str(partition.end) for partition in partitions)
-    planning = TopicPlanner(request.cluster, partitions).emptying()
+    planning = TopicPlanner(request.cluster, partitions).plan_emptying()
     return await _preview(request, "topic_emptying.html", planning, ends=ends)
 
 
@@ -64,7 +64,7 @@ async def empty_topic(request: ConsoleRequest) -> Response:
     partitions = (await snapshot_with_topic(request)).topics[name]
     await check_identity(request, [name])
     previewed = [partition._replace(end=end) for partition, end in zip(partitions, ends, strict=False)]
-    await (await TopicPlanner(request.cluster, previewed).emptying()).make()
+    await (await TopicPlanner(request.cluster, previewed).plan_emptying()).make()
     await request.watcher.refresh()
     return request.redirect(request.url("topics", name), Text("The topic {name} was emptied.", name=name))
 
@@ -72,7 +72,7 @@ async def empty_topic(request: ConsoleRequest) -> Response:
 async def preview_partitions(request: ConsoleRequest) -> Response:
     partitions = (await snapshot_with_topic(request)).topics[request.parts["topic"]]
     count = count_field(request, "partitions", 2**31)
-    planning = TopicPlanner(request.cluster, partitions).more_partitions(count - len(partitions))
+    planning = TopicPlanner(request.cluster, partitions).plan_add_partitions(count - len(partitions))
     return await _preview(request, "topic_partitions.html", planning, count=count)
 
 

@@ -14,7 +14,7 @@ from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.snapshot import Snapshot
 from ottla.overview.text import Text
 from ottla.overview.topics import PartitionState
-from ottla.overview.units import without_unit
+from ottla.overview.units import to_base_unit
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode
 from ottla.web.errors import HttpError
@@ -189,7 +189,7 @@ def count_field(request: ConsoleRequest, field: str, limit: int) -> int:
 
     Raises ApiError if the number is too large, and HttpError if it isn't a whole number.
     """
-    if (count := request.whole_number(field, CLUSTER_DEFAULT)) >= limit:
+    if (count := request.int_parameter(field, CLUSTER_DEFAULT)) >= limit:
         raise ApiError(ErrorCode.INVALID_REQUEST, Text("{name} is too large.", name=field))
     return count
 
@@ -198,7 +198,7 @@ def _parse_configs(text: str) -> dict[str, str]:
     pairs = [line.partition("=") for line in text.splitlines() if line.strip()]
     if not all(equals for _, equals, _ in pairs):
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("Write each setting on its own line, as KEY=VALUE."))
-    return {key.strip(): without_unit(key.strip(), value.strip()) for key, _, value in pairs}
+    return {key.strip(): to_base_unit(key.strip(), value.strip()) for key, _, value in pairs}
 
 
 async def _wait_until(request: ConsoleRequest, is_visible: Callable[[Snapshot], bool]) -> None:

@@ -23,7 +23,7 @@ async def list_transactions(request: ConsoleRequest) -> Response:
 async def abort_transaction(request: ConsoleRequest) -> Response:
     """Abort a transaction, using its start time to make sure that it is the one the user saw."""
     name = request.form["id"]
-    started_at_ms = request.whole_number("started")
+    started_at_ms = request.int_parameter("started")
     await request.audit("transaction.abort", transactional_id=name)
 
     current = await request.cluster.call(describe_transaction(name))

@@ -4,7 +4,7 @@ import re
 from typing import Final
 
 from ottla.overview.records.decoding import Content, DisplayRecord
-from ottla.overview.records.display import in_full, one_line, tokens, visible
+from ottla.overview.records.display import format_full, format_preview, tokens, visible
 from ottla.overview.records.words import Word
 
 _LINE_MAX = 240
@@ -25,7 +25,7 @@ def line(content: Content, *needles: str | None, word: Word | None = None) -> Pi
         return pieces
 
     pattern = "|".join(re.escape(needle) for needle in needles if needle)
-    text = one_line(content, _SEARCHED_MAX if pattern else _LINE_MAX)
+    text = format_preview(content, _SEARCHED_MAX if pattern else _LINE_MAX)
     if not pattern or (match := re.search(pattern, text, re.IGNORECASE)) is None:
         return _highlight(content, text[: _LINE_MAX + 1])
     return _excerpt_around(content, match)
@@ -38,8 +38,8 @@ def word_line(content: Content | None, word: Word | None) -> Pieces:
 
     excerpt = word.excerpt(content, _BEFORE_MATCH, _LINE_MAX)
     if excerpt is None:  # the content is an integer
-        return [("match", one_line(content, _LINE_MAX))]
-    if content.format != "binary" and (match := word.pattern.search(one_line(content, _SEARCHED_MAX))):
+        return [("match", format_preview(content, _LINE_MAX))]
+    if content.format != "binary" and (match := word.pattern.search(format_preview(content, _SEARCHED_MAX))):
         return _excerpt_around(content, match)
     return [("", excerpt.before), ("match", excerpt.match), ("", excerpt.after)]
 
@@ -78,12 +78,12 @@ def _slice_pieces(pieces: Pieces, start: int, end: int) -> Pieces:
 def headers(record: DisplayRecord) -> list[tuple[str, str | None]]:
     """Return the names and values of a record's headers, up to the display limit."""
     first = record.headers[:_HEADERS_MAX]
-    return [(visible(name[:_LINE_MAX]), value and one_line(value, 2_000)) for name, value in first]
+    return [(visible(name[:_LINE_MAX]), value and format_preview(value, 2_000)) for name, value in first]
 
 
 def block(content: Content) -> tuple[Pieces, bool]:
     """Return the content as multi-line text, along with whether it was truncated."""
-    text, is_cut = in_full(content, _FULL_MAX)
+    text, is_cut = format_full(content, _FULL_MAX)
     return _highlight(content, text), is_cut
 
 

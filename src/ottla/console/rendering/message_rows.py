@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Content, DisplayRecord
-from ottla.overview.records.display import one_line
+from ottla.overview.records.display import format_preview
 from ottla.overview.records.fields import Fields, parse_path
 from ottla.overview.records.keys import key_text
 from ottla.overview.records.mask_rules import MASK
@@ -97,7 +97,9 @@ def _hl7_paths(message: Message) -> Iterable[tuple[str, str]]:
 def _field(fields: Fields, path: str) -> Field:
     texts = fields.texts(path)
     values = [
-        FieldValue(one_line(Content("text", text), _TEXT_MAX), f"{path}={text}" if _fits_link(text) else "")
+        FieldValue(
+            format_preview(Content("text", text), _TEXT_MAX), f"{path}={text}" if _fits_link(text) else ""
+        )
         for text in texts[:_VALUES_MAX]
     ]
     if len(texts) > _VALUES_MAX:

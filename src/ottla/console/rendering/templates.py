@@ -34,7 +34,7 @@ def _escape_dots(name: str) -> str:
     return f"{name}~" if _DOTS.fullmatch(name) else name
 
 
-def name_in_path(part: str) -> str:
+def decode_path_segment(part: str) -> str:
     """Recover the original name from a path segment that `Templates.url` produced."""
     return part.removesuffix("~") if _DOTS.fullmatch(part) else part
 

@@ -41,7 +41,7 @@ class GroupTracker:
 
     async def poll(self) -> GroupsState:
         """Fetch the groups, and update their lags, waits and movements. Raises KafkaError."""
-        state = await self._lag_times.added_to(self._cluster, await fetch_groups(self._cluster, None))
-        state = await self.readers.added_to(state)
+        state = await self._lag_times.attach_to(self._cluster, await fetch_groups(self._cluster, None))
+        state = await self.readers.attach_to(state)
         self.watched = Watched(state, moved(self.watched.movements, state, LONG_WATCH_MS))
         return state

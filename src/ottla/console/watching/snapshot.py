@@ -12,14 +12,14 @@ from ottla.overview import disks
 from ottla.overview.cluster.diagnosis import diagnose
 from ottla.overview.cluster.findings import findings
 from ottla.overview.cluster.state import ClusterState
-from ottla.overview.explanations.explanation import explain_command
+from ottla.overview.explanations.explanation import status_command
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.groups import GroupProgress
 from ottla.overview.text import Text
 from ottla.overview.tier_findings import tier_findings
 from ottla.overview.tiering.copies import RemoteCopies
-from ottla.overview.topic_names import holds_program_state
-from ottla.overview.topics import PartitionState, by_topic
+from ottla.overview.topic_names import is_internal_state_topic
+from ottla.overview.topics import PartitionState, fetch_partition_states
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,9 @@ class Snapshot:
     @cached_property
     def user_topics(self) -> dict[str, Sequence[PartitionState]]:
         """The topics, excluding internal ones such as `__consumer_offsets`, `_schemas` and changelogs."""
-        return {name: partitions for name, partitions in self.topics.items() if not holds_program_state(name)}
+        return {
+            name: partitions for name, partitions in self.topics.items() if not is_internal_state_topic(name)
+        }
 
     @property
     def size(self) -> int | None:
@@ -62,7 +64,7 @@ class Snapshot:
         problems = findings(self.cluster)
         bootstrap = self.cluster.bootstrap
         for name in self.stuck_groups:
-            why = Suggestion(Text("To find out why:"), explain_command(bootstrap, "group", name))
+            why = Suggestion(Text("To find out why:"), status_command(bootstrap, "group", name))
             problems.append(
                 Finding(Severity.WARNING, Text("The group {name} is not advancing.", name=name), why)
             )
@@ -86,7 +88,7 @@ async def take_snapshot(cluster: Cluster, tracker: GroupTracker, copies: RemoteC
     groups = await tracker.poll()  # do this first, because it discovers which brokers are responding
     state = await diagnose(cluster)
     surveyed_disks = state.disk_survey.disks
-    topics = await by_topic(
+    topics = await fetch_partition_states(
         cluster, groups.brokers, state.partitions, surveyed_disks, copies if state.has_tiering else None
     )
 

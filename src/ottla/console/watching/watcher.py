@@ -20,7 +20,7 @@ from ottla.overview.text import Text
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.protocol.errors import KafkaError
 from ottla.web.errors import HttpError, unavailable
-from ottla.web.tokens import Person, has_expired, issued_at_s, person_of
+from ottla.web.tokens import Person, has_expired, issued_at_s, token_owner
 from ottla.web.users import Credentials, User
 
 _POLL_S: Final = 5
@@ -230,7 +230,7 @@ class Watchers:
         With single sign-on, watchers are keyed by person, so that their charts survive when the proxy
         refreshes the token.
         """
-        person = person_of(credentials) if self._config.sso_token_header else None
+        person = token_owner(credentials) if self._config.sso_token_header else None
         return person or credentials
 
     def _new_watcher(self, user: User, credentials: Credentials, name: str) -> Watcher:

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
-from ottla.host.object_stores.threads import consume_in_thread, in_daemon_thread
+from ottla.host.object_stores.threads import consume_in_thread, run_in_daemon_thread
 from ottla.host.ports import StoreUnavailable
 from ottla.host.system_calls import full_sync
 
@@ -17,7 +17,7 @@ class DirectoryObjects:
     """Stores objects as files under `root`. The store is unavailable whenever `root` is missing."""
 
     def __init__(self, root: Path, *, is_private: bool = False, creates: bool = False) -> None:
-        """See `store_at` for the options. Raises StoreUnavailable."""
+        """See `store_from_url` for the options. Raises StoreUnavailable."""
         self._root = root.absolute()
         self._file_mode = 0o600 if is_private else 0o666
         if creates:
@@ -28,16 +28,16 @@ class DirectoryObjects:
         await consume_in_thread(parts, partial(self._put, self._path(key)))
 
     async def create(self, key: str, content: bytes | bytearray) -> bool:
-        return await in_daemon_thread(partial(self._create, self._path(key), content))
+        return await run_in_daemon_thread(partial(self._create, self._path(key), content))
 
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
-        return await in_daemon_thread(partial(self._read, self._path(key), positions))
+        return await run_in_daemon_thread(partial(self._read, self._path(key), positions))
 
     async def names(self, directory: str) -> list[str]:
-        return await in_daemon_thread(partial(self._list, self._path(directory)))
+        return await run_in_daemon_thread(partial(self._list, self._path(directory)))
 
     async def delete(self, keys: Sequence[str]) -> None:
-        await in_daemon_thread(partial(self._delete, keys))
+        await run_in_daemon_thread(partial(self._delete, keys))
 
     def _path(self, key: str) -> Path:
         """Return the path for a key, validating it because keys can come from untrusted store content."""

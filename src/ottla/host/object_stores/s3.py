@@ -15,7 +15,7 @@ from typing import Any, Final
 from obstore.exceptions import AlreadyExistsError, BaseError
 from obstore.store import S3Store
 
-from ottla.host.object_stores.threads import consume_in_thread, in_daemon_thread
+from ottla.host.object_stores.threads import consume_in_thread, run_in_daemon_thread
 from ottla.host.ports import StoreUnavailable
 from ottla.host.proxies import add_this_machine_to_no_proxy
 
@@ -53,7 +53,7 @@ class S3Objects:
 
     async def create(self, key: str, content: bytes | bytearray) -> bool:
         with self._using(), suppress(AlreadyExistsError):
-            await in_daemon_thread(
+            await run_in_daemon_thread(
                 partial(self._bucket.put, key, content, mode="create", use_multipart=False)
             )
             return True
@@ -71,7 +71,7 @@ class S3Objects:
                 raise
 
         with self._using(), suppress(FileNotFoundError):
-            return await in_daemon_thread(download)
+            return await run_in_daemon_thread(download)
         return None
 
     async def names(self, directory: str) -> list[str]:
@@ -85,11 +85,11 @@ class S3Objects:
 
         names = (key.removeprefix(f"{directory}/").partition("/")[0] for key in keys())
         with self._using():
-            return await in_daemon_thread(lambda: sorted(set(names)))
+            return await run_in_daemon_thread(lambda: sorted(set(names)))
 
     async def delete(self, keys: Sequence[str]) -> None:
         with self._using():
-            await in_daemon_thread(partial(self._bucket.delete, keys))
+            await run_in_daemon_thread(partial(self._bucket.delete, keys))
 
     @contextmanager
     def _using(self) -> Iterator[None]:

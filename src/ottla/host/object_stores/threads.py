@@ -9,7 +9,7 @@ from typing import TypeVar
 Result = TypeVar("Result")
 
 
-async def in_daemon_thread(work: Callable[[], Result]) -> Result:
+async def run_in_daemon_thread(work: Callable[[], Result]) -> Result:
     """Run `work` in a new thread. If it hangs, it doesn't block other work or prevent an exit."""
     result: Future[Result] = Future()
 
@@ -44,7 +44,7 @@ async def consume_in_thread(
             yield part
 
     try:
-        await in_daemon_thread(lambda: consume(pull()))
+        await run_in_daemon_thread(lambda: consume(pull()))
     except Exception:
         if failures:
             raise failures[0] from None

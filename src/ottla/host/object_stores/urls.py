@@ -9,7 +9,7 @@ from ottla.host.object_stores.directory import DirectoryObjects
 from ottla.host.ports import ObjectStore, StoreUnavailable
 
 
-def store_at(
+def store_from_url(
     url: str, s3_options: Mapping[str, str] | None = None, *, is_private: bool = False, creates: bool = False
 ) -> ObjectStore:
     """Return the store for a path, `file:///PATH` or `s3://BUCKET/PREFIX`. Raises StoreUnavailable.

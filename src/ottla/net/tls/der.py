@@ -17,7 +17,7 @@ class Element(NamedTuple):
 
     def parts(self) -> "list[Element]":
         """Return the values in a sequence or set. Raises ValueError."""
-        return elements(self.content)
+        return parse_elements(self.content)
 
     def number(self) -> int:
         """Decode the content as a non-negative integer."""
@@ -38,7 +38,7 @@ class Element(NamedTuple):
         return ".".join(map(str, [first, joined - 40 * first, *others]))
 
 
-def elements(data: bytes) -> list[Element]:
+def parse_elements(data: bytes) -> list[Element]:
     """Parse the consecutive values in `data`. Raises ValueError."""
     values = list[Element]()
     offset = 0

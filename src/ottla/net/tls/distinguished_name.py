@@ -5,7 +5,7 @@ Kafka's ACLs contain these names, so every character matters.
 
 import re
 
-from ottla.net.tls.der import Element, elements
+from ottla.net.tls.der import Element, parse_elements
 
 _NAMES = {
     "2.5.4.3": "CN",
@@ -38,7 +38,7 @@ def issuer_of(certificate: bytes) -> str:
 
 
 def _issuer_and_subject(certificate: bytes) -> tuple[Element, Element]:
-    whole, *_ = elements(certificate)
+    whole, *_ = parse_elements(certificate)
     signed, *_ = whole.parts()
     _serial, _algorithm, issuer, _validity, subject, *_ = (
         field for field in signed.parts() if field.tag != _VERSION_TAG

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-from ottla.net.tls.der import Element, elements
+from ottla.net.tls.der import Element, parse_elements
 
 _ENCRYPTED_DATA = "1.2.840.113549.1.7.6"
 _CERTIFICATE_BAG = "1.2.840.113549.1.12.10.1.3"
@@ -36,7 +36,7 @@ def trusted_certificates(data: bytes, password: str) -> Iterator[bytes]:
 
     The caller must already have verified the password.
     """
-    _version, content, *_ = elements(data)[0].parts()
+    _version, content, *_ = parse_elements(data)[0].parts()
     for safe in _wrapped(content).parts():
         for bag in _open_safe(safe, password).parts():
             kind, value, *attributes = bag.parts()
@@ -48,7 +48,7 @@ def trusted_certificates(data: bytes, password: str) -> Iterator[bytes]:
 def _wrapped(pair: Element) -> Element:
     """Unwrap the value from a (type, octet string) pair."""
     _kind, value = pair.parts()
-    return elements(value.parts()[0].content)[0]
+    return parse_elements(value.parts()[0].content)[0]
 
 
 def _open_safe(safe: Element, password: str) -> Element:
@@ -57,7 +57,7 @@ def _open_safe(safe: Element, password: str) -> Element:
         return _wrapped(safe)
     _version, content = value.parts()[0].parts()
     _kind, encryption, encrypted = content.parts()
-    return elements(_decrypt(encryption, password, encrypted.content))[0]
+    return parse_elements(_decrypt(encryption, password, encrypted.content))[0]
 
 
 def _decrypt(encryption: Element, password: str, data: bytes) -> bytes:

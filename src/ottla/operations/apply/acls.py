@@ -11,7 +11,12 @@ from typing import Any, Final
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.connecting.security import user_of
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, naming, refusal_without_alter
+from ottla.operations.apply.change import (
+    ApplyRefused,
+    PlannedChange,
+    alter_permission_error,
+    resource_error_context,
+)
 from ottla.operations.apply.declarations import AclRule
 from ottla.overview.lockout import possible_own_principals
 from ottla.protocol.acls import (
@@ -61,19 +66,19 @@ async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) ->
 
     All new ACLs are created in one change, because a resource's first ACL can lock out every other user.
     """
-    with naming("ACLs"):
+    with resource_error_context("ACLs"):
         described = await cluster.call(describe_acls(AclFilter()))
     existing = set(described)
 
     wanted: set[Acl] = set()
     for name, own_rules in rules.items():
-        with naming(f"ACLs of {name}", ValueError):
+        with resource_error_context(f"ACLs of {name}", ValueError):
             own = {acl for rule in own_rules for acl in acls_of(principal_of(name), rule)}
             for acl in own - existing:
                 check_acl(acl)
             wanted |= own
 
-    forbidden = await refusal_without_alter(cluster)
+    forbidden = await alter_permission_error(cluster)
     if added := sorted(wanted - existing):
         create = partial(cluster.call, create_acls(added))
         yield PlannedChange("create", "ACLs", create, details=_lines("+", added), refusal=forbidden)

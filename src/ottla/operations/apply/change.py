@@ -7,7 +7,7 @@ from typing import Literal
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.permissions import cluster_permissions
-from ottla.operations.missing_permission import missing_permission
+from ottla.operations.missing_permission import describe_missing_permission
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError
 
@@ -50,7 +50,7 @@ def difference(old: Mapping[str, object], new: Mapping[str, object]) -> list[str
 
 
 @contextmanager
-def naming(resource: str, *errors: type[Exception]) -> Iterator[None]:
+def resource_error_context(resource: str, *errors: type[Exception]) -> Iterator[None]:
     """Convert the cluster's rejections, and any `errors`, into an ApplyRefused that names the resource."""
     errors += (ApiError, ApplyRefused)
     try:
@@ -59,8 +59,8 @@ def naming(resource: str, *errors: type[Exception]) -> Iterator[None]:
         raise ApplyRefused(f"{resource}: {error}") from None
 
 
-async def refusal_without_alter(cluster: Cluster) -> str | None:
+async def alter_permission_error(cluster: Cluster) -> str | None:
     """Return an error message unless the user may change users and ACLs, which can't be dry-run."""
     if Operation.ALTER in await cluster.call(cluster_permissions()):
         return None
-    return missing_permission(cluster, Operation.ALTER)
+    return describe_missing_permission(cluster, Operation.ALTER)

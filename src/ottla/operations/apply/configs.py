@@ -9,10 +9,10 @@ from typing import Final
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, alter_configs, list_config_resources
-from ottla.operations.apply.change import PlannedChange, difference, naming
+from ottla.operations.apply.change import PlannedChange, difference, resource_error_context
 from ottla.operations.apply.declarations import GroupDeclaration
 from ottla.overview.brokers import validate
-from ottla.overview.topic_changes import losses
+from ottla.overview.topic_changes import data_loss_warnings
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
@@ -45,7 +45,9 @@ async def config_changes(
 
     changed = [entry for entry in entries if old.get(entry.name) != new.get(entry.name)]
     warnings = [
-        warning for entry in changed for warning in losses(entry.name, entry.value or "", new.get(entry.name))
+        warning
+        for entry in changed
+        for warning in data_loss_warnings(entry.name, entry.value or "", new.get(entry.name))
     ]
 
     name = f"{resource.type.name.lower()} {resource.name}"
@@ -72,7 +74,7 @@ async def plan_groups(
     cluster: Cluster, wanted: Mapping[str, GroupDeclaration]
 ) -> AsyncIterator[PlannedChange]:
     for group, entries in (await describe_configs(cluster, list(map(_group, wanted)))).items():
-        with naming(f"group {group.name}"):
+        with resource_error_context(f"group {group.name}"):
             for change in await config_changes(cluster, group, entries, wanted[group.name].config):
                 yield change
 

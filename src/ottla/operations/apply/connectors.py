@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 from ottla.config.foreign_secrets import is_ottla, without_salts, without_secrets
 from ottla.config.settings import HIDDEN
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, resource_error_context
 from ottla.operations.apply.declarations import ConnectorDeclaration
 
 Properties = Mapping[str, str]
@@ -74,7 +74,7 @@ async def plan_connectors(
         if new == old and name in existing:
             continue
 
-        with naming(f"connector {name}"):
+        with resource_error_context(f"connector {name}"):
             if unknown := [key for key, text in new.items() if HIDDEN in text and old.get(key) != text]:
                 raise ApplyRefused(
                     f"{unknown[0]} is {HIDDEN}. Provide its value, for example with `!env VARIABLE`."

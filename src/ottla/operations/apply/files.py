@@ -7,7 +7,7 @@ from typing import Any, Final
 import msgspec
 import yaml
 
-from ottla.operations.apply.change import ApplyRefused, naming
+from ottla.operations.apply.change import ApplyRefused, resource_error_context
 from ottla.operations.apply.declarations import Declarations
 
 _SECTIONS: Final = Declarations.__struct_fields__
@@ -27,7 +27,7 @@ class Files:
             raise ApplyRefused(f"There is no .yaml file in {root}.")
 
         for path in sorted(visible) or [root]:
-            with naming(str(path)):
+            with resource_error_context(str(path)):
                 for document in self._documents(path):
                     self._add(document, path.parent)
 
@@ -50,7 +50,7 @@ class Files:
         if isinstance(node, yaml.MappingNode):
             return self._mapping(node, directory)
         if node.tag.startswith("!"):
-            with naming(f"line {node.start_mark.line + 1}"):
+            with resource_error_context(f"line {node.start_mark.line + 1}"):
                 self.secrets.add(secret := _secret(node.tag, node.value, directory))
             return secret
         return {} if not node.value and not getattr(node, "style", None) else node.value
@@ -80,7 +80,7 @@ class Files:
 
             if isinstance(content, dict):
                 for name, entry in content.items():
-                    with naming(f"{section}: {name}"):  # msgspec's own message omits the name
+                    with resource_error_context(f"{section}: {name}"):  # msgspec's own message omits the name
                         _convert(section, {name: entry})
             added = _convert(section, content)
             if section == "schemas":
@@ -99,7 +99,7 @@ def read_text(path: Path) -> str:
         ) from None
 
 
-def yaml_text(section: str, content: object) -> str:
+def format_yaml(section: str, content: object) -> str:
     """Return the YAML text for a file that contains one section."""
     plain = msgspec.json.decode(msgspec.json.encode({section: content}))
     return yaml.safe_dump(plain, sort_keys=False, allow_unicode=True, width=10_000)

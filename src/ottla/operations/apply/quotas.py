@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.quotas import Entity, alter_quotas, describe_quotas
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, resource_error_context
 from ottla.operations.apply.declarations import QuotaDeclaration
 from ottla.overview.brokers import validate
 from ottla.protocol.client_quotas import CLIENT_ID, CLIENT_QUOTAS, IP, IP_QUOTAS, USER
@@ -34,7 +34,7 @@ async def plan_quotas(cluster: Cluster, quotas: Sequence[QuotaDeclaration]) -> A
         new = wanted.get(entity, {})
         if old != new:
             call = alter_quotas(entity, {**dict.fromkeys(old), **new})
-            with naming(_title(entity)):
+            with resource_error_context(_title(entity)):
                 await validate(cluster, call)
             yield PlannedChange(
                 "delete" if entity not in wanted else "change" if old else "create",

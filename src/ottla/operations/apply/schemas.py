@@ -11,15 +11,15 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from ottla.client.schemas.local_check import local_problems
+from ottla.client.schemas.local_check import find_incompatibilities
 from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import RegistryClient, SchemaResponse, subject_path
-from ottla.client.schemas.schema import KINDS_BY_SUFFIX, ResolvedSchema, parsed, readable_lines
+from ottla.client.schemas.schema import KINDS_BY_SUFFIX, ResolvedSchema, format_schema_lines, parsed
 from ottla.client.serdes.serde import RegistryError
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, resource_error_context
 from ottla.operations.apply.declarations import SchemaDeclaration
 from ottla.operations.apply.files import read_text
-from ottla.overview.topic_names import holds_program_state
+from ottla.overview.topic_names import is_internal_state_topic
 from ottla.protocol.authorization import Operation
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import LATEST, Reference, SchemaDefinition
@@ -34,7 +34,7 @@ def export_schemas(registry: RegistryClient) -> tuple[dict[str, SchemaDeclaratio
     files = {}
     for subject, response in latest.items():
         path = f"schemas/{quote(subject, safe='')}{suffixes[response.kind or 'AVRO']}"
-        files[path] = "\n".join(readable_lines(response.kind, response.text)) + "\n"
+        files[path] = "\n".join(format_schema_lines(response.kind, response.text)) + "\n"
         references = {
             used.name: used.subject
             if used.version == latest.get(used.subject, SchemaResponse()).version
@@ -66,11 +66,11 @@ class SchemaPlanner:
     def plan(self) -> Iterator[PlannedChange]:
         subjects = self._registry.call("GET", "/subjects", list[str])
         graph = {subject: schema.references.values() for subject, schema in self._wanted.items()}
-        with naming("schemas", CycleError):
+        with resource_error_context("schemas", CycleError):
             order = list(TopologicalSorter(graph).static_order())
 
         for name in order:
-            with naming(f"schema {name}", RegistryError, Refusal, ValueError):
+            with resource_error_context(f"schema {name}", RegistryError, Refusal, ValueError):
                 if name in self._wanted:
                     yield from self._plan_subject(name, exists=name in subjects)
                 else:
@@ -134,14 +134,14 @@ class SchemaPlanner:
 
         if exists and self._look_up(subject):
             return
-        if problems := local_problems(self._registry, subject, schema, rules):
+        if problems := find_incompatibilities(self._registry, subject, schema, rules):
             raise ApplyRefused("\n  ".join(["It is not compatible:", *problems]))
 
         details = [f"+ {path}"]
         if exists:
             old = self._registry.version(subject, LATEST)
             lines = unified_diff(
-                readable_lines(old.kind, old.text), readable_lines(schema.kind, schema.text), n=0
+                format_schema_lines(old.kind, old.text), format_schema_lines(schema.kind, schema.text), n=0
             )
             details = [line for line in list(lines)[2:] if line[0] != "@"] or [
                 "+ new versions of its references"
@@ -180,7 +180,9 @@ class SchemaPlanner:
 
 def _subjects(registry: RegistryClient) -> list[str]:
     subjects = registry.call("GET", "/subjects", list[str])
-    return [name for name in sorted(subjects) if not holds_program_state(re.sub("-(key|value)$", "", name))]
+    return [
+        name for name in sorted(subjects) if not is_internal_state_topic(re.sub("-(key|value)$", "", name))
+    ]
 
 
 def _own_rules(registry: RegistryClient, subject: str) -> dict[str, Any]:

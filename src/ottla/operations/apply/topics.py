@@ -17,18 +17,18 @@ from ottla.client.core.admin.topics import (
     create_topic,
     delete_topics,
 )
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, resource_error_context
 from ottla.operations.apply.configs import config_changes, own_config
 from ottla.operations.apply.declarations import TopicDeclaration
-from ottla.operations.missing_permission import missing_permission
+from ottla.operations.missing_permission import describe_missing_permission
 from ottla.operations.mover.fetching import fetch_layout
-from ottla.operations.mover.permissions import refusal_of_moves
+from ottla.operations.mover.permissions import move_permission_error
 from ottla.operations.planner.layout import Goal, Move, PlanningError
 from ottla.operations.planner.plan import plan_moves
 from ottla.overview.brokers import validate
 from ottla.overview.cluster.fetching import all_topics
 from ottla.overview.topic_changes import MOVES_KEYS
-from ottla.overview.topic_names import holds_program_state
+from ottla.overview.topic_names import is_internal_state_topic
 from ottla.protocol.acls import SUPPORTED_OPERATIONS
 from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -47,7 +47,7 @@ async def export_topics(cluster: Cluster) -> dict[str, TopicDeclaration]:
     topics = {
         topic.name: topic
         for topic in await _topics_after_moves(cluster)
-        if not holds_program_state(topic.name)
+        if not is_internal_state_topic(topic.name)
     }
     return {
         name: TopicDeclaration(
@@ -57,9 +57,9 @@ async def export_topics(cluster: Cluster) -> dict[str, TopicDeclaration]:
     }
 
 
-async def topics_of_programs(cluster: Cluster) -> list[str]:
+async def internal_state_topics(cluster: Cluster) -> list[str]:
     """Return the topics that hold programs' internal state, which an export skips."""
-    return sorted(topic.name for topic in await all_topics(cluster) if holds_program_state(topic.name))
+    return sorted(topic.name for topic in await all_topics(cluster) if is_internal_state_topic(topic.name))
 
 
 async def plan_topics(
@@ -70,7 +70,7 @@ async def plan_topics(
     by_metric_name: dict[str, str] = {}
 
     for name, topic in wanted.items():
-        with naming(f"topic {name}", PlanningError):
+        with resource_error_context(f"topic {name}", PlanningError):
             if (other := by_metric_name.setdefault(collision_key(name), name)) != name:
                 raise ApplyRefused(
                     f"It collides with {other}, because `.` and `_` are treated as the same character in "
@@ -94,7 +94,7 @@ async def plan_topics(
                     f"topic {name}",
                     partial(move, goal),
                     details=details,
-                    refusal=await refusal_of_moves(cluster, moves),
+                    refusal=await move_permission_error(cluster, moves),
                 )
                 # Order the changes so that the topic has enough replicas for its min.insync.replicas at every
                 # step.
@@ -105,7 +105,7 @@ async def plan_topics(
             for change in changes:
                 yield change
 
-    undeclared = [name for name in sorted(existing.keys() - wanted) if not holds_program_state(name)]
+    undeclared = [name for name in sorted(existing.keys() - wanted) if not is_internal_state_topic(name)]
     refusals = (
         await _refused_deletions(cluster, undeclared) if wanted else dict.fromkeys(undeclared, _NO_TOPICS)
     )
@@ -129,7 +129,7 @@ async def _refused_deletions(cluster: Cluster, names: list[str]) -> dict[str, st
     parts = SUPPORTED_OPERATIONS[ResourceType.CLUSTER]
     if refused and (await cluster.call(cluster_permissions())).issuperset(parts):
         return {}
-    return {name: missing_permission(cluster, Operation.DELETE, name) for name in refused}
+    return {name: describe_missing_permission(cluster, Operation.DELETE, name) for name in refused}
 
 
 async def _topics_after_moves(cluster: Cluster) -> list[DescribedTopic]:

@@ -9,7 +9,7 @@ from ottla.client.administering.passwords import ScramMechanism, delete_password
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.client.core.call import ANYONE
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, refusal_without_alter
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, alter_permission_error
 from ottla.operations.apply.declarations import UserDeclaration
 from ottla.overview.lockout import application_principals, broker_mechanisms
 from ottla.protocol.errors import KafkaError
@@ -38,7 +38,7 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
     passwords = {
         (name, mechanism): user.password for name, user in wanted.items() for mechanism in user.mechanisms
     }
-    forbidden = await refusal_without_alter(cluster)
+    forbidden = await alter_permission_error(cluster)
 
     for (name, mechanism), password in passwords.items():
         write = partial(set_password, cluster, name, password or "", mechanism=mechanism)

@@ -51,7 +51,7 @@ def _most_dispensable(placement: Placement, name: TopicPartition) -> int:
     return max(
         replicas,
         key=lambda broker: (
-            placement.in_rack_of(broker, replicas),
+            placement.count_in_same_rack(broker, replicas),
             broker not in placement.partitions[name].isr,
             broker != replicas[0],
             placement.counts[broker],

@@ -49,7 +49,7 @@ class Placement:
         partition = self.partitions[name]
         return partition.size <= self._room[broker] or broker in partition.replicas
 
-    def in_rack_of(self, broker: int, replicas: Iterable[int]) -> int:
+    def count_in_same_rack(self, broker: int, replicas: Iterable[int]) -> int:
         """Return how many of the replicas are in the same rack as `broker`."""
         return [self.racks[replica] for replica in replicas].count(self.racks[broker])
 

@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST, list_offsets
-from ottla.client.core.admin.single_record import record_at
+from ottla.client.core.admin.single_record import fetch_record_at
 from ottla.client.core.call import raise_error
 from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
@@ -43,7 +43,7 @@ async def fetch_backup_status(cluster: Cluster, leader: int | None) -> BackupSta
         ends = await cluster.call(list_offsets(leader, {STATUS_PARTITION: LATEST}), _TIMEOUT_MS)
         raise_error(ends[STATUS_PARTITION].error)
         last_offset = max(0, ends[STATUS_PARTITION].offset - 1)
-        record, _ = await cluster.call(record_at(leader, STATUS_PARTITION, last_offset), _TIMEOUT_MS)
+        record, _ = await cluster.call(fetch_record_at(leader, STATUS_PARTITION, last_offset), _TIMEOUT_MS)
     except AuthorizationFailed:
         return None
     if record is None:

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.administering.topic_descriptions import fetch_topic_descriptions
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import DescribedCluster
@@ -118,7 +118,9 @@ async def all_topics(cluster: Cluster) -> list[DescribedTopic]:
 
 
 async def _listed_topics(cluster: Cluster) -> list[DescribedTopic]:
-    return await described_topics(cluster, [topic.name for topic in await cluster.call(list_topics())])
+    return await fetch_topic_descriptions(
+        cluster, [topic.name for topic in await cluster.call(list_topics())]
+    )
 
 
 def _nodes(described: DescribedCluster, quorum: DescribedQuorum) -> list[NodeState]:

@@ -11,11 +11,11 @@ from ottla.overview.cluster.high_watermarks import WATCH_S
 from ottla.overview.cluster.offline import offline_findings
 from ottla.overview.cluster.setup import setup_findings
 from ottla.overview.cluster.state import ClusterState, NodeState, Writes
-from ottla.overview.cluster.stopping import more_replicas
-from ottla.overview.explanations.elections import preferred_election
-from ottla.overview.explanations.explanation import command, explain_command
+from ottla.overview.cluster.stopping import suggest_more_replicas
+from ottla.overview.explanations.elections import suggest_preferred_election
+from ottla.overview.explanations.explanation import command, status_command
 from ottla.overview.findings import Finding, Severity, Suggestion
-from ottla.overview.phrases import duration_text, join_truncated, join_with_and
+from ottla.overview.phrases import format_duration, join_truncated, join_with_and
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
@@ -122,7 +122,7 @@ def _backup(state: ClusterState) -> Iterator[Finding]:
         problem = Text("The age of the backup is unknown. {error}", error=state.backup_error)
         yield Finding(Severity.INFO, problem, advice)
     if state.backup and state.backup.age_ms > state.backup.age_max_ms:
-        age = duration_text(state.backup.age_ms)
+        age = format_duration(state.backup.age_ms)
         yield Finding(
             Severity.INFO, Text("The backup has not created a restore point for {age}.", age=age), advice
         )
@@ -195,7 +195,7 @@ def _cut_off_brokers(state: ClusterState) -> Iterator[Finding]:
         "take partitions offline."
     )
     for node in state.brokers:
-        if state.is_left_by_followers(node.id):
+        if state.has_lost_all_followers(node.id):
             problem = Text(
                 "No other broker is keeping up with broker {id} ({address}). It may be cut off.",
                 id=node.id,
@@ -302,7 +302,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
         yield Finding(
             Severity.INFO,
             Text("The preferred leader is not leading {partitions}.", partitions=join_truncated(elsewhere)),
-            preferred_election(elsewhere[0], state.bootstrap),
+            suggest_preferred_election(elsewhere[0], state.bootstrap),
         )
 
     if state.moving:
@@ -328,7 +328,7 @@ def _topics(state: ClusterState) -> Iterator[Finding]:
                 "Stopping one broker blocks writes to {topics}: min.insync.replicas requires every replica.",
                 topics=join_truncated(sorted(topics)),
             ),
-            more_replicas(state, topics),
+            suggest_more_replicas(state, topics),
         )
 
 
@@ -374,6 +374,6 @@ def _more_in_sync(state: ClusterState, partition: TopicPartition) -> Suggestion:
     if not state.fenced:
         return Suggestion(
             Text("No broker is fenced. To find the cause:"),
-            explain_command(state.bootstrap, "topic", partition.topic),
+            status_command(state.bootstrap, "topic", partition.topic),
         )
     return Suggestion(Text("Start or repair the fenced brokers."))

@@ -25,7 +25,7 @@ async def call_fresh(cluster: Cluster, call: Call[Result]) -> Result:
     return result
 
 
-async def fresh_broker(cluster: Cluster) -> NodeAddress:
+async def find_fresh_broker(cluster: Cluster) -> NodeAddress:
     """Find a broker that has all the metadata committed so far. Raises ApiError or CallTimedOut."""
     broker, _ = await _first_fresh_response(cluster, describe_cluster())
     return broker

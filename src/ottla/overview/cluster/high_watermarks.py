@@ -10,7 +10,7 @@ from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST
-from ottla.overview.brokers import Brokers, known_offsets
+from ottla.overview.brokers import Brokers, fetch_leader_offsets
 from ottla.overview.cluster.state import ClusterState, Writes
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -36,7 +36,7 @@ async def watch_high_watermarks(cluster: Cluster, state: ClusterState) -> Writes
     while watched:
         is_last = loop.time() >= deadline_s
         watched = await _without_deleted(cluster, watched)
-        latest = await known_offsets(cluster, brokers, sorted(watched), LATEST)
+        latest = await fetch_leader_offsets(cluster, brokers, sorted(watched), LATEST)
         for name, offset in latest.items():
             # The log end is unknown if the partition was just created or has a new leader.
             if offset >= state.log_ends.get(name, 0) or offset != first.setdefault(name, offset):

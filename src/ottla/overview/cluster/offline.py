@@ -3,10 +3,14 @@
 from collections.abc import Iterator, Sequence
 
 from ottla.overview.cluster.state import ClusterState
-from ottla.overview.explanations.elections import longest_log, release_longest_log, unclean_election
-from ottla.overview.explanations.explanation import explain_command
+from ottla.overview.explanations.elections import (
+    broker_with_longest_log,
+    suggest_longest_log_restart,
+    suggest_unclean_election,
+)
+from ottla.overview.explanations.explanation import status_command
 from ottla.overview.findings import Finding, Severity, Suggestion
-from ottla.overview.phrases import join_truncated, one_of
+from ottla.overview.phrases import join_truncated, join_with_or
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
@@ -42,13 +46,13 @@ def _holders(state: ClusterState, name: TopicPartition) -> tuple[int, ...]:
 def _repair(state: ClusterState, name: TopicPartition) -> Suggestion:
     log_ends = state.withheld[name]
     if len(log_ends) == len(state.partitions[name].replicas):
-        return release_longest_log(name, longest_log(log_ends), state.bootstrap)
+        return suggest_longest_log_restart(name, broker_with_longest_log(log_ends), state.bootstrap)
     text = Text(
         "The log of {partition} on broker {id} has lost records. To compare the replicas, and elect one:",
         partition=str(name),
         id=min(log_ends),
     )
-    return Suggestion(text, explain_command(state.bootstrap, "topic", name.topic))
+    return Suggestion(text, status_command(state.bootstrap, "topic", name.topic))
 
 
 def _recovery(state: ClusterState, names: Sequence[TopicPartition], holders: Sequence[int]) -> Suggestion:
@@ -60,18 +64,20 @@ def _recovery(state: ClusterState, names: Sequence[TopicPartition], holders: Seq
     if holders and fenced.isdisjoint(holders):
         return Suggestion(
             Text("A broker that has all records is not fenced, but its disk may have failed. To find out:"),
-            explain_command(state.bootstrap, "topic", names[0].topic),
+            status_command(state.bootstrap, "topic", names[0].topic),
         )
 
     advice = Text(
         "Start the fenced brokers, but stop any with a new disk. No broker is known to have all records."
     )
     if holders:
-        advice = Text("Start broker {ids}, which has all records if its disk is intact.", ids=one_of(holders))
+        advice = Text(
+            "Start broker {ids}, which has all records if its disk is intact.", ids=join_with_or(holders)
+        )
 
     unfenced = {broker.id for broker in state.brokers} - fenced
     electable = [name for name in names if unfenced.intersection(state.partitions[name].replicas)]
     if state.lacks_controller or not fenced.issuperset(holders) or not electable:
         return Suggestion(advice)
-    election = unclean_election(electable[0], state.bootstrap)
+    election = suggest_unclean_election(electable[0], state.bootstrap)
     return Suggestion(Text("{first} {rest}", first=advice, rest=election.text), election.command)

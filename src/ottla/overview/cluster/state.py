@@ -203,7 +203,7 @@ class ClusterState:
             and set(self.partitions[name].replicas) - set(self.partitions[name].isr) - fenced
         ]
 
-    def is_left_by_followers(self, broker: int) -> bool:
+    def has_lost_all_followers(self, broker: int) -> bool:
         """Return whether a leader has lost all of its running followers.
 
         A follower counts as lost if it replicates a partition whose ISR has shrunk to the leader alone. One

@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview.cluster.fetching import fetch_cluster
-from ottla.overview.cluster.fresh_reads import fresh_broker
+from ottla.overview.cluster.fresh_reads import find_fresh_broker
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState
 from ottla.overview.cluster.stopping import StopBlocker, stop_blockers
 from ottla.overview.disks import require_visible_topics, survey_disks
@@ -26,7 +26,7 @@ async def check_stop(cluster: Cluster, node_id: int) -> list[StopBlocker]:
 
     if len(state.controllers) > 1 and any(node.id == node_id for node in state.controllers):
         await asyncio.sleep(_CONFIRMATION_DELAY_S)  # another controller may have stopped a moment ago
-    broker = await fresh_broker(cluster)
+    broker = await find_fresh_broker(cluster)
     fresh = Cluster([(broker.host, broker.port)], cluster.settings)
     try:
         return await _blockers(fresh, node_id, bootstrap=cluster.address)

@@ -39,7 +39,7 @@ def stop_blockers(state: ClusterState, node: NodeState) -> list[StopBlocker]:
     return [*_replica_blockers(state, node), *_space_blockers(state, node), *_quorum_blockers(state, node)]
 
 
-def more_replicas(state: ClusterState, topics: Iterable[str]) -> Suggestion:
+def suggest_more_replicas(state: ClusterState, topics: Iterable[str]) -> Suggestion:
     """Suggest how to give the first of these topics a spare replica."""
     topic = min(topics)
     factor = state.min_isr[topic] + 1
@@ -76,7 +76,7 @@ def _replica_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBloc
         )
     if topics := tuple(sorted(without_spare)):
         what = Text("Writes to {topics} need every replica.", topics=join_truncated(topics))
-        yield StopBlocker("replicas", what, more_replicas(state, topics), topics, is_permanent=True)
+        yield StopBlocker("replicas", what, suggest_more_replicas(state, topics), topics, is_permanent=True)
 
 
 def _space_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBlocker]:

@@ -8,14 +8,14 @@ from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
 
-def preferred_election(name: TopicPartition, bootstrap: str) -> Suggestion:
+def suggest_preferred_election(name: TopicPartition, bootstrap: str) -> Suggestion:
     text = Text(
         "The controller corrects this every few minutes. To do it now for {partition}:", partition=str(name)
     )
     return Suggestion(text, _election_command("preferred", name, bootstrap))
 
 
-def unclean_election(name: TopicPartition, bootstrap: str) -> Suggestion:
+def suggest_unclean_election(name: TopicPartition, bootstrap: str) -> Suggestion:
     text = Text(
         "As a last resort, elect another leader for {partition} and lose its newest records:",
         partition=str(name),
@@ -28,7 +28,7 @@ def _election_command(election_type: str, name: TopicPartition, bootstrap: str) 
     return command("leader-election", bootstrap, *options)
 
 
-def release_longest_log(name: TopicPartition, broker: int, bootstrap: str) -> Suggestion:
+def suggest_longest_log_restart(name: TopicPartition, broker: int, bootstrap: str) -> Suggestion:
     """Suggest how to recover when all of a partition's replicas are withheld.
 
     Any election will fail until a restart releases one of them.
@@ -44,6 +44,6 @@ def release_longest_log(name: TopicPartition, broker: int, bootstrap: str) -> Su
     return Suggestion(text, command("status", bootstrap))
 
 
-def longest_log(log_ends: Mapping[int, int]) -> int:
+def broker_with_longest_log(log_ends: Mapping[int, int]) -> int:
     """Return the broker with the highest log end offset. The lowest id wins a tie."""
     return max(sorted(log_ends), key=lambda broker: log_ends[broker])

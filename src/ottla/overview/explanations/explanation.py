@@ -21,7 +21,7 @@ class Explanation(NamedTuple):
     is_about_groups: bool = False
 
 
-def worst_first(explanations: Iterable[Explanation]) -> list[Explanation]:
+def sort_by_severity(explanations: Iterable[Explanation]) -> list[Explanation]:
     return sorted(
         explanations,
         key=lambda explanation: len(Severity) if explanation.severity is None else explanation.severity,
@@ -33,7 +33,7 @@ def command(tool: str, bootstrap: str, *arguments: object) -> tuple[str, ...]:
     return tool, "--bootstrap-server", bootstrap, *map(str, arguments)
 
 
-def explain_command(bootstrap: str, kind: str, name: object) -> tuple[str, ...]:
+def status_command(bootstrap: str, kind: str, name: object) -> tuple[str, ...]:
     """Return the `ottla status` arguments for a group or a topic."""
     if str(name).startswith("-"):
         return "status", kind, "--bootstrap-server", bootstrap, "--", str(name)

@@ -7,20 +7,20 @@ from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
     SHOWN_PARTITIONS,
     GroupFacts,
-    answer_about,
-    see_members,
-    see_partition,
+    group_explanation,
+    suggest_listing_members,
+    suggest_topic_status,
 )
 from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import LATE_MS
-from ottla.overview.phrases import duration_text, join_truncated
+from ottla.overview.phrases import format_duration, join_truncated
 from ottla.overview.text import Text
 
 
 def explain_undescribed(facts: GroupFacts) -> Explanation:
     error = Text("The coordinator responded: {error}", error=facts.group.error)
-    explanation = answer_about(
+    explanation = group_explanation(
         facts,
         "not-described",
         Severity.INFO,
@@ -39,13 +39,13 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
             "replicas than min.insync.replicas.",
             partition=str(facts.refusing_shard),
         )
-        yield answer_about(
+        yield group_explanation(
             facts,
             "commits-refused",
             Severity.CRITICAL,
             answer,
             [],
-            see_partition(facts, facts.refusing_shard),
+            suggest_topic_status(facts, facts.refusing_shard),
         )
 
     if facts.missing_topics:
@@ -58,14 +58,14 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
             command("topics", facts.bootstrap, "--create", "--topic", facts.missing_topics[0]),
         )
         severity = Severity.INFO if group.partitions else Severity.CRITICAL
-        yield answer_about(facts, "topic-missing", severity, answer, [], create)
+        yield group_explanation(facts, "topic-missing", severity, answer, [], create)
     elif group.listing.state is GroupState.NOT_READY:
         answer = Text(
             "Its topics are not ready: one is missing, or joined topics have different partition counts. "
             "The application log says which."
         )
         topics = Suggestion(Text("To see the topics:"), command("topics", facts.bootstrap))
-        yield answer_about(facts, "topics-not-ready", Severity.CRITICAL, answer, [], topics)
+        yield group_explanation(facts, "topics-not-ready", Severity.CRITICAL, answer, [], topics)
 
     if any(member.has_stopped for member in group.member_details):
         yield _stopped(facts)
@@ -81,9 +81,9 @@ def _stopped(facts: GroupFacts) -> Explanation:
         "their session times out.",
         names=join_truncated([member.instance_id or member.name for member in stopped]),
     )
-    duration_ms = max(map(facts.standstill_ms, facts.group.partitions), default=0)
+    duration_ms = max(map(facts.stalled_ms, facts.group.partitions), default=0)
     severity = Severity.CRITICAL if duration_ms >= LATE_MS else facts.pause_severity
-    return answer_about(facts, "member-stopped", severity, answer, [], see_members(facts))
+    return group_explanation(facts, "member-stopped", severity, answer, [], suggest_listing_members(facts))
 
 
 def _rebalancing(facts: GroupFacts) -> Explanation:
@@ -100,14 +100,14 @@ def _rebalancing(facts: GroupFacts) -> Explanation:
         if member.target is not None and (held := sorted(set(member.assignment) - set(member.target)))
     ][:SHOWN_PARTITIONS]
 
-    duration_ms = max(map(facts.standstill_ms, group.partitions), default=0)
+    duration_ms = max(map(facts.stalled_ms, group.partitions), default=0)
     if last is not None:
         duration_ms = max(0, facts.now_ms - last.since_ms)
-        evidence.append(Text("The rebalance began {age} ago.", age=duration_text(duration_ms)))
+        evidence.append(Text("The rebalance began {age} ago.", age=format_duration(duration_ms)))
 
     answer = Text(
         "It is rebalancing. The coordinator waits for a busy member for up to its max.poll.interval.ms, "
         "and for one that has vanished until its session times out."
     )
     severity = Severity.CRITICAL if duration_ms >= LATE_MS else facts.pause_severity
-    return answer_about(facts, "rebalancing", severity, answer, evidence, see_members(facts))
+    return group_explanation(facts, "rebalancing", severity, answer, evidence, suggest_listing_members(facts))

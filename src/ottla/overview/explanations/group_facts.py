@@ -4,13 +4,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from ottla.overview.explanations.explanation import Explanation, command, explain_command
+from ottla.overview.explanations.explanation import Explanation, command, status_command
 from ottla.overview.explanations.movement import Movement
-from ottla.overview.explanations.rebalances import members_command, state_of
+from ottla.overview.explanations.rebalances import describe_group_state, members_command
 from ottla.overview.explanations.transactions import Blocker
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import GroupProgress, PartitionProgress
-from ottla.overview.phrases import duration_text, joined
+from ottla.overview.phrases import format_duration, joined
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
@@ -34,9 +34,9 @@ class GroupFacts:
     refusing_shard: TopicPartition | None
     """The `__consumer_offsets` partition that stores the group, if it has too few in-sync replicas."""
 
-    def standstill_ms(self, name: TopicPartition) -> int:
+    def stalled_ms(self, name: TopicPartition) -> int:
         progress = self.group.partitions[name]
-        return 0 if self.movement is None else self.movement.standstill_ms(name, progress, self.now_ms)
+        return 0 if self.movement is None else self.movement.stalled_ms(name, progress, self.now_ms)
 
     def is_stuck(self, name: TopicPartition) -> bool:
         progress = self.group.partitions[name]
@@ -48,7 +48,7 @@ class GroupFacts:
         return Severity.WARNING if any(map(self.is_stuck, self.group.partitions)) else Severity.INFO
 
 
-def answer_about(
+def group_explanation(
     facts: GroupFacts,
     cause: str,
     severity: Severity | None,
@@ -60,10 +60,12 @@ def answer_about(
     question = Text("Why is the group {group} not advancing?", group=name)
     if severity is None:
         question = Text("Is the group {group} advancing?", group=name)
-    return Explanation(cause, severity, question, answer, (*evidence, state_of(facts.group)), suggestions)
+    return Explanation(
+        cause, severity, question, answer, (*evidence, describe_group_state(facts.group)), suggestions
+    )
 
 
-def position_texts(facts: GroupFacts, names: Partitions) -> list[Text]:
+def describe_positions(facts: GroupFacts, names: Partitions) -> list[Text]:
     return [_position(name, facts.group.partitions[name]) for name in names[:SHOWN_PARTITIONS]]
 
 
@@ -80,18 +82,18 @@ def _position(name: TopicPartition, progress: PartitionProgress) -> Text:
         )
     if not progress.behind_ms:
         return text
-    return joined(text, Text("The next record is {age} old.", age=duration_text(progress.behind_ms)))
+    return joined(text, Text("The next record is {age} old.", age=format_duration(progress.behind_ms)))
 
 
-def see_members(facts: GroupFacts) -> Suggestion:
+def suggest_listing_members(facts: GroupFacts) -> Suggestion:
     return Suggestion(Text("To see the members:"), members_command(facts.group, facts.bootstrap))
 
 
-def watch_lag(facts: GroupFacts) -> Suggestion:
+def suggest_watching_lag(facts: GroupFacts) -> Suggestion:
     return Suggestion(
         Text("To watch the lag:"), command("groups", facts.bootstrap, facts.group.listing.id, "--watch")
     )
 
 
-def see_partition(facts: GroupFacts, name: TopicPartition) -> Suggestion:
-    return Suggestion(Text("To find out why:"), explain_command(facts.bootstrap, "topic", name.topic))
+def suggest_topic_status(facts: GroupFacts, name: TopicPartition) -> Suggestion:
+    return Suggestion(Text("To find out why:"), status_command(facts.bootstrap, "topic", name.topic))

@@ -5,10 +5,10 @@ from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
     GroupFacts,
     Partitions,
-    answer_about,
-    position_texts,
-    see_partition,
-    watch_lag,
+    describe_positions,
+    group_explanation,
+    suggest_topic_status,
+    suggest_watching_lag,
 )
 from ottla.overview.explanations.rebalances import group_tool
 from ottla.overview.explanations.transactions import explain_blocker
@@ -22,13 +22,13 @@ from ottla.protocol.ids import TopicPartition
 def explain_offline(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text("It can't read {partitions}: no leader is responding.", partitions=join_truncated(names))
     severity = Severity.CRITICAL if facts.group.members else Severity.INFO
-    return answer_about(
+    return group_explanation(
         facts,
         "partition-offline",
         severity,
         answer,
-        position_texts(facts, names),
-        see_partition(facts, names[0]),
+        describe_positions(facts, names),
+        suggest_topic_status(facts, names[0]),
     )
 
 
@@ -66,15 +66,19 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
             partitions=join_truncated(names),
         )
 
-    evidence = [*position_texts(facts, names), start]
+    evidence = [*describe_positions(facts, names), start]
     if facts.group.listing.type is GroupType.SHARE:
         answer = Text(
             "Records in {partitions} were deleted before the group read them. It continues with the oldest "
             "record.",
             partitions=join_truncated(names),
         )
-        return answer_about(facts, "records-deleted", severity, answer, evidence, watch_lag(facts))
-    return answer_about(facts, "records-deleted", severity, answer, evidence, _to_earliest(facts, names[0]))
+        return group_explanation(
+            facts, "records-deleted", severity, answer, evidence, suggest_watching_lag(facts)
+        )
+    return group_explanation(
+        facts, "records-deleted", severity, answer, evidence, _to_earliest(facts, names[0])
+    )
 
 
 def explain_beyond_end(facts: GroupFacts, names: Partitions) -> Explanation:
@@ -83,12 +87,12 @@ def explain_beyond_end(facts: GroupFacts, names: Partitions) -> Explanation:
         "committed. The group can miss new records.",
         partitions=join_truncated(names),
     )
-    return answer_about(
+    return group_explanation(
         facts,
         "offset-beyond-end",
         Severity.WARNING,
         answer,
-        position_texts(facts, names),
+        describe_positions(facts, names),
         _to_earliest(facts, names[0]),
     )
 
@@ -109,11 +113,11 @@ def explain_blocked(facts: GroupFacts, names: Partitions) -> Explanation:
         Text("It has read {partitions} up to an open transaction.", partitions=join_truncated(names)),
         why.answer,
     )
-    return answer_about(
+    return group_explanation(
         facts,
         why.cause,
         min(why.severity, facts.pause_severity),
         answer,
-        [*position_texts(facts, names), *why.evidence],
+        [*describe_positions(facts, names), *why.evidence],
         *why.suggestions,
     )

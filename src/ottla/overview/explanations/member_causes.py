@@ -6,17 +6,17 @@ from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
     GroupFacts,
     Partitions,
-    answer_about,
-    position_texts,
-    see_members,
-    watch_lag,
+    describe_positions,
+    group_explanation,
+    suggest_listing_members,
+    suggest_watching_lag,
 )
 from ottla.overview.explanations.movement import LONG_WATCH_MS
 from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import PartitionProgress
-from ottla.overview.phrases import duration_text, join_truncated
-from ottla.overview.readers import NEEDS_DEAD_LETTERS, reader_of, wait_finding, wait_text
+from ottla.overview.phrases import format_duration, join_truncated
+from ottla.overview.readers import NEEDS_DEAD_LETTERS, describe_wait, reader_of, wait_finding
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
@@ -30,7 +30,7 @@ def is_unread(facts: GroupFacts, name: TopicPartition, progress: PartitionProgre
     group = facts.group
     movement = facts.movement
     has_moved = movement is not None and movement.last.processed > movement.first.processed
-    commits = not group.listing.protocol_type and has_moved and facts.standstill_ms(name) < LONG_WATCH_MS
+    commits = not group.listing.protocol_type and has_moved and facts.stalled_ms(name) < LONG_WATCH_MS
     return bool(progress.lag) and not group.members and not commits
 
 
@@ -56,10 +56,12 @@ def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
         )
         check = Suggestion(text)
 
-    evidence = position_texts(facts, names)
+    evidence = describe_positions(facts, names)
     if not facts.group.listing.protocol_type:
         evidence.append(Text("Consumers that assign partitions themselves can read without being members."))
-    return answer_about(facts, "no-members", facts.pause_severity, answer, evidence, check, watch_lag(facts))
+    return group_explanation(
+        facts, "no-members", facts.pause_severity, answer, evidence, check, suggest_watching_lag(facts)
+    )
 
 
 def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
@@ -69,13 +71,13 @@ def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
             "No member reads {topics} any more, but the group still has offsets there.",
             topics=join_truncated(sorted({name.topic for name in names})),
         )
-        return answer_about(
+        return group_explanation(
             facts,
             "topic-abandoned",
             Severity.INFO,
             answer,
-            position_texts(facts, names),
-            see_members(facts),
+            describe_positions(facts, names),
+            suggest_listing_members(facts),
         )
 
     names = [name for name in names if name.topic in read]
@@ -85,19 +87,25 @@ def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
         partitions=join_truncated(names),
     )
     restart = Suggestion(Text("Restart one member: that starts a rebalance."))
-    return answer_about(
-        facts, "no-owner", Severity.WARNING, answer, position_texts(facts, names), restart, see_members(facts)
+    return group_explanation(
+        facts,
+        "no-owner",
+        Severity.WARNING,
+        answer,
+        describe_positions(facts, names),
+        restart,
+        suggest_listing_members(facts),
     )
 
 
-def stands_still(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
+def is_stalled(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
     has_other_cause = facts.refusing_shard is not None or is_rebalancing(facts.group)
     return not has_other_cause and bool(progress.readers) and facts.is_stuck(name)
 
 
 def is_held(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
     """Return whether a Streams repartition topic is stalled behind an earlier record that is stuck."""
-    return _is_repartition(facts, name) and stands_still(facts, name, progress) and bool(_holders(facts))
+    return _is_repartition(facts, name) and is_stalled(facts, name, progress) and bool(_holders(facts))
 
 
 def _is_repartition(facts: GroupFacts, name: TopicPartition) -> bool:
@@ -115,11 +123,11 @@ def _holders(facts: GroupFacts) -> list[tuple[TopicPartition, int]]:
     return reported + [
         (name, progress.first)
         for name, progress in sorted(partitions.items())
-        if not _is_repartition(facts, name) and stands_still(facts, name, progress)
+        if not _is_repartition(facts, name) and is_stalled(facts, name, progress)
     ]
 
 
-def explain_held(facts: GroupFacts, names: Partitions) -> Explanation:
+def explain_upstream_wait(facts: GroupFacts, names: Partitions) -> Explanation:
     holder, offset = _holders(facts)[0]
     answer = Text(
         "The steps that read {partitions} wait for offset {offset} of {holder}. Windows and joins after a "
@@ -129,15 +137,15 @@ def explain_held(facts: GroupFacts, names: Partitions) -> Explanation:
         holder=str(holder),
     )
     remedy = Suggestion(Text("They continue when that record is processed or skipped."))
-    return answer_about(
-        facts, "held-by-input", Severity.WARNING, answer, position_texts(facts, names), remedy
+    return group_explanation(
+        facts, "held-by-input", Severity.WARNING, answer, describe_positions(facts, names), remedy
     )
 
 
 def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
     first = facts.group.partitions[names[0]]
     owner = first.readers[0]
-    standstill_ms = min(map(facts.standstill_ms, names))
+    standstill_ms = min(map(facts.stalled_ms, names))
     severity = Severity.CRITICAL if standstill_ms >= LONG_WATCH_MS else Severity.WARNING
     answer = Text(
         "The member {client} on {host} owns {partition}, but isn't committing offsets for it. It may be "
@@ -154,7 +162,7 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
         command("console-consumer", facts.bootstrap, *where, "--max-messages", 1),
     )
 
-    evidence = [standstill_text(facts, names), *position_texts(facts, names)]
+    evidence = [describe_stall(facts, names), *describe_positions(facts, names)]
     if _is_repartition(facts, names[0]):
         evidence.append(
             Text(
@@ -164,7 +172,7 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
             )
         )
     levers = () if facts.group.reader else (Suggestion(NEEDS_DEAD_LETTERS),)
-    return answer_about(facts, "member-stuck", severity, answer, evidence, show, *levers)
+    return group_explanation(facts, "member-stuck", severity, answer, evidence, show, *levers)
 
 
 def explain_wait(facts: GroupFacts, report: WaitReport) -> Explanation:
@@ -173,12 +181,14 @@ def explain_wait(facts: GroupFacts, report: WaitReport) -> Explanation:
     assert remedy is not None, "wait_finding always suggests a remedy"
     names = [report.record.partition] if report.record.partition in facts.group.partitions else []
     cause = "consumer-stalled" if report.record.stalls_partition else "record-waits"
-    return answer_about(facts, cause, severity, wait_text(report), position_texts(facts, names), remedy)
+    return group_explanation(
+        facts, cause, severity, describe_wait(report), describe_positions(facts, names), remedy
+    )
 
 
-def standstill_text(facts: GroupFacts, names: Partitions) -> Text:
+def describe_stall(facts: GroupFacts, names: Partitions) -> Text:
     return Text(
         "The offset of {partitions} has not moved for at least {duration}.",
         partitions=join_truncated(names),
-        duration=duration_text(min(map(facts.standstill_ms, names))),
+        duration=format_duration(min(map(facts.stalled_ms, names))),
     )

@@ -35,14 +35,14 @@ class Movement(NamedTuple):
     middle: Totals
     last: Totals
 
-    def standstill_ms(self, partition: TopicPartition, progress: PartitionProgress, now_ms: int) -> int:
+    def stalled_ms(self, partition: TopicPartition, progress: PartitionProgress, now_ms: int) -> int:
         """Return how long the group has been at this position while records were waiting."""
         position, since_ms = self.waiting_since_ms.get(partition, (None, now_ms))
         return now_ms - since_ms if position == _position(progress) else 0
 
     def is_stuck(self, partition: TopicPartition, progress: PartitionProgress, now_ms: int) -> bool:
         """Return whether the offset is stuck at a late record, whether or not the group has members."""
-        standstill_ms = self.standstill_ms(partition, progress, now_ms)
+        standstill_ms = self.stalled_ms(partition, progress, now_ms)
         is_late = progress.is_late or standstill_ms >= LATE_MS  # timestamps can be in the future
         return is_late and standstill_ms >= self.patience_ms and not progress.may_be_marker
 
@@ -73,7 +73,7 @@ def _update_movement(
     before: Movement | None, group: GroupProgress, now_ms: int, patience_ms: int
 ) -> Movement:
     waiting = {
-        name: (position, now_ms - (before.standstill_ms(name, progress, now_ms) if before else 0))
+        name: (position, now_ms - (before.stalled_ms(name, progress, now_ms) if before else 0))
         for name, progress in group.partitions.items()
         if (position := _position(progress)) is not None
     }

@@ -5,15 +5,15 @@ from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.group_facts import (
     GroupFacts,
     Partitions,
-    answer_about,
-    position_texts,
-    watch_lag,
+    describe_positions,
+    group_explanation,
+    suggest_watching_lag,
 )
-from ottla.overview.explanations.member_causes import standstill_text
+from ottla.overview.explanations.member_causes import describe_stall
 from ottla.overview.explanations.movement import SHORT_WATCH_MS
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import LATE_MS
-from ottla.overview.phrases import duration_text, join_truncated, joined
+from ottla.overview.phrases import format_duration, join_truncated, joined
 from ottla.overview.text import Text
 
 
@@ -37,14 +37,19 @@ def explain_pace(facts: GroupFacts) -> Explanation:
             "started, never commit, or started at the end because auto.offset.reset is latest.",
             partitions=join_truncated(uncommitted),
         )
-        return answer_about(
-            facts, "no-commits", None, answer, position_texts(facts, uncommitted), watch_lag(facts)
+        return group_explanation(
+            facts,
+            "no-commits",
+            None,
+            answer,
+            describe_positions(facts, uncommitted),
+            suggest_watching_lag(facts),
         )
 
     if not group.partitions or any(progress.end is None for progress in group.partitions.values()):
         return explain_unknown_lag(facts)
-    return answer_about(
-        facts, "caught-up", None, Text("No records are waiting for it."), [], watch_lag(facts)
+    return group_explanation(
+        facts, "caught-up", None, Text("No records are waiting for it."), [], suggest_watching_lag(facts)
     )
 
 
@@ -53,7 +58,7 @@ def explain_unknown_lag(facts: GroupFacts) -> Explanation:
         "The cause is unknown: it has no offsets, you don't have Describe permission on its topics, or "
         "their leaders are unreachable from here."
     )
-    explanation = answer_about(facts, "lag-unknown", None, answer, [], watch_lag(facts))
+    explanation = group_explanation(facts, "lag-unknown", None, answer, [], suggest_watching_lag(facts))
     if facts.group.error is None:
         return explanation
     return explanation._replace(
@@ -65,10 +70,10 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
     group = facts.group
     movement = facts.movement
     waiting = Text("{n} record is waiting.|{n} records are waiting.", n=group.lag or 0)
-    evidence = position_texts(facts, lagging)
+    evidence = describe_positions(facts, lagging)
     if movement is None or movement.last.processed == movement.first.processed:
         answer = joined(waiting, Text("No commits seen yet. That is normal for up to a minute."))
-        return answer_about(facts, "waiting", None, answer, evidence, watch_lag(facts))
+        return group_explanation(facts, "waiting", None, answer, evidence, suggest_watching_lag(facts))
 
     duration_ms, processed, written = (
         last - first for first, last in zip(movement.first, movement.last, strict=True)
@@ -77,20 +82,20 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
         0,
         Text(
             "In {duration} the group processed {processed} records, and {written} were written.",
-            duration=duration_text(duration_ms),
+            duration=format_duration(duration_ms),
             processed=processed,
             written=written,
         ),
     )
 
     if written <= processed or (group.behind_ms or 0) < LATE_MS:
-        if resting := [name for name in lagging if facts.standstill_ms(name) >= SHORT_WATCH_MS]:
+        if resting := [name for name in lagging if facts.stalled_ms(name) >= SHORT_WATCH_MS]:
             answer = joined(
-                waiting, standstill_text(facts, resting), Text("That is normal for up to a minute.")
+                waiting, describe_stall(facts, resting), Text("That is normal for up to a minute.")
             )
-            return answer_about(facts, "waiting", None, answer, evidence, watch_lag(facts))
-        return answer_about(
-            facts, "advancing", None, joined(Text("Yes."), waiting), evidence, watch_lag(facts)
+            return group_explanation(facts, "waiting", None, answer, evidence, suggest_watching_lag(facts))
+        return group_explanation(
+            facts, "advancing", None, joined(Text("Yes."), waiting), evidence, suggest_watching_lag(facts)
         )
 
     can_grow = group.listing.type is GroupType.SHARE or len(group.member_details) < len(group.partitions)
@@ -100,6 +105,6 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
         else Text("Additional members would sit idle. Make processing faster, or add partitions.")
     )
     answer = joined(Text("It is advancing, but not keeping up with producers."), waiting)
-    return answer_about(
-        facts, "too-slow", Severity.WARNING, answer, evidence, Suggestion(advice), watch_lag(facts)
+    return group_explanation(
+        facts, "too-slow", Severity.WARNING, answer, evidence, Suggestion(advice), suggest_watching_lag(facts)
     )

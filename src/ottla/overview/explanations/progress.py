@@ -18,14 +18,14 @@ from ottla.overview.explanations.log_causes import (
     waits_for_transaction,
 )
 from ottla.overview.explanations.member_causes import (
-    explain_held,
     explain_no_members,
     explain_stuck,
     explain_unowned,
+    explain_upstream_wait,
     explain_wait,
     is_held,
+    is_stalled,
     is_unread,
-    stands_still,
 )
 from ottla.overview.explanations.pace import explain_pace, explain_unknown_lag
 from ottla.overview.groups import PartitionProgress
@@ -68,6 +68,6 @@ _RULES: Final[Sequence[tuple[_Condition, Callable[[GroupFacts, Partitions], Expl
         explain_unowned,
     ),
     (waits_for_transaction, explain_blocked),
-    (is_held, explain_held),
-    (stands_still, explain_stuck),
+    (is_held, explain_upstream_wait),
+    (is_stalled, explain_stuck),
 )

@@ -9,17 +9,17 @@ from ottla.client.core.cluster_view import ClusterView
 from ottla.client.runtime.ports import wall_ms
 from ottla.java.hash_order import partition_for_key
 from ottla.overview.brokers import Brokers, may_have_leader, probe_brokers
-from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
+from ottla.overview.explanations.explanation import Explanation, command, sort_by_severity, status_command
 from ottla.overview.explanations.group_facts import GroupFacts
 from ottla.overview.explanations.movement import SHORT_WATCH_MS, Movements, moved
 from ottla.overview.explanations.progress import explain_progress
 from ottla.overview.explanations.rebalances import RECENT_MS, explain_rebalances, fetch_histories
 from ottla.overview.explanations.replica_facts import add_configs, fetch_replica_facts, unhealthy_among
-from ottla.overview.explanations.replicas import describe_replicas, explain_replicas, refuses_writes
-from ottla.overview.explanations.summaries import explain_gap, summarised
+from ottla.overview.explanations.replicas import describe_replicas, explain_replicas, is_under_min_isr
+from ottla.overview.explanations.summaries import explain_gap, merge_by_cause
 from ottla.overview.explanations.transactions import Blocker, explain_blocker, fetch_blockers
 from ottla.overview.findings import NotFound, Severity, Suggestion
-from ottla.overview.groups import OFFSETS_TOPIC, GroupProgress, GroupsState, fetch_groups, with_delays
+from ottla.overview.groups import OFFSETS_TOPIC, GroupProgress, GroupsState, fetch_groups, with_lag_times
 from ottla.overview.readers import Readers
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -56,7 +56,7 @@ async def watch_groups(cluster: Cluster, name: str | None, topic: str | None = N
         await asyncio.sleep(_LOOK_INTERVAL_S)
         state = await fetch_groups(cluster, name)
         movements = moved(movements, state)
-    return Watched(await Readers(cluster).added_to(state), movements)
+    return Watched(await Readers(cluster).attach_to(state), movements)
 
 
 def _any_waits(watched: Watched, since_ms: int, topic: str | None) -> bool:
@@ -77,7 +77,7 @@ async def explain_cluster(cluster: Cluster) -> list[Explanation]:
         cluster, watched.state.brokers, _partitions(view, view.topics)
     )
     explanations += await _explain_groups(cluster, watched, blockers)
-    return worst_first(explanation for explanation in explanations if explanation.severity is not None)
+    return sort_by_severity(explanation for explanation in explanations if explanation.severity is not None)
 
 
 async def explain_topic(cluster: Cluster, topic: str, watched: Watched | None = None) -> list[Explanation]:
@@ -110,7 +110,7 @@ async def explain_topic(cluster: Cluster, topic: str, watched: Watched | None = 
         for explanation in await _explain_groups(cluster, Watched(state, watched.movements), blockers)
         if explanation.severity is not None
     ]
-    return worst_first(explanations)
+    return sort_by_severity(explanations)
 
 
 async def explain_group(cluster: Cluster, name: str) -> list[Explanation]:
@@ -134,7 +134,7 @@ async def explain_watched_group(cluster: Cluster, watched: Watched) -> list[Expl
     if lagging:
         await cluster.refresh([_TRANSACTIONS_TOPIC])
     blockers = await fetch_blockers(cluster, watched.state.brokers, lagging)
-    return worst_first(await _explain_groups(cluster, watched, blockers))
+    return sort_by_severity(await _explain_groups(cluster, watched, blockers))
 
 
 async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | None:
@@ -156,7 +156,7 @@ async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | No
             partition=str(shard),
         ),
         (_replicas_of(view, shard),),
-        (Suggestion(Text("To find out why:"), explain_command(cluster.address, "topic", shard.topic)),),
+        (Suggestion(Text("To find out why:"), status_command(cluster.address, "topic", shard.topic)),),
     )
 
 
@@ -208,7 +208,7 @@ async def _explain_groups(
             )
 
     gaps = [] if state.is_one or state.gap is None else [explain_gap(state.gap, cluster.address)]
-    explanations = summarised(by_group, cluster.address) + gaps
+    explanations = merge_by_cause(by_group, cluster.address) + gaps
     return [explanation._replace(is_about_groups=True) for explanation in explanations]
 
 
@@ -220,7 +220,7 @@ async def _with_delays(cluster: Cluster, state: GroupsState) -> list[GroupProgre
     for group in sorted(state.groups, key=lambda group: (not group.members, -(group.lag or 0))):
         has_time = loop.time() < deadline_s
         groups[group.listing.id] = (
-            await with_delays(cluster, state.brokers, group, state.now_ms) if has_time else group
+            await with_lag_times(cluster, state.brokers, group, state.now_ms) if has_time else group
         )
     return [groups[group.listing.id] for group in state.groups]
 
@@ -230,7 +230,7 @@ async def _shards_rejecting_writes(
 ) -> set[TopicPartition]:
     facts = unhealthy_among(cluster.view, brokers, shards)
     await add_configs(cluster, facts)
-    return {name for name in facts.partitions if refuses_writes(facts, name)}
+    return {name for name in facts.partitions if is_under_min_isr(facts, name)}
 
 
 def _has_rebalanced(group: GroupProgress, now_ms: int) -> bool:

@@ -13,7 +13,7 @@ from ottla.overview.brokers import call_or_none
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import GroupProgress
-from ottla.overview.phrases import duration_text
+from ottla.overview.phrases import format_duration
 from ottla.overview.text import Text
 from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
 from ottla.protocol.wire.messages.list_groups_response import ListGroupsResponse
@@ -121,7 +121,7 @@ def explain_rebalances(group: GroupProgress, history: History, now_ms: int, boot
     evidence = tuple(
         Text(
             "{age} ago: {reason}",
-            age=duration_text(max(0, now_ms - rebalance.since_ms)),
+            age=format_duration(max(0, now_ms - rebalance.since_ms)),
             reason=rebalance.reason,
         )
         for rebalance in history
@@ -176,11 +176,16 @@ def _unknown(group: GroupProgress, question: Text, members: Suggestion) -> Expla
         id=group.coordinator,
     )
     return Explanation(
-        "reason-unknown", None, question, answer, (state_of(group),), (Suggestion(advice), members)
+        "reason-unknown",
+        None,
+        question,
+        answer,
+        (describe_group_state(group),),
+        (Suggestion(advice), members),
     )
 
 
-def state_of(group: GroupProgress) -> Text:
+def describe_group_state(group: GroupProgress) -> Text:
     """Describe a group's state, for use as evidence."""
     return Text(
         "Broker {id} coordinates the group. Its state is {state}, with {n} member."

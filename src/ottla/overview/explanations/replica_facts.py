@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
-from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.administering.topic_descriptions import fetch_topic_descriptions
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
@@ -126,7 +126,7 @@ async def _ask_any_broker(cluster: Cluster, facts: ReplicaFacts) -> None:
 
     offline = {name.topic for name, partition in facts.partitions.items() if partition.leader < 0}
     with suppress(*FAILURES):
-        for topic in await described_topics(cluster, sorted(offline)):
+        for topic in await fetch_topic_descriptions(cluster, sorted(offline)):
             facts.eligible |= {
                 TopicPartition(topic.name, partition.partition): partition.elr or ()
                 for partition in topic.partitions

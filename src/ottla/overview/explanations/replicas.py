@@ -4,11 +4,15 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from ottla.overview.brokers import may_have_leader
-from ottla.overview.explanations.elections import longest_log, release_longest_log, unclean_election
+from ottla.overview.explanations.elections import (
+    broker_with_longest_log,
+    suggest_longest_log_restart,
+    suggest_unclean_election,
+)
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.replica_facts import ReplicaFacts
 from ottla.overview.findings import Severity, Suggestion
-from ottla.overview.phrases import join_truncated, joined, one_of
+from ottla.overview.phrases import join_truncated, join_with_or, joined
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
@@ -43,7 +47,7 @@ def blames_only_fenced_brokers(explanation: Explanation) -> bool:
     return reasons == ["broker-fenced"]
 
 
-def refuses_writes(facts: ReplicaFacts, name: TopicPartition) -> bool:
+def is_under_min_isr(facts: ReplicaFacts, name: TopicPartition) -> bool:
     """Return whether an unhealthy partition has fewer in-sync replicas than `min.insync.replicas`."""
     return len(facts.partitions[name].isr) < _min_isr(facts, name)
 
@@ -57,7 +61,7 @@ def _diagnose(facts: ReplicaFacts, name: TopicPartition) -> _Diagnosis:
         return _Diagnosis("leader-unknown", failed)
     if set(reasons.values()) == {"log-shortened"}:
         log_ends = {broker: facts.log_ends[broker, name] for broker in reasons}
-        return _Diagnosis("offline", failed, to_release=longest_log(log_ends))
+        return _Diagnosis("offline", failed, to_release=broker_with_longest_log(log_ends))
     if partition.leader < 0:
         eligible = {*partition.isr, *facts.eligible.get(name, ())}
         complete = tuple(broker for broker in sorted(eligible) if reasons.get(broker) != "log-shortened")
@@ -119,7 +123,7 @@ def _explain(
     causes = [_cause(broker, reason) for broker, reason in diagnosis.causes]
     suggestions = [_advice(facts, names[0], *cause, bootstrap) for cause in diagnosis.causes]
     if diagnosis.to_release is not None:
-        suggestions = [release_longest_log(names[0], diagnosis.to_release, bootstrap)]
+        suggestions = [suggest_longest_log_restart(names[0], diagnosis.to_release, bootstrap)]
 
     if not facts.has_controller:
         causes.append(
@@ -130,7 +134,7 @@ def _explain(
     if diagnosis.state == "offline":
         causes.append(_holders(diagnosis.complete))
         if diagnosis.needs_election:
-            suggestions.append(unclean_election(names[0], bootstrap))
+            suggestions.append(suggest_unclean_election(names[0], bootstrap))
 
     return Explanation(
         "+".join((diagnosis.state, *sorted({reason for _, reason in diagnosis.causes}))),
@@ -212,7 +216,7 @@ def _cause(broker: int, reason: str) -> Text:
 def _holders(complete: Sequence[int]) -> Text:
     if not complete:
         return Text("No replica is known to have all records.")
-    return Text("Only broker {ids} can lead without losing records.", ids=one_of(complete))
+    return Text("Only broker {ids} can lead without losing records.", ids=join_with_or(complete))
 
 
 def _advice(

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
+from ottla.overview.explanations.explanation import Explanation, command, sort_by_severity, status_command
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.phrases import join_truncated
 from ottla.overview.text import Text
@@ -19,7 +19,7 @@ _COMMON: Final = {
 """Causes that often affect many groups at once, mapped to the combined answer."""
 
 
-def summarised(by_group: Mapping[str, Iterable[Explanation]], bootstrap: str) -> list[Explanation]:
+def merge_by_cause(by_group: Mapping[str, Iterable[Explanation]], bootstrap: str) -> list[Explanation]:
     """Return the explanations for all groups, merging those that share a common cause."""
     results: list[Explanation] = []
     shared: dict[str, dict[str, Explanation]] = {}
@@ -37,7 +37,7 @@ def summarised(by_group: Mapping[str, Iterable[Explanation]], bootstrap: str) ->
 
 def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
     groups = list(alike)
-    worst = worst_first(alike.values())[0]
+    worst = sort_by_severity(alike.values())[0]
     return Explanation(
         worst.cause,
         worst.severity,
@@ -47,7 +47,7 @@ def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
             Text("{group}: {answer}", group=group, answer=alike[group].answer)
             for group in groups[:_SHOWN_GROUPS]
         ),
-        (Suggestion(Text("To explain one of them:"), explain_command(bootstrap, "group", groups[0])),),
+        (Suggestion(Text("To explain one of them:"), status_command(bootstrap, "group", groups[0])),),
     )
 
 

@@ -14,10 +14,10 @@ from ottla.client.core.admin.transactions import (
     list_transactions,
 )
 from ottla.client.core.call import Call, Node
-from ottla.overview.brokers import FAILURES, Brokers, call_each, call_once, call_or_none, known_offsets
+from ottla.overview.brokers import FAILURES, Brokers, call_each, call_once, call_or_none, fetch_leader_offsets
 from ottla.overview.explanations.explanation import Explanation, command, option
 from ottla.overview.findings import Severity, Suggestion
-from ottla.overview.phrases import duration_text, join_truncated
+from ottla.overview.phrases import format_duration, join_truncated
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, AuthorizationFailed
 from ottla.protocol.ids import TopicPartition
@@ -63,8 +63,8 @@ async def fetch_blockers(
     """Find the open transactions that block `read_committed` consumers of these partitions."""
     # Look up the end offsets first, so that records appended between the two lookups don't look like an open
     # transaction.
-    ends = await known_offsets(cluster, brokers, partitions, LATEST)
-    stable = await known_offsets(cluster, brokers, ends, LATEST, read_committed=True)
+    ends = await fetch_leader_offsets(cluster, brokers, partitions, LATEST)
+    stable = await fetch_leader_offsets(cluster, brokers, ends, LATEST, read_committed=True)
     blocked = [
         Blocked(name, offset, ends[name]) for name, offset in sorted(stable.items()) if offset < ends[name]
     ]
@@ -86,7 +86,7 @@ async def fetch_blockers(
     hides_ids = len(transactions) < len(ids) and await _hides_ids(cluster, min(brokers.responding))
 
     # Check again, because a transaction that has just finished would look like one that no coordinator knows.
-    again = await known_offsets(
+    again = await fetch_leader_offsets(
         cluster, brokers, [held.partition for held in blocked], LATEST, read_committed=True
     )
 
@@ -205,7 +205,7 @@ def _evidence(blocker: Blocker, now_ms: int) -> tuple[Text, ...]:
             Text(
                 "The transaction belongs to producer {id}, whose last record is {age} old.",
                 id=blocker.producer.producer.id,
-                age=duration_text(max(0, now_ms - blocker.producer.last_timestamp)),
+                age=format_duration(max(0, now_ms - blocker.producer.last_timestamp)),
             )
         )
     if blocker.transaction is not None:
@@ -236,8 +236,8 @@ def _explain_known(transaction: DescribedTransaction, age_ms: int, bootstrap: st
         "The producer {id} has had a transaction open for {age}. Consumers wait until it commits or aborts, "
         "or until its coordinator aborts it in {rest}.",
         id=id_,
-        age=duration_text(age_ms),
-        rest=duration_text(max(0, transaction.timeout_ms - age_ms)),
+        age=format_duration(age_ms),
+        rest=format_duration(max(0, transaction.timeout_ms - age_ms)),
     )
     terminate = Suggestion(
         Text("If that producer is hanging, restart it. To abort its transaction now and fence it:"),

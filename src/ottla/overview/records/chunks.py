@@ -50,7 +50,7 @@ def weight(records: "list[RawRecord] | deque[RawRecord]") -> int:
     return total
 
 
-def backwards_offset(unread: Range) -> int:
+def backward_fetch_offset(unread: Range) -> int:
     """Return the offset to fetch from in order to get the newest records in a range."""
     return max(unread.low, unread.high - unread.span)
 
@@ -85,17 +85,17 @@ def scan_forward(
     return Chunk(hits, Range(min(fetched.position, unread.high), unread.high, next_ms))
 
 
-def sift_backwards(
+def scan_backward(
     partition: TopicPartition, data: PartitionData, unread: Range, record_filter: RecordFilter, bytes_max: int
 ) -> Chunk:
-    """Search data that was fetched from `backwards_offset`. Raises CorruptBatch or InvalidRecord.
+    """Search data that was fetched from `backward_fetch_offset`. Raises CorruptBatch or InvalidRecord.
 
     Kafka can only read forwards, so the fetch starts `unread.span` offsets before `unread.high`. If the
     response stops short of `unread.high`, the newest records are missing and the next fetch uses a smaller
     span. If the response is well below `bytes_max`, for example after compaction, the next fetch uses a
     larger span.
     """
-    offset = backwards_offset(unread)
+    offset = backward_fetch_offset(unread)
     headers = [header for _, header in batches(data.records or b"")]
     if not headers:
         return Chunk(deque(), unread)

@@ -17,7 +17,7 @@ from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, schema_id_o
 from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.mask_rules import MASK, Unmaskable, parsed
 from ottla.overview.records.masking import ORIGIN_HEADERS, DisplayMasks, can_quote_record
-from ottla.overview.records.registered import NoSchema, Schemas, tree_of, type_name
+from ottla.overview.records.registered import NoSchema, Schemas, decode_tree, type_name
 from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.text import Text
 from ottla.schemas.hl7.charsets import declared_encoding, decode
@@ -116,9 +116,9 @@ class Decoder:
 
     def show(self, record: RawRecord) -> DisplayRecord:
         own = self.of(record)
-        return own.show_with_value(record, own.value(record))
+        return own.decode_with_value(record, own.value(record))
 
-    def show_with_value(self, record: RawRecord, value: Content | None) -> DisplayRecord:
+    def decode_with_value(self, record: RawRecord, value: Content | None) -> DisplayRecord:
         """Decode the rest of a record, reusing its value. Call this on the decoder returned by `of`."""
         size = None if self.mask else len(record.key or b"") + len(record.value or b"")
         return DisplayRecord(
@@ -192,11 +192,11 @@ class Decoder:
         schema = self._schemas.find(id_)
         content = data[start:]
         if schema.kind != "JSON":
-            tree = tree_of(schema, content)
+            tree = decode_tree(schema, content)
             encode = _ENCODERS[schema.kind]
-            text = mask.in_tree(tree, encode) if mask else encode(tree)
+            text = mask.mask_tree(tree, encode) if mask else encode(tree)
         elif mask:
-            text = mask.in_tree(parsed(content))
+            text = mask.mask_tree(parsed(content))
         else:
             _check_json(content)
             text = content.decode()
@@ -211,9 +211,9 @@ class Decoder:
 
         try:
             if _JSON_START(data):
-                return Content("JSON", mask.in_tree(parsed(data)))
+                return Content("JSON", mask.mask_tree(parsed(data)))
             if _HL7_START(data):
-                return Content("HL7", mask.in_hl7(_hl7_text(data)))
+                return Content("HL7", mask.mask_hl7(_hl7_text(data)))
         except Unmaskable:
             pass
         return _UNMASKABLE

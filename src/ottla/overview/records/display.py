@@ -22,7 +22,7 @@ _DEPTH_MAX = 24
 _BYTES_PER_LINE: Final = 16
 
 
-def unescaped(json_text: str) -> str:
+def unescape_json(json_text: str) -> str:
     r"""Unescape characters in JSON text, so that `\u00fc` becomes `ü`."""
 
     def character(match: re.Match[str]) -> str:
@@ -39,7 +39,7 @@ def visible(text: str) -> str:
     return _INVISIBLE.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
-def one_line(content: Content, length_max: int) -> str:
+def format_preview(content: Content, length_max: int) -> str:
     """Return a one-line preview of the content, truncated to `length_max`."""
     if content.format == "binary":
         data = content.data or b""
@@ -50,7 +50,7 @@ def one_line(content: Content, length_max: int) -> str:
     return visible(text[:length_max]) + "…" * (len(text) > length_max)
 
 
-def in_full(content: Content, length_max: int) -> tuple[str, bool]:
+def format_full(content: Content, length_max: int) -> tuple[str, bool]:
     """Return the content as multi-line text, and whether it was truncated."""
     if content.format == "binary":
         data = content.data or b""
@@ -79,7 +79,7 @@ def _formatted(content: Content, indent: int) -> str:
     if len(text) > _INDENTED_MAX or (indent and _depth(text) > _DEPTH_MAX):
         return text
     try:
-        return unescaped(json.format(text, indent=indent))
+        return unescape_json(json.format(text, indent=indent))
     except (MsgspecError, RecursionError):  # decoded Avro can contain NaN
         return text
 

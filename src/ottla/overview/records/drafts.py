@@ -13,8 +13,8 @@ from ottla.client.serdes.schema_ids import id_prefix
 from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Content, DisplayRecord
-from ottla.overview.records.display import in_full, visible
-from ottla.overview.records.registered import NoSchema, Schemas, avro_tree
+from ottla.overview.records.display import format_full, visible
+from ottla.overview.records.registered import NoSchema, Schemas, decode_avro_tree
 from ottla.overview.text import Text
 from ottla.protocol.records.records import Header
 from ottla.schemas.hl7.errors import Hl7Error
@@ -51,7 +51,7 @@ def draft_of(content: Content | None) -> Draft:
             format_ = "schema"
         return Draft(
             format_,
-            in_full(content, 2**30)[0],
+            format_full(content, 2**30)[0],
             str(content.schema_id) if isinstance(content.schema_id, int) else "",
         )
     if content.data is not None and not _is_typable(content):
@@ -69,7 +69,7 @@ def key_draft(key: Content | None) -> Draft:
     return Draft("base64", b64encode(key.data or key.text.encode()).decode())
 
 
-def faithful(
+def lossless_draft(
     draft: Draft,
     content: Content | None,
     schemas: Schemas,
@@ -105,7 +105,7 @@ def faithful(
     stored = content.data.removeprefix(prefix)
     candidates = [draft]
     if schema.kind == "AVRO":
-        tree = avro_tree(schema, stored, has_labels=True)
+        tree = decode_avro_tree(schema, stored, has_labels=True)
         text = standard_json.dumps(tree, indent=2, default=lambda data: data.decode("latin-1"))
         candidates.append(draft._replace(text=text))
 
@@ -120,7 +120,7 @@ def faithful(
     return Draft("base64", b64encode(content.data).decode())
 
 
-def header_lines(record: DisplayRecord) -> str:
+def format_headers(record: DisplayRecord) -> str:
     """Format a record's headers as editable text that `parse_headers` can read back."""
     lines = []
     for name, content in record.headers:

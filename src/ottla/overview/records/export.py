@@ -49,7 +49,7 @@ class _Line(Struct, rename="camel"):
     timestamp: Annotated[int, Meta(le=2**63 - 1)] = -1
 
 
-def json_line(topic: str, record: DisplayRecord) -> bytes:
+def format_json_line(topic: str, record: DisplayRecord) -> bytes:
     """Return a record as a line of JSON, embedding JSON values and encoding binary data as Base64."""
     line = {
         "topic": topic,
@@ -92,7 +92,7 @@ def _value(content: Content) -> object:
 
 
 def parse_json_line(text: bytes) -> ExportedRecord:
-    """Parse a line written by `json_line`. Only `value` is required. Raises ValueError."""
+    """Parse a line written by `format_json_line`. Only `value` is required. Raises ValueError."""
     try:
         line = json.decode(text, type=_Line)
         key = _part(line.key, line.key_format)

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import DisplayRecord, as_text
-from ottla.overview.records.json_values import NOT_JSON, parse_json, value_text
+from ottla.overview.records.json_values import NOT_JSON, format_value, parse_json
 from ottla.overview.records.keys import key_text
 from ottla.overview.records.mask_rules import HEADER, HL7_RULE, PARTS_MAX
 from ottla.overview.records.shown_fields import canonical_rule, covers
@@ -76,7 +76,7 @@ class Fields:
 
         The blanks keep columns aligned, so that test results line up with test names, for example.
         """
-        texts = ["" if value is _ABSENT else value_text(value) for value in self._slots(path)]
+        texts = ["" if value is _ABSENT else format_value(value) for value in self._slots(path)]
         return texts if any(texts) else []
 
     def column(self, path: str) -> str:

@@ -22,7 +22,7 @@ def parse_json(text: str) -> Any:
         return NOT_JSON
 
 
-def value_text(value: Any) -> str:
+def format_value(value: Any) -> str:
     """Return a value as a user would type it: a string without quotes, and anything else as JSON."""
     try:
         return str(value) if isinstance(value, str | Decimal) else _encode(value)

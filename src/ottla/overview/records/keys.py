@@ -4,7 +4,7 @@ from contextlib import suppress
 from typing import Any
 
 from ottla.overview.records.decoding import Content
-from ottla.overview.records.json_values import NOT_JSON, Term, parse_json, value_text
+from ottla.overview.records.json_values import NOT_JSON, Term, format_value, parse_json
 
 
 class ExactKey:
@@ -33,7 +33,7 @@ def key_text(key: Content | None) -> str:
         return ""
     if key.format == "binary":
         return "" if key.number is None else str(key.number)
-    return value_text(_decoded(key))
+    return format_value(_decoded(key))
 
 
 def _decoded(key: Content) -> Any:

@@ -40,7 +40,7 @@ def is_path(rule: str) -> bool:
     return bool(_FIELD_RULE.fullmatch(rule)) and not _LIKE_HL7_RULE.match(rule)
 
 
-def hl7_places(rules: Iterable[str]) -> Places:
+def hl7_positions(rules: Iterable[str]) -> Places:
     places: Places = {}
     for match in filter(None, map(HL7_RULE.fullmatch, rules)):
         places.setdefault(match[1], set()).add((int(match[2] or 0), int(match[3] or 0)))

@@ -51,7 +51,7 @@ async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, l
     return cursor, notices + held
 
 
-def at_end(cursor: Cursor) -> Cursor:
+def cursor_at_end(cursor: Cursor) -> Cursor:
     """Return a forward cursor that starts at the end offsets of a newly opened `cursor`."""
     ranges = {partition: Range(unread.high, unread.high) for partition, unread in cursor.ranges.items()}
     return Cursor(

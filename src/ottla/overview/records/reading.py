@@ -9,7 +9,7 @@ from ottla.overview.records.decoding import Decoder, DisplayRecord
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.merge import merge_step
 from ottla.overview.records.search import Matcher, Search
-from ottla.overview.records.threads import in_thread
+from ottla.overview.records.threads import run_in_thread
 from ottla.overview.records.topic_scan import TopicScan
 from ottla.overview.text import Text
 
@@ -37,7 +37,7 @@ async def read_step(
     )
     if decoder.mask:
         cursor.hide_record_sizes()
-    shown = await in_thread(lambda: [decoder.show(record) for record in matches]) if matches else []
+    shown = await run_in_thread(lambda: [decoder.show(record) for record in matches]) if matches else []
     return Step(shown, [*notices, *matcher.notices])
 
 
@@ -48,4 +48,4 @@ async def read_raw_step(
     scan = TopicScan(leaders, cursor, record_filter)
     scan.check_same_topic()
     matches = await merge_step({leaders.topic.name: scan}, record_filter.limit)
-    return matches, scan.take_notices()
+    return matches, scan.pop_notices()

@@ -110,7 +110,7 @@ def _now_s() -> float:
     return time.monotonic()  # noqa: TID251  # blocking code is not simulated
 
 
-def tree_of(schema: "ResolvedSchema", content: bytes) -> Any:
+def decode_tree(schema: "ResolvedSchema", content: bytes) -> Any:
     """Decode Avro or Protobuf into dictionaries and lists, omitting union branch names.
 
     Raises ValueError or RegistryError.
@@ -118,7 +118,7 @@ def tree_of(schema: "ResolvedSchema", content: bytes) -> Any:
     if schema.kind == "PROTOBUF":
         return _protobuf_tree(schema, content)
     if _has_logical_types(schema):
-        return avro_tree(schema, content, has_labels=False)
+        return decode_avro_tree(schema, content, has_labels=False)
     return _avro(schema).decode(content)
 
 
@@ -166,7 +166,7 @@ def _message_types(descriptor: Any) -> dict[str, Any]:
     return {field.name: field.message_type for field in descriptor.fields} if descriptor else {}
 
 
-def avro_tree(schema: "ResolvedSchema", content: bytes, *, has_labels: bool) -> Any:
+def decode_avro_tree(schema: "ResolvedSchema", content: bytes, *, has_labels: bool) -> Any:
     """Decode Avro, with dates, times and decimals as strings. Raises ValueError or RegistryError."""
     from ottla.client.schemas.avro_logical import as_text, with_logical_types
     from ottla.client.schemas.avro_plain import plain_avro

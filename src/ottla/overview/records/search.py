@@ -10,7 +10,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.schema_ids import KEY_HEADER
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Content, Decoder, possible_texts
-from ottla.overview.records.display import unescaped
+from ottla.overview.records.display import unescape_json
 from ottla.overview.records.fields import Fields, parse_path
 from ottla.overview.records.json_values import Term
 from ottla.overview.records.keys import ExactKey
@@ -88,7 +88,7 @@ class _Needle:
         return any(spelling in folded for spelling in self.spellings)
 
     def is_in_json(self, text: str) -> bool:
-        return self.is_in(text) or ("\\" in text and self.is_in(unescaped(text)))
+        return self.is_in(text) or ("\\" in text and self.is_in(unescape_json(text)))
 
 
 def _is_integer(content: Content) -> bool:
@@ -181,7 +181,7 @@ class Matcher:
         if not (new_paths or (is_match and self._where)):
             return is_match
 
-        fields = Fields(decoder.show_with_value(record, value))
+        fields = Fields(decoder.decode_with_value(record, value))
         for path in filter(fields.at, new_paths):
             self._found_paths.add(path)
             del self._missing_paths[path]

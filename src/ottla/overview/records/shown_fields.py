@@ -14,7 +14,7 @@ from typing import Any
 
 from msgspec import json
 
-from ottla.overview.records.mask_rules import HEADER, HL7_RULE, MASK, Unmaskable, hl7_places, is_path
+from ottla.overview.records.mask_rules import HEADER, HL7_RULE, MASK, Unmaskable, hl7_positions, is_path
 from ottla.overview.records.masked_hl7 import Hl7Mask
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.json_form import from_json, to_json
@@ -58,7 +58,7 @@ class DisplayMask:
         self.shows_value = "*" in rules
         self.shows_all = {"*", "key", f"{HEADER}*"} <= set(rules)
         self._headers = [rule for rule in self.rules if rule.startswith(HEADER)]
-        self._hl7 = Hl7Mask(places) if (places := hl7_places(rules)) else None
+        self._hl7 = Hl7Mask(places) if (places := hl7_positions(rules)) else None
 
         self._root = _Field()
         for rule in self.rules:
@@ -72,7 +72,7 @@ class DisplayMask:
     def shows_header(self, name: str) -> bool:
         return any(covers(rule, HEADER + name) for rule in self._headers)
 
-    def in_tree(self, tree: Any, encode: Callable[[Any], str] | None = None) -> str:
+    def mask_tree(self, tree: Any, encode: Callable[[Any], str] | None = None) -> str:
         """Return the allowed parts of a parsed value as JSON. Raises Unmaskable."""
         if type(tree) not in (dict, list):
             raise Unmaskable
@@ -82,7 +82,7 @@ class DisplayMask:
         except (RecursionError, UnicodeError):
             raise Unmaskable from None
 
-    def in_hl7(self, message: str) -> str:
+    def mask_hl7(self, message: str) -> str:
         """Return the allowed parts of an HL7 message. Raises Unmaskable."""
         if self._hl7 is None:
             raise Unmaskable
@@ -90,7 +90,7 @@ class DisplayMask:
 
     def _in_hl7_json(self, tree: dict[str, Any]) -> dict[str, Any]:
         try:
-            text = self.in_hl7(from_json({"segments": tree["segments"]}).to_text())
+            text = self.mask_hl7(from_json({"segments": tree["segments"]}).to_text())
             return to_json(Message.from_text(text))
         except Hl7Error:
             raise Unmaskable from None

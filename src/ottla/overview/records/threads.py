@@ -15,7 +15,7 @@ Result = TypeVar("Result")
 _THREADS: Final = ThreadPoolExecutor(16, "ottla-records")
 
 
-async def in_thread(
+async def run_in_thread(
     work: Callable[Arguments, Result], *args: Arguments.args, **kwargs: Arguments.kwargs
 ) -> Result:
     return await asyncio.get_running_loop().run_in_executor(_THREADS, partial(work, *args, **kwargs))

@@ -17,7 +17,7 @@ from ottla.overview.records.merge import merge_step
 from ottla.overview.records.opening import Selection, extend, open_cursor
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Matcher, Search
-from ottla.overview.records.threads import in_thread
+from ottla.overview.records.threads import run_in_thread
 from ottla.overview.records.topic_scan import TopicScan
 from ottla.overview.text import Text
 from ottla.protocol.errors import AuthorizationFailed
@@ -104,17 +104,17 @@ class Timeline:
         matches = await merge_step(self._scans, limit, self._guard)
 
         for topic, scan in scans.items():
-            self._add_notices(topic, [*scan.take_notices(), *self._matchers[topic].notices])
+            self._add_notices(topic, [*scan.pop_notices(), *self._matchers[topic].notices])
             if scan.has_fetched:
                 self.fetched_topics.add(topic)
             if self._masks:
                 scan.cursor.hide_record_sizes()
 
-        return await in_thread(
+        return await run_in_thread(
             lambda: [self._matchers[record.topic].decoder.show(record) for record in matches]
         )
 
-    def take_notices(self) -> list[Text]:
+    def pop_notices(self) -> list[Text]:
         """Return the reasons why records may have been missed since the last call."""
         notices = self._notices
         self._notices = {}

@@ -9,7 +9,7 @@ from ottla.client.core.admin.topics import list_topics
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.masking import TOPIC_PATTERN
 from ottla.overview.text import Text
-from ottla.overview.topic_names import holds_program_state
+from ottla.overview.topic_names import is_internal_state_topic
 
 ALL_EXCLUDED: Final = Text("All selected topics are excluded, so there is nothing to search.")
 _PATTERN_MAX: Final = 249
@@ -67,7 +67,7 @@ async def resolve_topics(
     notices = []
     for pattern in wildcards:
         matching = {name for name in existing if fnmatchcase(name, pattern)}
-        internal.update(filter(holds_program_state, matching))
+        internal.update(filter(is_internal_state_topic, matching))
         names |= matching - internal
         if not matching:
             notices.append(Text("No topic matches {pattern}.", pattern=pattern))

@@ -9,15 +9,15 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.overview.records.chunks import (
     Chunk,
     RecordFilter,
-    backwards_offset,
+    backward_fetch_offset,
+    scan_backward,
     scan_forward,
-    sift_backwards,
     weight,
 )
 from ottla.overview.records.cursor import Cursor, Range, ReadRefused
 from ottla.overview.records.leaders import Leaders, unavailable_notices
 from ottla.overview.records.step_budget import StepBudget
-from ottla.overview.records.threads import in_thread
+from ottla.overview.records.threads import run_in_thread
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
@@ -51,7 +51,7 @@ class TopicScan:
     def is_retrying(self) -> bool:
         return bool(self._failures)
 
-    def take_notices(self) -> list[Text]:
+    def pop_notices(self) -> list[Text]:
         """Return the reasons why records were skipped since the last call."""
         notices = [*unavailable_notices(self._unavailable), *self._notices]
         self._unavailable = []
@@ -75,7 +75,9 @@ class TopicScan:
         cursor = self.cursor
         ranges = cursor.ranges
         offsets = {
-            partition: backwards_offset(ranges[partition]) if cursor.is_backwards else ranges[partition].low
+            partition: backward_fetch_offset(ranges[partition])
+            if cursor.is_backwards
+            else ranges[partition].low
             for partition in partitions
         }
         self.has_fetched = True
@@ -87,7 +89,7 @@ class TopicScan:
         first = partitions[0]
         before = ranges[first].size, ranges[first].span
         succeeded = {partition: fetched[partition] for partition in partitions if partition not in failed}
-        await in_thread(self._sift, succeeded, bytes_max, budget)
+        await run_in_thread(self._sift, succeeded, bytes_max, budget)
 
         is_stuck = first not in self.chunks and (ranges[first].size, ranges[first].span) == before
         self.fetches_alone = is_stuck and first not in failed
@@ -121,7 +123,7 @@ class TopicScan:
             unread = self.cursor.ranges[partition]
             try:
                 if self.cursor.is_backwards:
-                    chunk = sift_backwards(name, data, unread, self._record_filter, bytes_max)
+                    chunk = scan_backward(name, data, unread, self._record_filter, bytes_max)
                 else:
                     chunk = scan_forward(name, data, unread, self._record_filter)
             except (CorruptBatch, InvalidRecord, UnsupportedCompression):

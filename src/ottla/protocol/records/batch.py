@@ -13,7 +13,7 @@ from typing import NamedTuple
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import CorruptBatch
-from ottla.protocol.records.legacy import LEGACY_MAGICS, checked_message, offset_range
+from ottla.protocol.records.legacy import LEGACY_MAGICS, offset_range, read_checked_message
 
 HEADER_SIZE = 61
 LOG_OVERHEAD = 12
@@ -131,7 +131,7 @@ def _read_legacy_header(buffer: Buffer, position: int = 0) -> BatchHeader:
 
     The checksum is verified, because a corrupt format 2 header can look like a legacy message.
     """
-    message = checked_message(buffer, position)
+    message = read_checked_message(buffer, position)
     base_offset, record_count = offset_range(message)
     return BatchHeader(
         base_offset=base_offset,
@@ -200,7 +200,7 @@ def check_magic(magic: int) -> None:
 def validate(buffer: Buffer, position: int, header: BatchHeader) -> None:
     """Check the size and checksum of the batch at `position`. Raises CorruptBatch."""
     if header.magic in LEGACY_MAGICS:
-        checked_message(buffer, position)
+        read_checked_message(buffer, position)
         return
     if header.size < HEADER_SIZE:
         raise CorruptBatch(_too_small(header.size))

@@ -13,7 +13,7 @@ from ottla.protocol.records.batch import NO_TIMESTAMP, BatchHeader, stamped
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.invalid_record import InvalidRecord
-from ottla.protocol.records.records import Record, record_bytes, spans
+from ottla.protocol.records.records import Record, find_spans, record_bytes
 
 _KEY = Struct(">hh")
 _MARKER = Struct(">hi")
@@ -73,7 +73,7 @@ def end_transaction(buffer: Buffer, position: int, header: BatchHeader) -> EndTr
 
 @lru_cache(maxsize=_MARKERS_CACHED)
 def _decode_marker(data: bytes, count: int) -> EndTransactionMarker:
-    span = next(spans(data, count))
+    span = next(find_spans(data, count))
     record = Record(0, NO_TIMESTAMP, span.key_in(data), span.value_in(data))
     kind = control_type(record)
     if kind not in (ControlType.ABORT, ControlType.COMMIT):

@@ -50,7 +50,7 @@ class Message(NamedTuple):
     """The bytes that the checksum covers."""
 
 
-def checked_message(buffer: Buffer, position: int) -> Message:
+def read_checked_message(buffer: Buffer, position: int) -> Message:
     """Return the message at `position` after checking its size and checksum. Raises CorruptBatch."""
     try:
         message = _message_at(memoryview(buffer), position)

@@ -38,7 +38,7 @@ def record_bytes(
 ) -> bytes:
     """Return the uncompressed records of the batch at `position`.
 
-    The cost of calling `spans` on the result is charged to `allowance` up front.
+    The cost of calling `find_spans` on the result is charged to `allowance` up front.
 
     Raises InvalidRecord, UnsupportedCompression or WorkBudgetExceeded.
     """
@@ -51,22 +51,24 @@ def record_bytes(
     return bytes(decompress(codec_of(header.attributes), section, allowance))
 
 
-def spans(data: bytes, count: int) -> Iterator[RecordSpan]:
+def find_spans(data: bytes, count: int) -> Iterator[RecordSpan]:
     """Find `count` records, without reading their headers. Raises InvalidRecord unless they fill `data`."""
-    return chain.from_iterable(span_lists(data, count))
+    return chain.from_iterable(iter_span_chunks(data, count))
 
 
-def span_lists(data: bytes, count: int) -> Iterator[list[RecordSpan]]:
-    """Like `spans`, but yield lists of a few hundred spans at a time."""
+def iter_span_chunks(data: bytes, count: int) -> Iterator[list[RecordSpan]]:
+    """Like `find_spans`, but yield lists of a few hundred spans at a time."""
 
     def read(at: int, count: int) -> tuple[list[RecordSpan], int]:
         found = read_spans(data, at, count)
         return found, found[-1].end
 
-    return in_lists(read, count, len(data))
+    return read_in_chunks(read, count, len(data))
 
 
-def in_lists(read: Callable[[int, int], tuple[list[T], int]], count: int, size: int) -> Iterator[list[T]]:
+def read_in_chunks(
+    read: Callable[[int, int], tuple[list[T], int]], count: int, size: int
+) -> Iterator[list[T]]:
     """Yield `count` records, a few hundred at a time. Raises InvalidRecord unless they fill `size` bytes.
 
     `read` takes a position and a count, and returns those records and the position after them.
@@ -96,7 +98,7 @@ def records(buffer: Buffer, position: int, header: BatchHeader) -> Iterator[Reco
 
     data = record_bytes(buffer, position, header)
     appended_at = header.max_timestamp if header.attributes & LOG_APPEND_TIME_FLAG else None
-    for span in spans(data, header.record_count):
+    for span in find_spans(data, header.record_count):
         yield Record(
             header.base_offset + span.offset_delta,
             header.base_timestamp + span.timestamp_delta if appended_at is None else appended_at,

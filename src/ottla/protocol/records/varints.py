@@ -40,7 +40,7 @@ def _read(data: bytes, at: i64, bits: i64) -> tuple[i64, i64]:
     return number ^ -sign, at + 1
 
 
-def encoded_varint(number: int) -> bytes:
+def encode_varint(number: int) -> bytes:
     """Encode a number of up to 64 bits as a varint."""
     return _SMALL[number] if 0 <= number < _SMALL_COUNT else _encoded(number)
 

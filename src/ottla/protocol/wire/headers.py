@@ -13,8 +13,8 @@ from ottla.protocol.wire.primitives import (
     ProtocolError,
     Reader,
     UnsupportedVersion,
+    decode_lossy,
     put_nullable_string,
-    repaired_text,
 )
 
 _START = Struct(">hhih")
@@ -94,7 +94,7 @@ def _client_id(frame: bytes | bytearray | memoryview, size: int) -> tuple[str | 
     try:
         return str(frame[start : start + size], "utf-8"), start + size
     except UnicodeDecodeError:
-        return repaired_text(frame[start : start + size]), start + size
+        return decode_lossy(frame[start : start + size]), start + size
 
 
 def _after_tags(frame: bytes | bytearray | memoryview, at: int) -> int:

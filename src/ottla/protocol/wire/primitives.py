@@ -64,7 +64,7 @@ class StringTooLong(ValueError):
         super().__init__(f"A string of {size} bytes is too long for the protocol, which allows {STRING_MAX}")
 
 
-def repaired_text(data: bytes | bytearray | memoryview) -> str:
+def decode_lossy(data: bytes | bytearray | memoryview) -> str:
     """Decode invalid UTF-8 with replacement characters, as Java does.
 
     Raises ProtocolError if the replacement characters make the string too long to be encoded again.
@@ -335,7 +335,7 @@ class Reader:
         try:
             return str(self.frame[start:end], "utf-8")
         except UnicodeDecodeError:
-            return repaired_text(self.frame[start:end])
+            return decode_lossy(self.frame[start:end])
 
     def _sized(self, size: int) -> memoryview:
         if size < 0:

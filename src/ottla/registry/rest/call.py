@@ -16,7 +16,7 @@ from ottla.schemas.errors import Code, InvalidSchema, Refusal
 from ottla.schemas.json_text import read_json
 from ottla.schemas.parsed import Kind
 from ottla.schemas.schema import Reference, SchemaDefinition, Version
-from ottla.schemas.subjects.lookup import subject_name, version_number
+from ottla.schemas.subjects.lookup import parse_subject_name, parse_version_number
 from ottla.schemas.subjects.registering import Registrar
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request
@@ -54,7 +54,7 @@ class Call:
 
     async def subject(self, operation: Operation = Operation.DESCRIBE) -> str:
         """Return the subject in the path, after authorizing `operation` on it."""
-        name = subject_name(self.request.parts["subject"])
+        name = parse_subject_name(self.request.parts["subject"])
         await permissions.require(self.request.user, operation, name)
         return name
 
@@ -72,7 +72,7 @@ class Call:
 
     @property
     def version(self) -> int:
-        return version_number(self.request.parts["version"])
+        return parse_version_number(self.request.parts["version"])
 
     def flag(self, name: str) -> bool:
         return self.request.parameter(name).lower() == "true"

@@ -65,7 +65,7 @@ _OTHERS: Final[dict[str, Handler]] = {
     "GET /subjects/{subject}/versions/{version}": subjects.get_version,
     "DELETE /subjects/{subject}/versions/{version}": subjects.delete_version,
     "GET /subjects/{subject}/versions/{version}/schema": subjects.get_text,
-    "GET /subjects/{subject}/versions/{version}/referencedby": subjects.list_referring,
+    "GET /subjects/{subject}/versions/{version}/referencedby": subjects.list_referenced_by,
     "POST /compatibility/subjects/{subject}/versions": subjects.check_compatibility,
     "POST /compatibility/subjects/{subject}/versions/{version}": subjects.check_compatibility,
     "GET /config": config.get_config,

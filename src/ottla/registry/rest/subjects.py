@@ -45,8 +45,8 @@ async def get_text(call: Call) -> object:
     return (await call.shown(await _version(call)))["schema"].encode()
 
 
-async def list_referring(call: Call) -> object:
-    users = await call.visible(call.store.state.referring_to(await _version(call)))
+async def list_referenced_by(call: Call) -> object:
+    users = await call.visible(call.store.state.versions_referring_to(await _version(call)))
     return call.page(sorted({referrer.id for referrer in users if not referrer.is_deleted}))
 
 

@@ -13,7 +13,7 @@ from ottla.schemas.hl7.delimiters import STANDARD, Delimiters, delimiters_of
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import BLANKS, Message, Segment
 from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES, Name, Names
-from ottla.schemas.hl7.shapes import shaped, unshaped
+from ottla.schemas.hl7.shapes import from_json_entries, to_json_entries
 
 _UNNAMED: Final = Name("")
 _GAPS_MAX: Final = 2**22
@@ -137,7 +137,7 @@ class _Form:
                 result[key] = field
                 continue
             value = self._read_field(field, name)
-            result |= shaped(key, value, name)
+            result |= to_json_entries(key, value, name)
             if self._may_differ(field) and (self._escape == "\r" or self._write_field(value, name) != field):
                 spelling[key] = field
 
@@ -166,7 +166,7 @@ class _Form:
         for number, part in enumerate(parts, 1):
             if part or number == len(parts):
                 name = known.get(number, _UNNAMED)
-                result |= shaped(name.key or str(number), self._read(part, None, 1), name)
+                result |= to_json_entries(name.key or str(number), self._read(part, None, 1), name)
         return result
 
     def write_segment(self, value: Mapping[str, Any], usual_end: str) -> Segment:
@@ -178,7 +178,7 @@ class _Form:
 
         names = SEGMENT_NAMES.get(segment, NO_NAMES)
         fields = {}
-        for key, field in unshaped(value).items():
+        for key, field in from_json_entries(value).items():
             if key not in _NOT_PARTS:
                 name = names.by_number.get(number := _number(key, names), _UNNAMED)
                 is_spelled = key in spelling and self._is_spelling_of(spelling[key], field, name)
@@ -210,7 +210,8 @@ class _Form:
 
         known = names or NO_NAMES
         parts = {
-            _number(key, known): self._write(part, None, level + 1) for key, part in unshaped(value).items()
+            _number(key, known): self._write(part, None, level + 1)
+            for key, part in from_json_entries(value).items()
         }
         return self._levels[level].join(self._in_order(parts))
 

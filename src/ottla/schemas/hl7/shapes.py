@@ -13,20 +13,25 @@ PARTS: Final = "_parts"
 REPETITIONS: Final = "_repetitions"
 
 
-def shaped(key: str, value: Any, name: Name) -> dict[str, Any]:
+def to_json_entries(key: str, value: Any, name: Name) -> dict[str, Any]:
     """Return the JSON entries for a value: its own key, plus any neighbouring keys that it needs."""
     if isinstance(value, str):
         return {key: value}
     if isinstance(value, list) and not name.is_list:
-        return shaped(key, value[0], name) | shaped(key + REPETITIONS, value[1:], name._replace(is_list=True))
+        return to_json_entries(key, value[0], name) | to_json_entries(
+            key + REPETITIONS, value[1:], name._replace(is_list=True)
+        )
     if name.parts is not None:
         return {key: value}
     text, parts = _split(value)
     return {key: text, key + PARTS: parts} if any(parts) else {key: text}
 
 
-def unshaped(entries: Mapping[str, Any]) -> dict[str, Any]:
-    """Undo `shaped` for all entries of an object. If a key was removed, its neighbours are dropped too."""
+def from_json_entries(entries: Mapping[str, Any]) -> dict[str, Any]:
+    """Undo `to_json_entries` for all entries of an object.
+
+    If a key was removed, its neighbours are dropped too.
+    """
     values = {key: value for key, value in entries.items() if not key.endswith((PARTS, REPETITIONS))}
     for key in values if len(values) < len(entries) else ():
         values[key] = _join(values[key], entries.get(key + PARTS))

@@ -5,7 +5,7 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from ottla.schemas.conflicts import Budget
-from ottla.schemas.json_schema.nodes import ANYTHING, TYPES, Node, Parts, enum_of, parts_of, type_of
+from ottla.schemas.json_schema.nodes import ANYTHING, TYPES, Node, Parts, enum_of, flatten_nodes, type_of
 
 _ALL_VALUES: Final = {"null": enum_of([None]), "boolean": enum_of([False, True])}
 _OBJECT_KEYWORDS: Final = {"allOf", "properties", "required", "additionalProperties", "patternProperties"}
@@ -47,8 +47,10 @@ class Case(NamedTuple):
         """The names of the declared properties."""
         return list(dict.fromkeys(self._names("properties")))
 
-    def of_property(self, name: str) -> list[Node]:
-        return [node for part in self.parts for node in of_property(part, name, self.budget, is_certain=True)]
+    def property_schemas(self, name: str) -> list[Node]:
+        return [
+            node for part in self.parts for node in property_schemas(part, name, self.budget, is_certain=True)
+        ]
 
     def _names(self, keyword: str) -> list[str]:
         names = [name for names in self.all(keyword) for name in names]
@@ -61,7 +63,7 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
 
     `done` holds the ids of the lists of alternatives that have already been split.
     """
-    parts = parts_of(nodes, budget)
+    parts = flatten_nodes(nodes, budget)
     budget.spend(1 + len(parts))
     lists = (part[key] for part in parts for key in ("anyOf", "oneOf") if key in part)
     if (branches := next((branches for branches in lists if id(branches) not in done), None)) is not None:
@@ -69,7 +71,8 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
         untyped = {
             index
             for index, branch in enumerate(branches)
-            if is_exclusive and all(part.keys() <= _OBJECT_KEYWORDS for part in parts_of([branch], budget))
+            if is_exclusive
+            and all(part.keys() <= _OBJECT_KEYWORDS for part in flatten_nodes([branch], budget))
         }
         for index, branch in enumerate(branches):
             others = (*branches[:index], *branches[index + 1 :]) if is_exclusive else ()
@@ -93,7 +96,7 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
                     yield Case(budget, parts, type_, json, value)
 
 
-def of_property(node: Node, name: str, budget: Budget, *, is_certain: bool) -> list[Node]:
+def property_schemas(node: Node, name: str, budget: Budget, *, is_certain: bool) -> list[Node]:
     """Return the subschemas of `node` that apply to a property.
 
     If a pattern can't be evaluated, its schema is included unless `is_certain` is set.
@@ -107,7 +110,7 @@ def of_property(node: Node, name: str, budget: Budget, *, is_certain: bool) -> l
     return matching if is_matched else [*matching, node.get("additionalProperties", ANYTHING)]
 
 
-def of_item(node: Node, index: int) -> Node:
+def item_schema(node: Node, index: int) -> Node:
     prefix = node.get("prefixItems", ())
     item: Node = prefix[index] if index < len(prefix) else node.get("items", ANYTHING)
     return item

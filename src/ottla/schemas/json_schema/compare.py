@@ -12,9 +12,9 @@ from typing import Any, Final
 from ottla.schemas.assumptions import ComparisonCache
 from ottla.schemas.conflicts import PATH_LENGTH_MAX, Budget, Conflict
 from ottla.schemas.json_schema import rules
-from ottla.schemas.json_schema.cases import Case, cases_of, of_item, of_property
-from ottla.schemas.json_schema.limits import LIMITS, keeps_limit
-from ottla.schemas.json_schema.nodes import ANYTHING, NOTHING, TYPES, Node, parts_of
+from ottla.schemas.json_schema.cases import Case, cases_of, item_schema, property_schemas
+from ottla.schemas.json_schema.limits import LIMITS, satisfies_limit
+from ottla.schemas.json_schema.nodes import ANYTHING, NOTHING, TYPES, Node, flatten_nodes
 
 _PAIRWISE: Final = {
     **dict.fromkeys(("not", "if", "metaschema"), TYPES),
@@ -43,7 +43,7 @@ class _Comparison:
 
     def conflicts(self, reader: Node, writers: Iterable[Node], path: str) -> list[Conflict]:
         """Return the conflicts between `reader` and the values that satisfy all schemas in `writers`."""
-        parts = parts_of(writers, self._budget)
+        parts = flatten_nodes(writers, self._budget)
         path = path[:PATH_LENGTH_MAX]
         self._budget.spend(len(parts))
 
@@ -67,7 +67,7 @@ class _Comparison:
         if "enum" in reader and case.json not in reader["enum"]:
             yield rules.VALUE.at(path, value=case.json or f"any {case.type}")
         for keyword in LIMITS.get(case.type, ()):
-            if keyword in reader and not keeps_limit(case, keyword, reader[keyword]):
+            if keyword in reader and not satisfies_limit(case, keyword, reader[keyword]):
                 yield rules.LIMIT.at(path, limit=f"{keyword}: {reader[keyword]}")
         for subschema in reader.get("allOf", ()):
             yield from self._compare_case(subschema, case, path)
@@ -87,8 +87,8 @@ class _Comparison:
 
     def _compare_items(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
         for index in range(1 + max(len(node.get("prefixItems", ())) for node in (reader, *case.parts))):
-            writers = (of_item(part, index) for part in case.parts)
-            yield from self.conflicts(of_item(reader, index), writers, f"{path}[]")
+            writers = (item_schema(part, index) for part in case.parts)
+            yield from self.conflicts(item_schema(reader, index), writers, f"{path}[]")
 
     def _compare_branches(
         self, branches: list[Node], case: Case, path: str, *, is_exclusive: bool
@@ -112,12 +112,14 @@ class _Comparison:
 
         for name in declared | reader.get("properties", {}):
             self._budget.spend(len(case.parts))
-            writers = case.of_property(name)
-            is_unknown = name not in declared and name not in required and not parts_of(writers, self._budget)
+            writers = case.property_schemas(name)
+            is_unknown = (
+                name not in declared and name not in required and not flatten_nodes(writers, self._budget)
+            )
             for subschema in (
                 ()
                 if is_unknown and self._is_lenient
-                else of_property(reader, name, self._budget, is_certain=False)
+                else property_schemas(reader, name, self._budget, is_certain=False)
             ):
                 conflicts = self.conflicts(subschema, writers, f"{path}.{name}")
                 if conflicts and (subschema is NOTHING or is_unknown):
@@ -136,7 +138,7 @@ class _Comparison:
         for pattern, ours in [*patterns.items(), (None, reader.get("additionalProperties", ANYTHING))]:
             for writers in product(*(_undeclared_schemas(part, pattern, patterns) for part in case.parts)):
                 self._budget.spend(len(patterns))
-                is_open = not parts_of(writers, self._budget)
+                is_open = not flatten_nodes(writers, self._budget)
                 if not (is_open and self._is_lenient and case.declared):
                     conflicts = self.conflicts(ours, writers, f"{path}.*")
                     yield from (
@@ -210,8 +212,8 @@ class _Comparison:
         return False
 
     def _can_share(self, ours: Case, theirs: Case, name: str) -> bool:
-        reader = Node(allOf=ours.of_property(name))
-        cases = cases_of(theirs.of_property(name), self._budget)
+        reader = Node(allOf=ours.property_schemas(name))
+        cases = cases_of(theirs.property_schemas(name), self._budget)
         return any(self._can_overlap(reader, nested, is_nested=True) for nested in cases)
 
     def _is_equal(self, ours: Any, theirs: Any) -> bool:

@@ -17,7 +17,7 @@ LIMITS: Final = {
 """The keywords that apply to each type."""
 
 
-def keeps_limit(case: Case, keyword: str, limit: Any) -> bool:
+def satisfies_limit(case: Case, keyword: str, limit: Any) -> bool:
     own = case.all(keyword)
     if limit in own:
         return True

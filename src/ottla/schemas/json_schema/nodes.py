@@ -33,7 +33,7 @@ Parts = tuple[Node, ...]
 """A group of nodes that all apply to the same value."""
 
 
-def parts_of(nodes: Iterable[Node], budget: Budget) -> Parts:
+def flatten_nodes(nodes: Iterable[Node], budget: Budget) -> Parts:
     """Flatten the nodes and their `allOf` lists, dropping any node that doesn't restrict anything."""
     parts = list(dict.fromkeys(nodes))
     seen = set(parts)

@@ -5,7 +5,7 @@ out, with these differences:
 
 - A `map<K, V>` field becomes a nested message with `option map_entry = true`. `protoc` rejects this option,
   so `mark_map_entries` hides it before compilation, and `restore_map_entries` sets it again afterwards.
-- Imports, extensions, oneofs and nested messages may be in a different order, so `canonical` sorts them.
+- Imports, extensions, oneofs and nested messages may be in a different order, so `canonicalize` sorts them.
 """
 
 import re
@@ -31,7 +31,7 @@ def restore_map_entries(file: Any) -> None:
             message.options.map_entry = True
 
 
-def canonical(file: Any, *, normalizes: bool) -> Any:
+def canonicalize(file: Any, *, normalizes: bool) -> Any:
     """Return a copy that is identical for all spellings of the schema. Only use it for comparisons.
 
     With `normalizes`, the order of imports and fields does not matter either. Messages always keep their

@@ -84,7 +84,7 @@ def compare(reader: File, writer: File, budget: Budget) -> Iterator[Conflict]:
     else:
         comparison = _Comparison(ours.pool, budget)
         yield from comparison.assumptions.conflicts(
-            None, lambda: comparison.of_scope(theirs.message_types_by_name.values())
+            None, lambda: comparison.compare_scope(theirs.message_types_by_name.values())
         )
 
 
@@ -95,7 +95,7 @@ class _Comparison:
         self._budget = budget
         self.assumptions = ComparisonCache(budget)
 
-    def of_scope(self, written: Any) -> Iterator[Conflict]:
+    def compare_scope(self, written: Any) -> Iterator[Conflict]:
         """Compare all written messages, including nested messages, because a record can hold any of them."""
         for theirs in (message for message in written if not message.GetOptions().map_entry):
             try:
@@ -104,7 +104,7 @@ class _Comparison:
                 yield _MESSAGE.at(theirs.full_name)
             else:
                 yield from self._compare_message(ours, theirs)
-                yield from self.of_scope(theirs.nested_types)
+                yield from self.compare_scope(theirs.nested_types)
 
     def _compare_message(self, ours: Any, theirs: Any) -> list[Conflict]:
         pair = ours.full_name, theirs.full_name

@@ -75,7 +75,7 @@ def compile_file(text: str, dependencies: Dependencies) -> list[Any]:
     return files
 
 
-def serialized_file(text: str) -> Any:
+def decode_file_descriptor(text: str) -> Any:
     """Decode a `FileDescriptorProto` from base64. Return None if `text` is not such a descriptor."""
     try:
         return FileDescriptorProto.FromString(b64decode(text, validate=True)) if text else None
@@ -91,7 +91,7 @@ def _write(directory: Path, files: Dependencies) -> None:
             raise InvalidSchema(
                 f"the name of the reference {shown(name)} is not a path such as lab/unit.proto."
             )
-        if (file := serialized_file(text)) is not None:
+        if (file := decode_file_descriptor(text)) is not None:
             file.name = name
             serialized.file.append(file)
             continue

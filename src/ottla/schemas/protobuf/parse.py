@@ -7,8 +7,8 @@ from google.protobuf.descriptor_pool import DescriptorPool
 
 from ottla.schemas.errors import InvalidSchema, shown
 from ottla.schemas.parsed import Dependencies, Parsed
-from ottla.schemas.protobuf.canonical_form import canonical
-from ottla.schemas.protobuf.compiler import FILE_NAME, compile_file, serialized_file
+from ottla.schemas.protobuf.canonical_form import canonicalize
+from ottla.schemas.protobuf.compiler import FILE_NAME, compile_file, decode_file_descriptor
 from ottla.schemas.protobuf.write import write
 
 
@@ -27,7 +27,7 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
     The stored text keeps its comments, but they are not part of the schema's identity.
     """
     files = compile_file(text, dependencies)
-    if serialized_file(text) is not None:  # many clients can only read text
+    if decode_file_descriptor(text) is not None:  # many clients can only read text
         text = write(files[-1], _pool_of(files))
         files = compile_file(text, dependencies)
 
@@ -37,8 +37,8 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
         raise InvalidSchema("it doesn't define any messages.")
     name = ".".join(filter(None, (file.package, file.message_type[0].name))) if file.message_type else None
 
-    identity = _base64(canonical(file, normalizes=False))
-    normalized = _base64(canonical(file, normalizes=True))
+    identity = _base64(canonicalize(file, normalizes=False))
+    normalized = _base64(canonicalize(file, normalizes=True))
     return Parsed("PROTOBUF", text, text, identity, normalized, name, File(descriptor, _base64(file)))
 
 

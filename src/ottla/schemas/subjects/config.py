@@ -38,7 +38,7 @@ class Config(NamedTuple):
         return newest_first if self.level.endswith("TRANSITIVE") else newest_first[:1]
 
 
-def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
+def validate_config(given: Mapping[str, Any]) -> dict[str, Any]:
     """Validate the settings in a request, and return them in their stored form. Raises Refusal."""
     stored: dict[str, Any] = {}
     for key, value in given.items():
@@ -65,7 +65,7 @@ def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
     return stored
 
 
-def checked_mode(given: object) -> str:
+def validate_mode(given: object) -> str:
     """Validate the mode in a request, and return it in upper case. Raises Refusal."""
     return _choice("mode", given, MODES, Code.INVALID_MODE)
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.subjects.change import SubjectChange, check_writable
-from ottla.schemas.subjects.config import checked_config, checked_mode
+from ottla.schemas.subjects.config import validate_config, validate_mode
 from ottla.schemas.subjects.records import config_record, mode_record
 from ottla.schemas.subjects.state import State
 
@@ -24,7 +24,7 @@ def find_config(state: State, subject: str | None, *, is_inherited: bool = False
 
 def set_config(state: State, subject: str | None, given: Mapping[str, Any]) -> SubjectChange[dict[str, Any]]:
     """Change the given settings. Raises Refusal."""
-    settings = checked_config(given)
+    settings = validate_config(given)
     check_writable(state, subject)
     shown = {key.removesuffix("Level"): value for key, value in settings.items()}
     return SubjectChange(shown, [config_record(subject, state.configs.get(subject, {}) | settings)])
@@ -47,7 +47,7 @@ def find_mode(state: State, subject: str | None, *, is_inherited: bool = False) 
 
 def set_mode(state: State, subject: str | None, given: object, *, is_forced: bool) -> SubjectChange[str]:
     """Set a subject's mode. Raises Refusal."""
-    mode = checked_mode(given)
+    mode = validate_mode(given)
     is_starting_import = mode == "IMPORT" != state.mode(subject)
     subjects = state.subjects() if subject is None else [subject]
     if is_starting_import and not is_forced and any(map(state.versions, subjects)):

@@ -45,7 +45,7 @@ def _delete(state: State, versions: Sequence[Version], is_permanent: bool) -> li
     check_writable(state, subject)
 
     for version in versions:
-        for referrer in state.referring_to(version):
+        for referrer in state.versions_referring_to(version):
             is_also_deleted = referrer.subject == subject and referrer.version in numbers
             if not is_also_deleted and (is_permanent or not referrer.is_deleted):
                 raise Refusal(

@@ -10,7 +10,7 @@ _SUBJECT_LENGTH_MAX: Final = 1_000
 _RESERVED: Final = ("__GLOBAL", "__EMPTY", ".", "..", "")
 
 
-def subject_name(given: str) -> str:
+def parse_subject_name(given: str) -> str:
     """Validate a subject name, and strip the default context's prefix from it. Raises Refusal."""
     name = given.removeprefix(":.:")
     if name.startswith(":."):
@@ -22,7 +22,7 @@ def subject_name(given: str) -> str:
     return name
 
 
-def version_number(given: str) -> int:
+def parse_version_number(given: str) -> int:
     """Parse the version from a URL path, returning a number or LATEST. Raises Refusal."""
     if given.strip().lower() in ("latest", str(LATEST)):
         return LATEST
@@ -55,6 +55,6 @@ def find_version(state: State, subject: str, number: int, *, with_deleted: bool 
 
 def find_id(state: State, id_or_guid: int | str) -> list[Version]:
     """Return every version with this id or GUID, including soft-deleted ones. Raises Refusal."""
-    if versions := state.with_id(id_or_guid):
+    if versions := state.versions_with_id(id_or_guid):
         return versions
     raise Refusal(Code.SCHEMA_NOT_FOUND, f"Schema {id_or_guid} not found")

@@ -88,8 +88,8 @@ class Registrar:
         """Import a schema from another registry, keeping its id and skipping compatibility checks."""
         state = self._state
         schema = self._to_stored_form(schema, normalize=False)
-        namesakes = state.with_id(id_)
-        is_same = self._all_have([*namesakes, *state.with_id(guid)], schema)
+        namesakes = state.versions_with_id(id_)
+        is_same = self._all_have([*namesakes, *state.versions_with_id(guid)], schema)
 
         for namesake in namesakes if is_same else ():
             if namesake.subject == subject and number in (0, namesake.version) and not namesake.is_deleted:
@@ -112,7 +112,7 @@ class Registrar:
     ) -> SubjectChange[Version]:
         if max(id_, number) > NUMBER_MAX:
             raise Refusal(Code.NOT_PERMITTED, f"An id or a version can't be greater than {NUMBER_MAX}.")
-        if namesakes := self._state.with_id(id_):  # an id must always map to the same text
+        if namesakes := self._state.versions_with_id(id_):  # an id must always map to the same text
             schema = namesakes[0]
 
         fields = {name: getattr(schema, name) for name in SchemaDefinition.__struct_fields__}
@@ -122,9 +122,9 @@ class Registrar:
     def _ids_for(self, schema: SchemaDefinition) -> tuple[int, str]:
         """Return the schema's existing id and GUID if any subject has it, or else a new id and GUID."""
         guid = schema.guid_for(self.parser.parse(schema).identity)
-        while known := self._state.with_id(guid):
+        while known := self._state.versions_with_id(guid):
             # MD5 can collide, and another registry may have assigned one id to several different schemas.
-            if self._all_have(self._state.with_id(known[0].id), schema):
+            if self._all_have(self._state.versions_with_id(known[0].id), schema):
                 return known[0].id, guid
             guid = schema.guid_for(guid)
         return self._state.last_id + 1, guid

@@ -58,20 +58,20 @@ class State:
     def version(self, subject: str, number: int) -> Version | None:
         return self._subjects.get(subject, {}).get(number)
 
-    def with_id(self, id_or_guid: int | str) -> list[Version]:
+    def versions_with_id(self, id_or_guid: int | str) -> list[Version]:
         return list(self._by_id.get(id_or_guid, {}).copy().values())
 
     def ambiguous_ids(self) -> list[int]:
         """Return the ids that another registry has assigned to several schemas."""
         ids = (key for key in self._by_id.copy() if isinstance(key, int))
-        return sorted(id_ for id_ in ids if len({version.text for version in self.with_id(id_)}) > 1)
+        return sorted(id_ for id_ in ids if len({version.text for version in self.versions_with_id(id_)}) > 1)
 
     def tombstones(self, tombstone: Record) -> list[Record]:
         """Return a tombstone for each encoding of the key, so that compaction removes all its records."""
         spellings = self._spellings.get(json.decode(tombstone.key, type=_Key), ())
         return [Record(spelling, None) for spelling in spellings] or [tombstone]
 
-    def referring_to(self, version: Version) -> list[Version]:
+    def versions_referring_to(self, version: Version) -> list[Version]:
         return list(self._by_referenced.get((version.subject, version.version), {}).copy().values())
 
     def stored_config(self, subject: str | None) -> dict[str, Any]:

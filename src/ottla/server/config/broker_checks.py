@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from ottla.config.config_exception import ConfigException, RequirementFailed
 from ottla.config.quorum_addresses import HostPort, is_host, quorum_voters
-from ottla.java.inet_address import java_text
+from ottla.java.inet_address import format_java_address
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.group_checks import check_groups
 from ottla.server.config.listeners import PROTOCOL_MAP, WILDCARD, Listeners, inter_broker_listener
@@ -306,7 +306,7 @@ def connections_per_ip(values: BrokerValues) -> dict[str, int]:
         if not count.isdecimal():
             raise ConfigException(f"'{count}' in {key} is not a number. Use the format ADDRESS:NUMBER")
         try:
-            limits[java_text(address)] = int(count)
+            limits[format_java_address(address)] = int(count)
         except ValueError:
             raise ConfigException(f"'{address}' in {key} is not an IP address") from None
     return limits

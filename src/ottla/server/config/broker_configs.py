@@ -15,9 +15,9 @@ from ottla.server.config.definitions import BROKER, DYNAMIC_BROKER
 from ottla.server.config.dynamic_rules import (
     check_dynamic,
     check_types,
-    not_dynamic,
-    only_per_broker,
-    security_of_all_listeners,
+    non_dynamic_names,
+    per_broker_only_names,
+    unprefixed_tls_names,
 )
 from ottla.server.config.listeners import read_listeners
 from ottla.server.config.reconfiguration import check_change
@@ -61,12 +61,12 @@ class BrokerConfigs:
 
     def update_broker(self, properties: Mapping[str, str]) -> list[str]:
         """Replace this broker's dynamic configuration, and return warnings about any ignored settings."""
-        self.dynamic_broker, ignored = usable(properties, per_broker=True)
+        self.dynamic_broker, ignored = filter_valid_settings(properties, per_broker=True)
         return ignored + self._apply()
 
     def update_default(self, properties: Mapping[str, str]) -> list[str]:
         """Replace the cluster-wide dynamic defaults, and return warnings about any ignored settings."""
-        self.dynamic_default, ignored = usable(properties, per_broker=False)
+        self.dynamic_default, ignored = filter_valid_settings(properties, per_broker=False)
         return ignored + self._apply()
 
     def check(self, properties: Mapping[str, str], *, per_broker: bool) -> None:
@@ -123,7 +123,9 @@ def merged(
     return properties
 
 
-def usable(properties: Mapping[str, str], *, per_broker: bool) -> tuple[dict[str, str], list[str]]:
+def filter_valid_settings(
+    properties: Mapping[str, str], *, per_broker: bool
+) -> tuple[dict[str, str], list[str]]:
     """Split a stored dynamic configuration into its valid settings and warnings about the rest."""
     valid = dict(properties)
     ignored = list[str]()
@@ -139,14 +141,17 @@ def usable(properties: Mapping[str, str], *, per_broker: bool) -> tuple[dict[str
         [name for name, value in valid.items() if not _is_valid(name, value)],
         f"Dynamic {kind} config contains invalid values that will be ignored in",
     )
-    drop(not_dynamic(valid), "Non-dynamic configs will be ignored")
+    drop(non_dynamic_names(valid), "Non-dynamic configs will be ignored")
     drop(
-        security_of_all_listeners(valid),
+        unprefixed_tls_names(valid),
         "Security configs can be dynamically updated only using listener prefix, base configs will be "
         "ignored",
     )
     if not per_broker:
-        drop(only_per_broker(valid), "Per-broker configs defined at default cluster level will be ignored")
+        drop(
+            per_broker_only_names(valid),
+            "Per-broker configs defined at default cluster level will be ignored",
+        )
 
     return valid, ignored
 

@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 from ottla import KAFKA_VERSION
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.validators import ensure_valid
-from ottla.config.value_types import Value, parse_type, value_text
+from ottla.config.value_types import Value, format_value, parse_type
 from ottla.server.config import authorizer_keys, kafka_definitions
 from ottla.server.config.kafka_definitions import INTERNAL, REQUIRED, Row
 
@@ -93,7 +93,7 @@ class Definitions:
         """
         key = self.get(name)
         try:
-            return text if key is None else value_text(parse_type(name, text, key.type)) or ""
+            return text if key is None else format_value(parse_type(name, text, key.type)) or ""
         except ConfigException:
             return text
 

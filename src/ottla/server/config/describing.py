@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from enum import IntEnum
 from typing import NamedTuple
 
-from ottla.config.value_types import value_text
+from ottla.config.value_types import format_value
 from ottla.java.hash_order import hash_order
 from ottla.server.config.broker_configs import BrokerConfigs
 from ottla.server.config.definitions import (
@@ -132,12 +132,12 @@ def _ordered_names(definitions: Definitions, given: Mapping[str, str]) -> list[s
 
 
 def _display_value(key: ConfigKey, text: str | None) -> str | None:
-    return key.default if text is None else value_text(key.parse(text))
+    return key.default if text is None else format_value(key.parse(text))
 
 
 def _broker_value(configs: BrokerConfigs, name: str) -> str | None:
     if name in BROKER:
-        return value_text(configs.values.value(name))
+        return format_value(configs.values.value(name))
     return configs.values.given.get(name)
 
 

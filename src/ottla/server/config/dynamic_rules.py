@@ -13,15 +13,15 @@ _CLUSTER_LEVEL: Final = ("max.connections", "max.connection.creation.rate", "num
 
 def check_dynamic(properties: Mapping[str, str], *, per_broker: bool) -> None:
     """Raise ConfigException unless all `properties` can be set dynamically, per broker or cluster-wide."""
-    _reject_if_any(not_dynamic(properties), "Cannot update these configs dynamically")
+    _reject_if_any(non_dynamic_names(properties), "Cannot update these configs dynamically")
     _reject_if_any(
-        security_of_all_listeners(properties),
+        unprefixed_tls_names(properties),
         "These security configs can be dynamically updated only per-listener using the listener prefix",
     )
     check_types(properties)
     if not per_broker:
         _reject_if_any(
-            only_per_broker(properties),
+            per_broker_only_names(properties),
             "Cannot update these configs at default cluster level, broker id must be specified",
         )
 
@@ -39,15 +39,15 @@ def check_types(properties: Mapping[str, str]) -> None:
     DYNAMIC_BROKER.check(checked, drop_duplicates=False)
 
 
-def not_dynamic(names: Iterable[str]) -> list[str]:
+def non_dynamic_names(names: Iterable[str]) -> list[str]:
     return [name for name in names if name in BROKER and name not in DYNAMIC_BROKER]
 
 
-def security_of_all_listeners(names: Iterable[str]) -> list[str]:
+def unprefixed_tls_names(names: Iterable[str]) -> list[str]:
     return [name for name in names if _is_tls(name)]
 
 
-def only_per_broker(names: Iterable[str]) -> list[str]:
+def per_broker_only_names(names: Iterable[str]) -> list[str]:
     return [name for name in names if _is_per_broker(name)]
 
 

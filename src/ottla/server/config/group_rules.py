@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from ottla.config.value_types import Value, value_text
+from ottla.config.value_types import Value, format_value
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import BROKER, GROUP
@@ -45,7 +45,7 @@ def check_group(configs: Mapping[str, str], broker: BrokerValues) -> None:
     if has_duplicates(configs.get(_TAGS, "")):
         raise _invalid(f"{_TAGS} must not contain duplicate tag keys.")
 
-    parsed = parsed_group(configs)
+    parsed = parse_group_config(configs)
     values = {name: parsed[name] for name in configs}
     for name, pattern in _BOUNDS:
         if name in values:
@@ -67,13 +67,13 @@ def check_group(configs: Mapping[str, str], broker: BrokerValues) -> None:
 def group_defaults(broker: BrokerValues) -> dict[str, str]:
     """Return the defaults that groups inherit from the broker's configuration."""
     return {
-        name: value_text(broker.value(synonym)) or ""
+        name: format_value(broker.value(synonym)) or ""
         for name, synonym in GROUP_SYNONYMS.items()
         if synonym is not None
     }
 
 
-def parsed_group(configs: Mapping[str, str]) -> dict[str, Value]:
+def parse_group_config(configs: Mapping[str, str]) -> dict[str, Value]:
     """Return the value of every group setting. Raises ConfigException."""
     return {
         key.name: key.parse(configs[key.name]) if key.name in configs else key.default_value()

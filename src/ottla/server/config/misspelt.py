@@ -14,7 +14,7 @@ def unknown_names(names: Iterable[str]) -> dict[str, str | None]:
     """
     tables = (BROKER, DYNAMIC_BROKER, OWN_BROKER, AUTHORIZER)
     known = {name for definitions in tables for name in definitions.names()}
-    return {name: similar(name, known) for name in names if not _is_known(name, known)}
+    return {name: closest_name(name, known) for name in names if not _is_known(name, known)}
 
 
 def _is_known(name: str, known: Container[str]) -> bool:
@@ -26,7 +26,7 @@ def _is_known(name: str, known: Container[str]) -> bool:
     return base in known or base.endswith(tuple(f".{key}" for key in OF_MECHANISMS))
 
 
-def similar(name: str, known: Iterable[str]) -> str | None:
+def closest_name(name: str, known: Iterable[str]) -> str | None:
     """Return the known name that is most similar to `name`, or None if none is close."""
     from difflib import get_close_matches  # takes 5 ms to import, and is rarely needed
 

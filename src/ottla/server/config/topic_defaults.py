@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from ottla.config.value_types import value_text
+from ottla.config.value_types import format_value
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.kafka_definitions import TOPIC_SYNONYMS
 
@@ -31,4 +31,4 @@ def in_topic_units(values: BrokerValues, name: str, factor: int) -> str:
         return "-1"
     if factor != 1:
         return str(values.number(name) * factor)
-    return value_text(values.value(name)) or ""
+    return format_value(values.value(name)) or ""

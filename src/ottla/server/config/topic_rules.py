@@ -34,7 +34,7 @@ def check_topic(
         if name not in TOPIC:
             raise ApiError(ErrorCode.INVALID_CONFIG, f"Unknown topic config name: {name}")
 
-    values = parsed_topic({**defaults, **configs})
+    values = parse_topic_config({**defaults, **configs})
     _check_compaction_lag(values)
     if values["remote.storage.enable"]:
         _check_tiering(values, has_tiered_storage=has_tiered_storage)
@@ -61,7 +61,7 @@ def check_remote_log_metadata(configs: Mapping[str, str], existing: Mapping[str,
             )
 
 
-def parsed_topic(configs: Mapping[str, str]) -> dict[str, Value]:
+def parse_topic_config(configs: Mapping[str, str]) -> dict[str, Value]:
     """Return the value of every topic setting. Raises ConfigException for the first invalid one."""
     given = [name for name in TOPIC.names() if name in configs]
     return _kafka_defaults() | {name: TOPIC[name].parse(configs[name]) for name in given}

@@ -136,13 +136,13 @@ class Acceptor:
             {address: max(count, CONTROLLER_CONNECTIONS_MIN) for address, count in by_address_max.items()},
         )
 
-    def forget_repeated(self) -> None:
+    def reset_fast_paths(self) -> None:
         """Reset every connection's fast path, so that its next request takes the general path."""
         for connection in self._connections.values():
             connection.repeated = None
 
     @contextmanager
-    def refuse_clients(self) -> Iterator[None]:
+    def reject_clients(self) -> Iterator[None]:
         """Close all client connections to the broker, and reject new ones until the block exits."""
         self.refuses_clients = True
         for connection in list(self._clients):

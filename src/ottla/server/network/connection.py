@@ -16,7 +16,7 @@ from functools import partial
 from struct import Struct
 from typing import cast
 
-from ottla.java.inet_address import java_text
+from ottla.java.inet_address import format_java_address
 from ottla.protocol.authorization import ANONYMOUS, Session
 from ottla.protocol.wire.primitives import Bytes, ProtocolError, UnsupportedVersion
 from ottla.server.core.security.sasl.authenticator import SaslServerAuthenticator
@@ -113,7 +113,7 @@ class Connection(asyncio.BufferedProtocol):
         # uvloop's transport does not inherit from asyncio's.
         self.transport = self._requests.transport = cast("asyncio.Transport", transport)
         if peer := transport.get_extra_info("peername"):
-            self.client_host = java_text(peer[0])
+            self.client_host = format_java_address(peer[0])
         if (socket := transport.get_extra_info("socket")) and not transport.get_extra_info("sslcontext"):
             self._plain_socket = socket.fileno()
 
@@ -194,7 +194,7 @@ class Connection(asyncio.BufferedProtocol):
         self._ask_for_turn()
         self.flush()
 
-    def limit_session(self, end: "Deadline | None") -> None:
+    def set_session_deadline(self, end: "Deadline | None") -> None:
         """Set the deadline at which this connection's session expires, replacing any previous one."""
         if self._session_end is not None:
             self._session_end.cancel()
@@ -272,7 +272,7 @@ class Connection(asyncio.BufferedProtocol):
         elif response is not None:
             self._unsent.append(response)
 
-    def take_turn(self) -> None:
+    def run_time_slice(self) -> None:
         """Spend one time slice starting the requests that are waiting."""
         if self._requests.buffer is not None and self._is_serving():
             self._start_requests(self._requests.data)
@@ -368,7 +368,7 @@ class Connection(asyncio.BufferedProtocol):
             self._requests.keep(data, start, self.session, may_start=self._may_start(data, start))
         else:
             self._requests.clear()
-            self.close_for(f"a frame of {size} bytes")
+            self.close_for_violation(f"a frame of {size} bytes")
 
     def _wait_for_turn(self, data: memoryview) -> None:
         self._keep(data, 0)
@@ -461,7 +461,7 @@ class Connection(asyncio.BufferedProtocol):
         """Stop starting requests, and close the connection once all pending responses are written."""
         self._state = self._state.after_close()
 
-    def close_for(self, reason: str) -> None:
+    def close_for_violation(self, reason: str) -> None:
         """Disconnect the peer for violating the protocol. Earlier responses are still written."""
         self.fail(ProtocolError(reason))
 
@@ -487,7 +487,7 @@ class Connection(asyncio.BufferedProtocol):
         self._requests.clear()
         self.repeated = self.gathered = self.count_memory = None
         self._shared.release(self.session, self.transport)
-        self.limit_session(None)
+        self.set_session_deadline(None)
 
         callbacks = self._disconnect_callbacks
         self._disconnect_callbacks = ()

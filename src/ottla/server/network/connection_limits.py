@@ -32,7 +32,7 @@ class ConnectionLimits:
         self.by_address_max = by_address_max
         self._resume_paused()
 
-    def use_hosts(self, by_address: Mapping[str, str]) -> None:
+    def set_host_names(self, by_address: Mapping[str, str]) -> None:
         """Map IP addresses to the host names that have their own connection limit."""
         self._hosts = by_address
 

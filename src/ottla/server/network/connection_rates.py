@@ -33,14 +33,14 @@ class ConnectionRates:
         self._hosts: Mapping[str, str] = {}
         self._by_address: OrderedDict[str, Rate] = OrderedDict()
 
-    def use_quotas(self, quotas: ClientQuotasImage) -> None:
+    def set_quotas(self, quotas: ClientQuotasImage) -> None:
         self._limits = address_quotas(quotas)
 
     def hosts(self) -> list[str]:
         """Return the IP addresses and host names that have a quota of their own."""
         return [host for host in self._limits if host is not None]
 
-    def use_hosts(self, by_address: Mapping[str, str]) -> None:
+    def set_host_names(self, by_address: Mapping[str, str]) -> None:
         """Map IP addresses to the host names that have their own quota."""
         self._hosts = by_address
 

@@ -52,7 +52,7 @@ class ReceiveBuffers:
         self._count(-len(buffer))
         return self.hold(buffer, frame_bytes if frame_bytes > len(buffer) else len(buffer) + _FIRST_BYTES)
 
-    def give_back(self, buffer: memoryview) -> None:
+    def release(self, buffer: memoryview) -> None:
         """Release a buffer. One large buffer is kept for reuse, as allocating costs more than filling."""
         self._count(-len(buffer))
         if SHARED_BYTES <= len(buffer) <= _POOLED_BYTES_MAX:

@@ -6,7 +6,7 @@ import socket
 import ssl
 from collections.abc import Callable
 
-from ottla.java.inet_address import java_text
+from ottla.java.inet_address import format_java_address
 from ottla.net.listening import bind_hosts
 from ottla.server.network.admission import Admission
 from ottla.server.network.authentication_memory import HANDSHAKE_BYTES, AuthenticationMemory
@@ -83,7 +83,7 @@ class TlsListener:
                 _log.warning("Failed to accept a connection: %s", error)
                 await asyncio.sleep(_PAUSE_S)
             else:
-                self._start_handshake(accepted, java_text(address[0]))
+                self._start_handshake(accepted, format_java_address(address[0]))
                 await asyncio.sleep(0)  # `sock_accept` does not yield while connections are waiting
 
     def _start_handshake(self, accepted: socket.socket, client_host: str) -> None:

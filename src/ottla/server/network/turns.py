@@ -31,7 +31,7 @@ class WaitingConnection(Protocol):
     """How long the connection's last turn took. We measure this because a few bytes can cause a lot of
     work."""
 
-    def take_turn(self) -> None:
+    def run_time_slice(self) -> None:
         """Spend one time slice starting waiting requests. Do nothing if none can start."""
 
 
@@ -75,7 +75,7 @@ class FairScheduler:
         ends_s = now_s + SLICE_S
         for connection in connections:
             self._remove(connection)
-            connection.take_turn()
+            connection.run_time_slice()
             started_s = now_s
             now_s = self._mono_s()
             connection.last_turn_s = now_s - started_s

@@ -92,7 +92,7 @@ class WaitingRequests:
     def clear(self) -> None:
         """Drop the waiting bytes."""
         if self.buffer is not None:
-            self._buffers.give_back(self.buffer)
+            self._buffers.release(self.buffer)
         self.buffer = None
         self.size = 0
 

@@ -31,7 +31,7 @@ from ottla.server.node.system.host_addresses import HostAddresses
 from ottla.server.node.system.ports import bind_failure, check_metrics_port
 from ottla.server.requests.api import Api
 from ottla.server.requests.context import Services
-from ottla.server.requests.fast.gathered_produce import start_together
+from ottla.server.requests.fast.gathered_produce import append_gathered
 from ottla.server.requests.pipeline import RequestPipeline
 from ottla.server.requests.throttler import Throttler
 from ottla.server.runtime.loop.deadlines import Deadlines
@@ -76,7 +76,7 @@ class Node:
             self.tasks,
             quota_windows(config.values),
             response_memory=self.response_memory,
-            start_together=partial(start_together, platform.clock),
+            start_together=partial(append_gathered, platform.clock),
             idle_max_ms=config.values.number("connections.max.idle.ms"),
             frame_bytes_max=config.values.number("socket.request.max.bytes"),
             sockets_max=platform.sockets_max,
@@ -86,8 +86,8 @@ class Node:
         self._resources = Resources(
             self.config, platform, self.configs, self.deadlines, self.tasks, self.dialer, self.acceptor
         )
-        self._hosts_with_quotas = HostAddresses(self.tasks, self.acceptor.rates.use_hosts)
-        self._hosts_with_limits = HostAddresses(self.tasks, self.acceptor.limits.use_hosts)
+        self._hosts_with_quotas = HostAddresses(self.tasks, self.acceptor.rates.set_host_names)
+        self._hosts_with_limits = HostAddresses(self.tasks, self.acceptor.limits.set_host_names)
         if sum(listener.kind == "broker" for listener in config.listeners) > 1:
             self.acceptor.inter_broker_listener = inter_broker_listener(config.values, config.protocols)
 
@@ -215,8 +215,8 @@ class Node:
         assert self.services is not None, "created before the metadata is read"
         if self.services.throttler.use_image(image):
             # The fast paths do not enforce quotas, so the next requests must take the general path.
-            self.acceptor.forget_repeated()
-            self.acceptor.rates.use_quotas(image.client_quotas)
+            self.acceptor.reset_fast_paths()
+            self.acceptor.rates.set_quotas(image.client_quotas)
             self._hosts_with_quotas.follow(self.acceptor.rates.hosts())
 
     def _apply_connection_limits(self, values: BrokerValues) -> None:

@@ -11,12 +11,12 @@ from dataclasses import replace
 from typing import Final
 
 from ottla.host.entropy import SystemEntropy
-from ottla.host.health_socket import reporting_health
+from ottla.host.health_socket import serve_health_checks
 from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.ottla_command import ottla_command
 from ottla.protocol.topics import METADATA_TOPIC
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.config.tiering import has_tiered_storage
 from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.readable_log import UNREADABLE
@@ -28,7 +28,7 @@ from ottla.server.node.roles.preloading import Preloader
 from ottla.server.node.roles.resources import Platform
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.log_directories import StorageError
-from ottla.server.node.system.garbage_collection import freezing_on_growth
+from ottla.server.node.system.garbage_collection import freeze_on_growth
 from ottla.server.node.system.ports import PortTaken, check_ports
 from ottla.server.node.system.stop_signals import on_stop_signal
 from ottla.server.runtime.disk.local_disk import LocalDisk
@@ -90,7 +90,7 @@ def _run(node: Node, on_started: Callable[[Node], None] | None) -> None:
     sys.setswitchinterval(_GIL_WAIT_S)
     loop = _new_loop()
     try:
-        with freezing_on_growth(lambda: _count_logs_and_partitions(node)):
+        with freeze_on_growth(lambda: _count_logs_and_partitions(node)):
             loop.run_until_complete(_serve_and_report_health(node, on_started))
     finally:
         loop.close()
@@ -109,7 +109,7 @@ async def _serve_and_report_health(node: Node, on_started: Callable[[Node], None
     async def find_problem() -> str | None:
         return node.reason_not_ready()
 
-    async with reporting_health(find_problem):
+    async with serve_health_checks(find_problem):
         await _serve(node, on_started)
 
 
@@ -216,7 +216,7 @@ def _formatting_advice(config: NodeConfig, refusal: Exception, properties_file: 
         return ""
 
     founds_quorum = "controller" in config.roles and not config.voters
-    arguments = ["--config", properties_file, "--cluster-id", uuid_text(SystemEntropy().uuid())]
+    arguments = ["--config", properties_file, "--cluster-id", format_uuid(SystemEntropy().uuid())]
     command = ottla_command("storage", "format", *arguments, *(["--standalone"] if founds_quorum else []))
     joins = "use its id" + (", and --no-initial-controllers instead of --standalone" if founds_quorum else "")
     return f" Format log.dirs={','.join(config.log_dirs)} (if the cluster exists, {joins}): {command}"

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ottla.protocol.authorization import Operation, Resource, Session
 from ottla.server.requests.audited_changes import AuditedChange, changes
-from ottla.server.requests.permission_log import rule_text
+from ottla.server.requests.permission_log import describe_rule
 from ottla.server.runtime.limited_log import shortened
 from ottla.server.runtime.loop.clock import Clock
 
@@ -48,7 +48,7 @@ class _RateLimit:
                 if count > self._events_max:
                     self._report(key, count - self._events_max)
 
-    def is_used_up(self, key: _Key) -> bool:
+    def is_exhausted(self, key: _Key) -> bool:
         return self._counts[key] >= self._events_max
 
     def admits(self, key: _Key) -> bool:
@@ -71,7 +71,7 @@ class AuditLog:
         if self._admits(_client_label(session), "login"):
             self._write("login", _client(session) | {"listener": listener, "mechanism": mechanism})
 
-    def failed_login(
+    def record_failed_login(
         self, host: str, listener: str, mechanism: str, reason: str, user: str | None = None
     ) -> None:
         """Record a failed attempt to authenticate as `user`. `reason` must not contain any secrets."""
@@ -97,7 +97,7 @@ class AuditLog:
                 "operation": operation.name,
                 "resource": f"{resource.type.title}:{shortened(resource.name)}",
             }
-            self._write(event, {**_client(session), **question, "rule": rule_text(decision)})
+            self._write(event, {**_client(session), **question, "rule": describe_rule(decision)})
 
     def changed(self, delta: "MetadataDelta", session: Session, request: str) -> None:
         """Record each changed topic, configuration, ACL, credential and quota."""
@@ -112,7 +112,7 @@ class AuditLog:
         self._per_second.advance(now_ms)
         self._per_hour.advance(now_ms)
 
-        if event in _REFUSALS and not self._per_hour.is_used_up(key) and not self._per_second.admits(key):
+        if event in _REFUSALS and not self._per_hour.is_exhausted(key) and not self._per_second.admits(key):
             return False
         return self._per_hour.admits(key)
 

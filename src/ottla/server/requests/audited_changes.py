@@ -11,7 +11,7 @@ from ottla.protocol.acls import (
 )
 from ottla.protocol.authorization import ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.config.definitions import DYNAMIC_BROKER
 from ottla.server.config.synonyms import without_listener
 from ottla.server.core.metadata.client_quotas import NO_QUOTAS
@@ -51,7 +51,7 @@ def changes(delta: "MetadataDelta") -> Iterator[AuditedChange]:
         yield AuditedChange("quota", entity, *values)
 
     for acl in delta.acls():
-        yield _change("acl", uuid_text(acl.key), _acl, acl.before, acl.after)
+        yield _change("acl", format_uuid(acl.key), _acl, acl.before, acl.after)
     for credential in delta.scram():
         name = f"{credential.key.user}:{credential.key.mechanism.title}"
         yield _change("credential", name, _credential, credential.before, credential.after)
@@ -115,7 +115,7 @@ def _is_public(name: str) -> bool:
 
 
 def _topic(topic: "Topic") -> Described:
-    return {"id": uuid_text(topic.id), "partitions": len(topic.partitions)}
+    return {"id": format_uuid(topic.id), "partitions": len(topic.partitions)}
 
 
 def _acl(acl: Acl) -> Described:

@@ -86,7 +86,7 @@ class ListenerAuthenticator:
             self._services.clock.now(), "Failed %sauthentication with /%s (%s)", repeat, client_host, reason
         )
         if self._services.audit_log is not None:
-            self._services.audit_log.failed_login(client_host, self._listener, mechanism, reason, user)
+            self._services.audit_log.record_failed_login(client_host, self._listener, mechanism, reason, user)
 
     def check_request(self, key: int, sasl: SaslServerAuthenticator) -> None:
         """Raise ProtocolError if an unauthenticated client may not send this request."""
@@ -133,7 +133,7 @@ class ListenerAuthenticator:
                 session_end = self._services.deadlines.after(
                     step.session_ms, partial(_expire, sasl, connection)
                 )
-            connection.limit_session(session_end)
+            connection.set_session_deadline(session_end)
             if step.session_ms == 0:  # otherwise pipelined requests would start before the timer fires
                 _expire(sasl, connection)
         return step

@@ -86,7 +86,7 @@ class AutoCreation:
             if session is None:
                 response = await self._channel.request(request, timeout_s)
             else:
-                response = await self._channel.request_for(session, request, timeout_s)
+                response = await self._channel.request_on_behalf_of(session, request, timeout_s)
             for topic in response.topics:
                 self._log_failure(topic)
         except ControllerUnreachable:

@@ -82,7 +82,7 @@ class Services:
         self.throttler = throttler
         self.tasks = tasks
         self.response_memory = response_memory
-        self.denials = permission_log.limit_denials()
+        self.denials = permission_log.create_denial_log()
         self.refused_consumers = LimitedLog(_groups_log, "%s more consumers could not join", period_ms=60_000)
 
     def image(self) -> "MetadataImage":

@@ -8,7 +8,7 @@ from ottla.protocol.wire.primitives import STRING_MAX
 _KEPT_CHARACTERS: Final = 1_000
 
 
-def cut_error_texts(message: Message) -> None:
+def truncate_error_messages(message: Message) -> None:
     """Truncate, in place, any error message in a response that is too long to encode."""
     for name in message.__slots__:
         value = getattr(message, name)
@@ -18,4 +18,4 @@ def cut_error_texts(message: Message) -> None:
             continue
         for part in value if isinstance(value, list) else [value]:
             if isinstance(part, Message):
-                cut_error_texts(part)
+                truncate_error_messages(part)

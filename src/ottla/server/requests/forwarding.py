@@ -17,7 +17,7 @@ from ottla.protocol.wire.primitives import Bytes, ProtocolError, Reader, Unsuppo
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.security.authorizer import StandardAuthorizer
 from ottla.server.core.state_machine.decision import Command
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.network.waiting_responses import ResponseFrame
 from ottla.server.requests.context import RequestContext
@@ -37,7 +37,7 @@ class _RefusingController(Controller):
         self._error = error
 
     def submit(self, command: Command[ControllerContext, Any]) -> Deferred[Any]:
-        return settled(command.refused(self._error))
+        return settled_deferred(command.refused(self._error))
 
     def handle_request(self, request: Message, version: int, listener: str) -> NoReturn:
         raise ApiError(self._error.code, self._error.code.text)
@@ -70,14 +70,16 @@ def _response(frame: bytes, context: RequestContext, result: Bytes | ApiError) -
     context.connection.resume(PauseReason.FORWARDED)
     if not isinstance(result, ApiError):
         try:
-            return settled(_read_response(context, result))
+            return settled_deferred(_read_response(context, result))
         except (ProtocolError, UnsupportedVersion):
             result = ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
 
     if result.code is ErrorCode.UNSUPPORTED_VERSION:
         # The controller has changed, so make the client reconnect and ask for the supported versions again.
-        context.connection.close_for("the active controller does not support this version of the request")
-        return settled(None)
+        context.connection.close_for_violation(
+            "the active controller does not support this version of the request"
+        )
+        return settled_deferred(None)
 
     is_timeout = result.code is ErrorCode.REQUEST_TIMED_OUT
     error = result if is_timeout else ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
@@ -95,7 +97,7 @@ def _refuse(frame: bytes, context: RequestContext, error: ApiError) -> Deferred[
 
     controller = type(pipeline)(pipeline.apis, replace(pipeline.listener, kind="controller"), services)
     response = controller.handle_embedded(frame, context.session, context.connection)
-    return response if isinstance(response, Deferred) else settled(response)
+    return response if isinstance(response, Deferred) else settled_deferred(response)
 
 
 def _read_response(context: RequestContext, frame: ResponseFrame) -> Message | None:

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.state_machine.decision import CommandRefused
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import authorized_operations, permitted_topics
 from ottla.server.requests.steps import Steps, map_in_steps
@@ -35,16 +35,18 @@ def describe_each(
             return describe(group_id, result)
 
         if not is_supported:
-            return settled(entry_class(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
+            return settled_deferred(entry_class(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
         if not context.authorize_group(Operation.DESCRIBE, group_id):
-            return settled(entry_class(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
+            return settled_deferred(
+                entry_class(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED)
+            )
         if not group_id:
-            return settled(entry_class(error_code=ErrorCode.INVALID_GROUP_ID))
+            return settled_deferred(entry_class(error_code=ErrorCode.INVALID_GROUP_ID))
 
         return context.broker.groups.read(group_id, command(group_id)).then(translate)
 
     entries = yield from map_in_steps(read, group_ids)
-    return all_of(entries)
+    return gather_deferreds(entries)
 
 
 def with_permissions(

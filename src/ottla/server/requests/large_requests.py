@@ -17,7 +17,7 @@ from ottla.protocol.authorization import Session
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.primitives import ProtocolError, TooManyElements
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.network.turns import SLICE_S
 from ottla.server.network.waiting_responses import ResponseFrame
@@ -88,9 +88,9 @@ class LargeRequests:
         async def run() -> Deferred[Any]:
             async with self._locks.setdefault(context.session, asyncio.Lock()):
                 try:
-                    return settled(await self._run_in_slices(api, steps, context))
+                    return settled_deferred(await self._run_in_slices(api, steps, context))
                 except _Disconnected:
-                    return settled(None)
+                    return settled_deferred(None)
 
         return self._run(run())
 
@@ -109,7 +109,7 @@ class LargeRequests:
                 if isinstance(response, GeneratorType):
                     response = await self._run_in_slices(api, response, context)
             except _Disconnected:
-                return settled(None)
+                return settled_deferred(None)
             except Exception as fault:
                 context.pipeline.count_failure(api, fault, size, context)
                 raise
@@ -123,7 +123,7 @@ class LargeRequests:
                 frame = await self._encode(api, counts, context, response)
             else:
                 # Release the lock while the response is pending, because it may depend on other requests.
-                pending = response if isinstance(response, Deferred) else settled(response)
+                pending = response if isinstance(response, Deferred) else settled_deferred(response)
                 frame = pending.and_then(partial(self.encode_later, api, counts, context))
             return counts.record_pending(frame, size, context.started_s)
 
@@ -150,7 +150,9 @@ class LargeRequests:
         """Encode a deferred response, and return its frame."""
         if isinstance(response, Message):
             return self._run(self._encode(api, counts, context, response))
-        return settled(context.pipeline.encode(api, context.header, response, counts))  # reads log files
+        return settled_deferred(
+            context.pipeline.encode(api, context.header, response, counts)
+        )  # reads log files
 
     async def _encode(
         self, api: Api, counts: RequestCounts, context: RequestContext, response: Message
@@ -160,7 +162,7 @@ class LargeRequests:
         frame = await self._in_worker(encode)
         for error, count in worker_counts.errors.items():
             counts.errors[error] += count
-        return settled(frame)
+        return settled_deferred(frame)
 
     def _run(self, work: Coroutine[Any, Any, Deferred[Result]]) -> Deferred[Result]:
         """Run `work` as a task, and return its result."""

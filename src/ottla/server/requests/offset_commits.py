@@ -46,9 +46,9 @@ class OffsetCommits:
         topics = self._context.image.topics
         existing = topics.by_id(topic.topic_id) if self._by_id else topics.by_name(topic.name)
         if existing is None and self._by_id:
-            return refused_topic(topic, self._types, ErrorCode.UNKNOWN_TOPIC_ID)
+            return topic_error_response(topic, self._types, ErrorCode.UNKNOWN_TOPIC_ID)
         if not self._context.authorize_topic(Operation.READ, topic.name, topic.topic_id):
-            return refused_topic(topic, self._types, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+            return topic_error_response(topic, self._types, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 
         response = self._types.topic(name=topic.name, topic_id=topic.topic_id)
         for partition in topic.partitions:
@@ -70,7 +70,7 @@ class OffsetCommits:
         return response
 
 
-def refused_topic(topic: Any, types: ResponseTypes, error: ErrorCode) -> Any:
+def topic_error_response(topic: Any, types: ResponseTypes, error: ErrorCode) -> Any:
     """Build a topic's response entry, with the same error for every partition."""
     return types.topic(
         name=topic.name,

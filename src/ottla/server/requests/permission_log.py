@@ -21,7 +21,7 @@ TRACE: Final = 5
 """The log level for a denial that isn't final, because another check may still allow the request."""
 
 
-def limit_denials() -> LimitedLog:
+def create_denial_log() -> LimitedLog:
     """Create the rate limit that applies, by default, when a node logs denied requests."""
     return LimitedLog(LOG, "%s more operations were denied", lines_max=500, period_ms=60_000)
 
@@ -47,11 +47,11 @@ def log_decision(
         f"{resource.type.title}:LITERAL:{shortened(resource.name)}",
         request,
         references,
-        rule_text(decision),
+        describe_rule(decision),
     )
 
 
-def rule_text(decision: "Decision") -> str:
+def describe_rule(decision: "Decision") -> str:
     """Describe the rule behind a decision, in the same words as Kafka."""
     rule = decision.rule
     if not isinstance(rule, Acl):

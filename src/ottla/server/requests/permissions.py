@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ottla.protocol.acls import SUPPORTED_OPERATIONS
 from ottla.protocol.authorization import ANONYMOUS, CLUSTER, Operation, Resource
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permission_log import TRACE
 
@@ -40,7 +40,7 @@ def submit(
     if context.authorize(operation, CLUSTER):
         is_client = operation is not Operation.CLUSTER_ACTION
         return context.submit(command) if is_client else context.controller.submit(command)
-    return settled(command.refused(_permission_error(operation)))
+    return settled_deferred(command.refused(_permission_error(operation)))
 
 
 def permitted_topics(
@@ -77,7 +77,7 @@ def may_use_tokens(context: RequestContext) -> bool:
     return context.session.principal != ANONYMOUS and not context.session.is_by_token
 
 
-def no_authorizer() -> ApiError:
+def no_authorizer_error() -> ApiError:
     """Return the error for an ACL change that would have no effect, as there is no authorizer."""
     return ApiError(ErrorCode.SECURITY_DISABLED, "No Authorizer is configured.")
 

@@ -37,10 +37,10 @@ from ottla.server.requests.authentication import ListenerAuthenticator
 from ottla.server.requests.context import RequestContext, Services
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
 from ottla.server.requests.data.large_frame import UnreadableSlice
-from ottla.server.requests.error_texts import cut_error_texts
+from ottla.server.requests.error_texts import truncate_error_messages
 from ottla.server.requests.large_requests import LargeRequests
 from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
-from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
+from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_metric_name
 from ottla.server.requests.steps import Item, Result, Steps
 from ottla.server.requests.throttler import QuotaUsage, is_charged
 from ottla.server.runtime.limited_log import LimitedLog
@@ -139,7 +139,7 @@ class RequestPipeline:
 
     def log_fault(self, connection: Connection, fault: Exception) -> None:
         if isinstance(fault, UnreadableSlice) and self.services.broker is not None:
-            self.services.broker.partitions.read_failed(fault.directory, fault.error)
+            self.services.broker.partitions.on_read_failed(fault.directory, fault.error)
         elif self._faults.admits(self._clock.mono_ms()):
             _log.error("Unexpected error handling a request from %s", connection.client_host, exc_info=fault)
 
@@ -219,7 +219,7 @@ class RequestPipeline:
     ) -> tuple[Any, RequestCounts]:
         """Charge a request of `size` bytes to the client's quotas, and return its response and metrics."""
         key = context.header.key
-        name = fetch_name(request) if key == _FETCH else api.title
+        name = fetch_metric_name(request) if key == _FETCH else api.title
         counts = self.services.request_metrics[name, context.header.version]
         if key == _ENVELOPE and not getattr(response, "error_code", ErrorCode.NONE):
             counts = RequestCounts(self._clock)  # like Apache Kafka, count only the embedded request
@@ -267,7 +267,7 @@ class RequestPipeline:
         try:
             response.write(out, header.version)
         except StringTooLong:
-            cut_error_texts(response)
+            truncate_error_messages(response)
             del out[body_start:]
             response.write(out, header.version)
 

@@ -106,7 +106,7 @@ class RequestMetrics(dict[tuple[str, int], RequestCounts]):
         return counts
 
 
-def fetch_name(request: Any) -> str:
+def fetch_metric_name(request: Any) -> str:
     """Return Kafka's metric name for a fetch request, which differs for followers and consumers."""
     is_from_follower = request.replica_id >= 0 or request.replica_state.replica_id >= 0
     return "FetchFollower" if is_from_follower else "FetchConsumer"

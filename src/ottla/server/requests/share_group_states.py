@@ -14,7 +14,7 @@ from ottla.server.core.metadata.features import SHARE_VERSION
 from ottla.server.core.shares.coordinator.delete import DeleteState
 from ottla.server.core.shares.coordinator.initialize import InitializeState
 from ottla.server.core.shares.partition_key import SharePartitionKey
-from ottla.server.core.state_machine.deferred import Deferred, all_of
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds
 from ottla.server.requests.context import RequestContext
 from ottla.server.runtime.peers.share_states import ShareCommand
 
@@ -70,7 +70,7 @@ def _submit(
     commands: Mapping[TopicIdPartition, ShareCommand[Any]], context: RequestContext
 ) -> Deferred[Errors]:
     submitted = [context.broker.share_states().submit(command) for command in commands.values()]
-    return all_of(submitted).then(
+    return gather_deferreds(submitted).then(
         lambda results: {
             partition: ErrorCode(result.error_code)
             for partition, result in zip(commands, results, strict=True)

@@ -5,7 +5,7 @@ from typing import Any
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.shares.partition_key import SharePartitionKey
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.requests.context import RequestContext
 
 
@@ -18,7 +18,7 @@ def submit_each(
     Kafka, the response is empty if the request has no group, no topics, or a topic without partitions.
     """
     if not request.group_id.strip() or not all(topic.partitions for topic in request.topics):
-        return settled(response_class())
+        return settled_deferred(response_class())
 
     is_allowed = context.authorize(Operation.CLUSTER_ACTION, CLUSTER)
 
@@ -26,11 +26,14 @@ def submit_each(
         key = SharePartitionKey(request.group_id, topic_id, data.partition)
         command = command_class(key, data)
         if not is_allowed:
-            return settled(command.refused(ApiError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)))
+            return settled_deferred(command.refused(ApiError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)))
         return context.broker.shares.submit(str(key), command)
 
-    topics = [all_of([submit(topic.topic_id, data) for data in topic.partitions]) for topic in request.topics]
-    return all_of(topics).then(
+    topics = [
+        gather_deferreds([submit(topic.topic_id, data) for data in topic.partitions])
+        for topic in request.topics
+    ]
+    return gather_deferreds(topics).then(
         lambda results: response_class(
             results=[
                 topic_class(topic_id=topic.topic_id, partitions=partitions)

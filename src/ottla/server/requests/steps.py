@@ -11,10 +11,10 @@ Item = TypeVar("Item")
 Result = TypeVar("Result")
 Steps = Generator[Any, None, Result]
 """A generator that yields None after each step, or a function to be called in a worker thread (see
-`in_worker`)."""
+`run_in_worker`)."""
 
 
-def in_worker(work: Callable[[], Result]) -> Steps[Result]:
+def run_in_worker(work: Callable[[], Result]) -> Steps[Result]:
     """Run `work` in a worker thread and return its result. It must not touch the node's state."""
     results: list[Result] = []
     while not results:  # the pipeline doesn't call it, so yield it again for `large_requests.py`
@@ -22,7 +22,7 @@ def in_worker(work: Callable[[], Result]) -> Steps[Result]:
     return results[0]
 
 
-def at_once(steps: Steps[Result]) -> Result:
+def run_to_completion(steps: Steps[Result]) -> Result:
     """Run `steps` to completion without pausing, and return the result.
 
     The number of steps must not depend on a request, or a client could block the event loop.

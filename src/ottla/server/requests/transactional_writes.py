@@ -10,7 +10,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.records.batch import BatchHeader
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.runtime.partitions.partition import Partition
 
@@ -18,7 +18,7 @@ Response = TypeVar("Response")
 PartitionErrors = Mapping[TopicPartition, ErrorCode]
 
 
-def when_verified(
+def write_when_verified(
     transactional_id: str,
     producer: ProducerIdAndEpoch,
     partitions: Sequence[Partition],
@@ -66,7 +66,7 @@ def when_verified(
                     refused[topic_partition] = ErrorCode.INVALID_TXN_STATE
 
         response = write(refused)
-        return response if isinstance(response, Deferred) else settled(response)
+        return response if isinstance(response, Deferred) else settled_deferred(response)
 
     return verified.and_then(on_verified)
 
@@ -97,7 +97,7 @@ def overtakes_first_batch(
     if is_known or not header.is_transactional or header.base_sequence < 0:
         return False
 
-    first = 0 if starts_at_zero else partition.log.note_first_attempt(header, context.now)
+    first = 0 if starts_at_zero else partition.log.record_first_attempt(header, context.now)
     return header.base_sequence > first
 
 

@@ -19,7 +19,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.protocol.wire.primitives import StringTooLong
 from ottla.server.core.state_machine.decision import NO_TICKET, Command, Context, Event, Timer
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
@@ -125,7 +125,7 @@ class MachineRunner(Generic[State, SoftState, Record]):
     def is_closed(self) -> bool:
         return self._closed
 
-    def submit_alone(self, command: Command[Any, Response]) -> Deferred[Response]:
+    def submit_unbatched(self, command: Command[Any, Response]) -> Deferred[Response]:
         """Like `submit`, but append separately so that a failure doesn't affect other commands."""
         self._append()
         deferred = self.submit(command)
@@ -153,7 +153,7 @@ class MachineRunner(Generic[State, SoftState, Record]):
         decision = self.machine.decide(state, soft, command, Ticket(self._last_ticket), self._clock.now())
         assert not decision.records, "a read-only command must not write records"
         ((_, response),) = decision.responses
-        return settled(response)
+        return settled_deferred(response)
 
     def committed_states(self) -> tuple[State, SoftState]:
         """Return the durable and soft state as they were before the first uncommitted decision."""

@@ -43,7 +43,7 @@ class FaultInjector:
         self._starts = starts
         self._delivery = delivery
         self._record_deletion = RecordDeletion(world, members, starts)
-        self._bit_rot = BitRot(world, members, self.start_again)
+        self._bit_rot = BitRot(world, members, self.restart_node)
         self._down: set[str] = set()
         self._current_faults: Counter[str] = Counter()
         """The number of active faults on each host."""
@@ -143,7 +143,7 @@ class FaultInjector:
 
         check_recovery(machine)
         await asyncio.sleep(fault.lasts_s)
-        await self.start_again(machine)
+        await self.restart_node(machine)
         self._down.remove(machine.host)
 
     async def _break_disk(self, machine: SimMachine) -> None:
@@ -165,7 +165,7 @@ class FaultInjector:
         """Return whether a fault has stopped the node, or is about to."""
         return machine.host in self._down
 
-    async def start_again(self, machine: SimMachine) -> None:
+    async def restart_node(self, machine: SimMachine) -> None:
         """Restart the node. Raises Violation if it halts during startup."""
         try:
             await machine.start()

@@ -6,7 +6,7 @@ from typing import Any
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.settings import ClientSettings
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
@@ -59,7 +59,7 @@ def add_machines(world: SimWorld, controllers: int, brokers: int, settings: dict
     """Create a cluster's machines, with empty disks."""
     voters = {number: f"controller-{number}" for number in range(1, controllers + 1)}
     quorum = ",".join(f"{number}@{host}:{CONTROLLER_PORT}" for number, host in voters.items())
-    cluster_id = uuid_text(world.entropy.uuid())
+    cluster_id = format_uuid(world.entropy.uuid())
 
     def machine(host: str, number: int, role: str) -> SimMachine:
         return world.add(host, _config(host, number, role, quorum, settings))

@@ -16,7 +16,13 @@ from ottla.sim.cluster.log_start_checker import LogStartChecker
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.cluster.plan import Fault, Kind
 from ottla.sim.streams.observer import Observer
-from ottla.sim.streams.process import BROKER_SETTINGS, SESSION_S, ProcessFault, SimProcess, unless_failed
+from ottla.sim.streams.process import (
+    BROKER_SETTINGS,
+    SESSION_S,
+    ProcessFault,
+    SimProcess,
+    await_unless_failed,
+)
 from ottla.sim.streams.rounds import split_into_rounds
 from ottla.sim.streams.timing import Timing
 from ottla.sim.world import SimWorld
@@ -158,7 +164,7 @@ class Deployment:
 
     async def _supervise(self, work: Awaitable[None]) -> None:
         """Await `work`, unless the application fails or makes no progress."""
-        working = asyncio.create_task(unless_failed(self._processes, work))
+        working = asyncio.create_task(await_unless_failed(self._processes, work))
         await asyncio.wait([working], timeout=self._timeout_s)
         if not working.done():
             raise TimeoutError(

@@ -174,7 +174,7 @@ class SimProcess:
         self._world.network.restore(routes)
 
 
-async def unless_failed(processes: Sequence[SimProcess], work: Awaitable[None]) -> None:
+async def await_unless_failed(processes: Sequence[SimProcess], work: Awaitable[None]) -> None:
     """Await `work`. If any of the processes fails in the meantime, raise its error instead."""
     working = asyncio.ensure_future(work)
     awaited: list[asyncio.Future[Any]] = [working, *(process.failure for process in processes)]

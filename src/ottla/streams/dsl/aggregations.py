@@ -54,13 +54,13 @@ def aggregate(
     """Aggregate records by key, or by key and window."""
     values = StoredValues(name)
     last = step.topology.new_name(f"KSTREAM-{kind}-")
-    before = step.partitioned_by_key(name)
+    before = step.repartition_if_rekeyed(name)
 
     store, key, start = _plan_results(step.key, value, windows, emit, ttl, values, extra_retention_ms)
     step.topology.add_store(store)
     step.topology.stream_aggregations.add(name)
 
-    table = replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value)
+    table = replace(before.add_named_step(last, start(aggregation), (name,)), key=key, value=value)
     return table if emit.on_close else table.cached(), values
 
 
@@ -78,7 +78,9 @@ def aggregate_cogrouped(
     """Aggregate several streams. Each part pairs a stream with the function that adds its values."""
     values = StoredValues(name)
     topic_names = (name if number == 1 else f"{name}-{number}" for number in range(1, len(parts) + 1))
-    steps = [step.partitioned_by_key(next(topic_names)) if step.has_new_key else step for step, _ in parts]
+    steps = [
+        step.repartition_if_rekeyed(next(topic_names)) if step.has_new_key else step for step, _ in parts
+    ]
     topology = steps[0].topology
     topology.copartitioned += [(steps[0].name, step.name) for step in steps[1:]]
 
@@ -108,7 +110,7 @@ def _cogroup_aggregation(
     """
     if merge is None or merge.takes_key == add.takes_key:
         return Aggregation(initial, add.call, merge and merge.call, stream, add.takes_key)
-    return Aggregation(initial, add.called_with_key(), merge.called_with_key(), stream, takes_key=True)
+    return Aggregation(initial, add.as_keyed_function(), merge.as_keyed_function(), stream, takes_key=True)
 
 
 def _plan_results(

@@ -11,7 +11,7 @@ from ottla.streams.dsl.groups import Groups, Windowing
 from ottla.streams.dsl.late_records import Late
 from ottla.streams.dsl.type_variables import K, Key, Total, V
 from ottla.streams.processors.aggregating import Aggregation
-from ottla.streams.processors.emitting import EmitOn, checked_emit
+from ottla.streams.processors.emitting import EmitOn, validate_emit
 from ottla.streams.state.window_definitions import (
     SessionWindows,
     SlidingWindows,
@@ -143,7 +143,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         check_are_windows(windows)
         create = SessionStream if isinstance(windows, SessionWindows) else WindowedStream
         extra_ms = extra_retention_ms(windows, retention)
-        return create(self.step, Windowing(windows, checked_emit(emit, idle), late, extra_ms))
+        return create(self.step, Windowing(windows, validate_emit(emit, idle), late, extra_ms))
 
 
 class WindowedStream(_FixedGroups[Windowed[K], V, *Key], Generic[K, V, *Key]):

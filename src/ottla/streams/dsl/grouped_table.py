@@ -13,7 +13,7 @@ from ottla.streams.dsl.key_access import KeyAccess
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.type_variables import K, Key, Number, Total, V
 from ottla.streams.processors import statistics
-from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduction
+from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduce_aggregation
 from ottla.streams.topology.types import Format, Type, format_of
 
 
@@ -57,15 +57,17 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
         With floats, each change can leave a rounding error in the sum. Integers and decimals are exact.
         """
         number_of = None if of is None else self._function(of, "value")
-        remove = statistics.summing(number_of, sign=-1).combine
+        remove = statistics.sum_aggregation(number_of, sign=-1).combine
         format_ = statistics.sum_format(self._step.value) if of is None else statistics.SUM
-        return self._aggregate(name, "AGGREGATE", statistics.summing(number_of), remove, format_)
+        return self._aggregate(name, "AGGREGATE", statistics.sum_aggregation(number_of), remove, format_)
 
     def mean(self, name: str, of: Callable[[*Key, V], float | Decimal] | None = None) -> dsl.Table[K, float]:
         """Like `sum`, but compute the mean. A group is deleted when it has no values left."""
         number_of = None if of is None else self._function(of, "value")
-        remove = statistics.averaging(number_of, sign=-1).combine
-        means = self._aggregate(name, "AGGREGATE", statistics.averaging(number_of), remove, statistics.MEAN)
+        remove = statistics.mean_aggregation(number_of, sign=-1).combine
+        means = self._aggregate(
+            name, "AGGREGATE", statistics.mean_aggregation(number_of), remove, statistics.MEAN
+        )
         return dsl.Table(*aggregations.means_as_floats(means.step, means.values))
 
     def reduce(
@@ -75,7 +77,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
 
         Java: `KGroupedTable.reduce`.
         """
-        aggregation = reduction(self._function(add, "total", "value"))
+        aggregation = reduce_aggregation(self._function(add, "total", "value"))
         remover = self._function(remove, "total", "value")
         return self._aggregate(name, "REDUCE", aggregation, remover.call, self._step.value)
 

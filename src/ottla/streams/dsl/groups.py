@@ -15,7 +15,7 @@ from ottla.streams.dsl.late_records import Late, add_late_step
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.type_variables import K, Key, NewValue, Number, V
 from ottla.streams.processors import statistics
-from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduction
+from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduce_aggregation
 from ottla.streams.processors.emitting import Emit
 from ottla.streams.processors.statistics import Summary
 from ottla.streams.state.window_definitions import Windows
@@ -77,7 +77,9 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             ```
         """
         format_ = statistics.sum_format(self._format_of(None, None, name)) if of is None else statistics.SUM
-        return self._aggregate(name, "AGGREGATE", statistics.summing(self._wrap_extractor(of)), format_, ttl)
+        return self._aggregate(
+            name, "AGGREGATE", statistics.sum_aggregation(self._wrap_extractor(of)), format_, ttl
+        )
 
     def mean(
         self,
@@ -94,7 +96,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             ```
         """
         means = self._aggregate(
-            name, "AGGREGATE", statistics.averaging(self._wrap_extractor(of)), statistics.MEAN, ttl
+            name, "AGGREGATE", statistics.mean_aggregation(self._wrap_extractor(of)), statistics.MEAN, ttl
         )
         return dsl.Table(*aggregations.means_as_floats(means.step, means.values))
 
@@ -120,7 +122,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             value: The type or serde of the values that `of` returns. Default: its annotated return type, or a
                 number.
         """
-        aggregation = statistics.choosing(min, self._wrap_extractor(of))
+        aggregation = statistics.min_max_aggregation(min, self._wrap_extractor(of))
         return self._aggregate(name, "AGGREGATE", aggregation, self._format_of(of, value, name), ttl)
 
     @overload
@@ -140,7 +142,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
         self, name: str, of: Any = None, *, value: Any = None, ttl: timedelta | None = None
     ) -> dsl.Table[K, Any]:
         """Keep the largest value in each group, or the largest result of `of`. See `min`."""
-        aggregation = statistics.choosing(max, self._wrap_extractor(of))
+        aggregation = statistics.min_max_aggregation(max, self._wrap_extractor(of))
         return self._aggregate(name, "AGGREGATE", aggregation, self._format_of(of, value, name), ttl)
 
     @overload
@@ -169,11 +171,11 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             ```
         """
         if not isinstance(of, Mapping):
-            aggregation = statistics.summarizing(self._wrap_extractor(of))
+            aggregation = statistics.summary_aggregation(self._wrap_extractor(of))
             return self._aggregate(name, "AGGREGATE", aggregation, serde_for(Summary), ttl)
 
         functions = {label: self._function(function, "value") for label, function in of.items()}
-        aggregation = statistics.summarizing_each(functions)
+        aggregation = statistics.multi_summary_aggregation(functions)
         return self._aggregate(name, "AGGREGATE", aggregation, serde_for(dict[str, Summary]), ttl)
 
     def reduce(
@@ -188,7 +190,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             latest = vitals.group_by_key().reduce("latest", lambda old, new: max(old, new, key=measured_at))
             ```
         """
-        aggregation = reduction(self._function(function, "total", "value"))
+        aggregation = reduce_aggregation(self._function(function, "total", "value"))
         return self._aggregate(name, "REDUCE", aggregation, self.step.value, ttl)
 
     def _wrap_extractor(self, of: Any) -> UserFunction | None:

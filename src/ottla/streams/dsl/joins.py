@@ -44,7 +44,7 @@ def join_stream_with_table(
     A `name` is required if the stream must be repartitioned, or if its records wait for late values
     (`grace`).
     """
-    step = stream.partitioned_by_key(name)
+    step = stream.repartition_if_rekeyed(name)
     topology = step.topology
     stores = values.require_stores()
     grace_ms = grace_milliseconds(grace)
@@ -71,7 +71,7 @@ def join_stream_with_table(
         start = joining.join_after_grace(values, function, buffer, grace_ms, is_left=is_left)
         stores = (buffer, *stores)
 
-    return step.then_named(join, start, stores, uses_null_keys=is_left)
+    return step.add_named_step(join, start, stores, uses_null_keys=is_left)
 
 
 def join_streams(
@@ -90,8 +90,8 @@ def join_streams(
     With `keeps_left`, a left record without a match is joined with None. `keeps_right` does the same for
     right records.
     """
-    left = left.partitioned_by_key(f"{name}-left")
-    right = right.partitioned_by_key(f"{name}-right")
+    left = left.repartition_if_rekeyed(f"{name}-left")
+    right = right.repartition_if_rekeyed(f"{name}-right")
     topology = left.topology
     grace_ms = grace_milliseconds(grace)
     before_ms = milliseconds(within.before)
@@ -117,10 +117,12 @@ def join_streams(
     def join_side(stream: Step, kind: str, own: str, others: str, *, is_left: bool, keeps: bool) -> str:
         """Store one stream's records, and join them against the other stream's store."""
         if own in stores:
-            stream = stream.then_named(f"{name}-{kind}-windowed", stream_joining.join_and_store(own), (own,))
+            stream = stream.add_named_step(
+                f"{name}-{kind}-windowed", stream_joining.join_and_store(own), (own,)
+            )
         start = join_both.side(others, is_left=is_left, keeps_unmatched=keeps)
         join = own.removesuffix("-store")
-        return stream.then_named(join, start, (others, *shared), uses_null_keys=keeps).name
+        return stream.add_named_step(join, start, (others, *shared), uses_null_keys=keeps).name
 
     right_records = left_store if has_one_store else right_store
     sides = (
@@ -185,25 +187,29 @@ def join_by_foreign_key(
         left_values, right_values, select, function, left_value, foreign_key, store, is_left
     )
 
-    subscribed = left.then_named(f"{requests}-processor", without_late_changes(left_values, join.subscribe))
+    subscribed = left.add_named_step(
+        f"{requests}-processor", without_late_changes(left_values, join.subscribe)
+    )
     topology.subscribing_steps.add(subscribed.name)
     received = _send_through_topic(
         [subscribed], requests, nullable(foreign_key), SubscriptionSerde(key)
-    ).then_named(f"{name}-subscription-receive", join.receive, (store,))
+    ).add_named_step(f"{name}-subscription-receive", join.receive, (store,))
     topology.copartitioned.append((right.name, received.name))
 
     answered = [
-        received.then_named(f"{name}-subscription-join-foreign", join.respond, right_values.require_stores()),
-        right.then_named(
+        received.add_named_step(
+            f"{name}-subscription-join-foreign", join.respond, right_values.require_stores()
+        ),
+        right.add_named_step(
             f"{name}-foreign-join-subscription",
             without_late_changes(right_values, join.respond_to_all),
             (store,),
         ),
     ]
 
-    resolved = _send_through_topic(answered, responses, nullable(key), ResponseSerde(right_value)).then_named(
-        f"{responses}-resolver", join.resolve, left_values.require_stores()
-    )
+    resolved = _send_through_topic(
+        answered, responses, nullable(key), ResponseSerde(right_value)
+    ).add_named_step(f"{responses}-resolver", join.resolve, left_values.require_stores())
     topology.copartitioned.append((left.name, resolved.name))
 
     results = replace(resolved, key=key, value=value)
@@ -260,12 +266,12 @@ def join_tables(
 
     this = left.then(
         "KTABLE-JOINTHIS-",
-        without_late_changes(values.left, values.changes_of_left),
+        without_late_changes(values.left, values.left_change_handler),
         values.right.require_stores(),
     )
     other = right.then(
         "KTABLE-JOINOTHER-",
-        without_late_changes(values.right, values.changes_of_right),
+        without_late_changes(values.right, values.right_change_handler),
         values.left.require_stores(),
     )
 

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from copy import copy
 from typing import Any
 
-from ottla.streams.topology.types import check_takes
+from ottla.streams.topology.types import check_signature
 from ottla.streams.topology.user_function import UserFunction
 
 
@@ -29,7 +29,7 @@ class KeyAccess:
         self, function: Callable[..., Any], *values: str, may_be_async: bool = False
     ) -> UserFunction:
         """Wrap a user's function, raising TypeError if it can't accept the step's arguments."""
-        check_takes(function, *self._arguments(*values), may_be_async=may_be_async)
+        check_signature(function, *self._arguments(*values), may_be_async=may_be_async)
         return UserFunction(function, self._takes_key)
 
     def _arguments(self, *values: str) -> tuple[str, ...]:

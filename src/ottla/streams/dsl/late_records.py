@@ -12,7 +12,7 @@ from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.type_variables import K, V
 from ottla.streams.processors import stateless
 from ottla.streams.topology.graph import Processor, TopologyError
-from ottla.streams.topology.types import call_site, check_takes
+from ottla.streams.topology.types import call_site, check_signature
 
 Late: TypeAlias = "Literal['drop', 'dead_letter'] | Callable[[dsl.Stream[K, V]], object] | None"
 """How to handle late records: drop them, write them to the dead-letter topic, or pass them to further steps
@@ -32,7 +32,7 @@ def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> 
     """
     topology = records.topology
     if callable(late):
-        check_takes(late, "records")
+        check_signature(late, "records")
         topology.add(Processor(f"{step}-late", (step,), stateless.pass_through, gets_late_records=True))
         late(dsl.Stream(replace(records, name=f"{step}-late", has_new_key=False)))
         return
@@ -48,7 +48,7 @@ def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> 
         topology.reports_late[step] = name
 
 
-def check_can_be_late(late: Late[Any, Any], *, can_be_late: bool, needs: str) -> None:
+def check_late_is_supported(late: Late[Any, Any], *, can_be_late: bool, needs: str) -> None:
     """Raise TopologyError if `late` is set for a step that never has late records."""
     if late not in (None, "drop") and not can_be_late:
         raise TopologyError(f"Records are never late for this step ({call_site()}). `late` requires {needs}.")

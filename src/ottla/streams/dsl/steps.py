@@ -53,9 +53,9 @@ class Step:
 
     def then(self, prefix: str, start: ProcessorFactory, stores: tuple[str, ...] = ()) -> "Step":
         """Add a step with a generated name."""
-        return self.then_named(self.topology.new_name(prefix), start, stores)
+        return self.add_named_step(self.topology.new_name(prefix), start, stores)
 
-    def then_named(
+    def add_named_step(
         self,
         name: str,
         start: ProcessorFactory,
@@ -73,7 +73,7 @@ class Step:
         self.topology.table_serdes[self.name] = serdes
         return self
 
-    def partitioned_by_key(self, name: str | None) -> "Step":
+    def repartition_if_rekeyed(self, name: str | None) -> "Step":
         """Repartition records if they were re-keyed. An optimized topology does this once per step."""
         if not self.has_new_key:
             return self
@@ -124,7 +124,7 @@ class Step:
         """Add a sink."""
         self.topology.add(Sink(self.topology.new_name(prefix), (self.name,), topic, key, value, partitioner))
 
-    def write_to_chosen(
+    def write_to_dynamic_topic(
         self, prefix: str, choose: Callable[[Any, Any], Any], partitioner: Partitioner | None
     ) -> None:
         """Add a sink that writes each record to the `Topic` that `choose` returns."""

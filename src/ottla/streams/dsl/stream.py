@@ -9,7 +9,7 @@ from typing import Any
 
 from ottla.streams import dsl
 from ottla.streams.dsl import table_steps
-from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
+from ottla.streams.dsl.late_records import Late, add_late_step, check_late_is_supported
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.stream_joins import StreamJoins
 from ottla.streams.dsl.stream_mappers import StreamMappers
@@ -127,7 +127,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
 
         Java: `KStream.toTable`.
         """
-        check_can_be_late(late, can_be_late=history is not None, needs="a history")
+        check_late_is_supported(late, can_be_late=history is not None, needs="a history")
         step, values = table_steps.stream_to_table(self.step, name, ttl, history)
         add_late_step(late, step, step.name, name)
         return dsl.Table(step, values)
@@ -229,6 +229,6 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         check_is_function_or_none(partitioner)
         check_is_topic(topic)
         if callable(topic):
-            self.step.write_to_chosen("KSTREAM-SINK-", topic, partitioner)
+            self.step.write_to_dynamic_topic("KSTREAM-SINK-", topic, partitioner)
         else:
             self.step.write("KSTREAM-SINK-", topic.name, topic.key, topic.value, partitioner)

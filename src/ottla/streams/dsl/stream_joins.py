@@ -10,7 +10,7 @@ from typing import Any, Generic, NamedTuple, overload
 from ottla.streams import dsl
 from ottla.streams.dsl import joins
 from ottla.streams.dsl.key_access import KeyAccess
-from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
+from ottla.streams.dsl.late_records import Late, add_late_step, check_late_is_supported
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, Other, V
 from ottla.streams.processors import joining
@@ -198,14 +198,16 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
             )
         self.step.check_same_app(other.step)
         can_be_late = isinstance(other, dsl.Stream) or other.values.is_versioned
-        check_can_be_late(options.late, can_be_late=can_be_late, needs="a stream, or a table with a history")
+        check_late_is_supported(
+            options.late, can_be_late=can_be_late, needs="a stream, or a table with a history"
+        )
 
         joiner = self._function(function, "value", "other")
         if isinstance(other, dsl.GlobalTable):
             on = self._function(options.on, "value")
             start = joining.join_global(other.values, on, joiner, is_left=options.keeps_left)
             name = self.step.topology.new_name("KSTREAM-LEFTJOIN-")
-            step = self.step.then_named(name, start, uses_null_keys=options.keeps_left)
+            step = self.step.add_named_step(name, start, uses_null_keys=options.keeps_left)
         elif isinstance(other, dsl.Table):
             step = self._join_table(other, joiner, options)
         else:

@@ -11,7 +11,7 @@ from ottla.streams.dsl.key_access import KeyAccess
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, V
 from ottla.streams.processors import stateless
-from ottla.streams.topology.types import Type, check_takes, format_of
+from ottla.streams.topology.types import Type, check_signature, format_of
 
 
 class StreamMappers(KeyAccess, Generic[K, V, *Key]):
@@ -128,7 +128,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
             by_bed = admissions.map(lambda patient, bed: (bed, patient), key=int, value=str)
             ```
         """
-        check_takes(function, "key", "value")
+        check_signature(function, "key", "value")
         step = self.step.then("KSTREAM-MAP-", stateless.map_records(function))
         new_key = format_of(function, key, step.name, "key", 0)
         new_value = format_of(function, value, step.name, "value", 1)
@@ -145,7 +145,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
 
         Java: `KStream.flatMap`.
         """
-        check_takes(function, "key", "value")
+        check_signature(function, "key", "value")
         step = self.step.then("KSTREAM-FLATMAP-", stateless.flat_map(function))
         new_key = format_of(function, key, step.name, "key", 0, 0)
         new_value = format_of(function, value, step.name, "value", 0, 1)
@@ -181,12 +181,12 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
             pulses.peek(print).to(copies)
             ```
         """
-        check_takes(function, "key", "value")
+        check_signature(function, "key", "value")
         return dsl.Stream(self.step.then("KSTREAM-PEEK-", stateless.peek(function)))
 
     def foreach(self, function: Callable[[K, V], object]) -> None:
         """Call `function` with the key and value of each record. See `peek`. Java: `KStream.foreach`."""
-        check_takes(function, "key", "value")
+        check_signature(function, "key", "value")
         self.step.then("KSTREAM-FOREACH-", stateless.peek(function))
 
     def split(self, *predicates: Callable[[*Key, V], object]) -> list[dsl.Stream[K, V]]:
@@ -207,7 +207,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         name = topology.new_name("KSTREAM-BRANCH-")
         children = [f"{name}{index}" for index in (*range(1, len(predicates) + 1), 0)]
 
-        branching = self.step.then_named(name, stateless.split(functions, children))
+        branching = self.step.add_named_step(name, stateless.split(functions, children))
         for child in children:
             topology.new_name(child)  # Kafka Streams uses up a number for each branch
-        return [dsl.Stream(branching.then_named(child, stateless.pass_through)) for child in children]
+        return [dsl.Stream(branching.add_named_step(child, stateless.pass_through)) for child in children]

@@ -9,7 +9,7 @@ from typing import Any, Generic, Literal, overload
 
 from ottla.streams import dsl
 from ottla.streams.dsl import table_steps
-from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
+from ottla.streams.dsl.late_records import Late, add_late_step, check_late_is_supported
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.table_joins import TableJoins
 from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, V
@@ -143,7 +143,7 @@ class Table(TableJoins[K, V, *Key]):
             ```
         """
         can_be_late = idle is not None and time_limit is None
-        check_can_be_late(late, can_be_late=can_be_late, needs="idle, and no time_limit")
+        check_late_is_supported(late, can_be_late=can_be_late, needs="idle, and no time_limit")
         buffer = suppressing.BufferConfig(max_records, max_bytes, when_full)
         step, values = table_steps.suppress(self.step, self.values, name, time_limit, idle, buffer)
         add_late_step(late, step, step.name, name)
@@ -181,7 +181,7 @@ class Table(TableJoins[K, V, *Key]):
 
         Java: `KTable.toStream`.
         """
-        start = tables.new_values_and_deletions if deletions else tables.new_values
+        start = tables.forward_values_and_deletions if deletions else tables.forward_new_values
         return dsl.Stream(self.step.then("KTABLE-TOSTREAM-", start))
 
     def to(

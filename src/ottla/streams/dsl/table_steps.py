@@ -71,7 +71,7 @@ def stream_to_table(
 ) -> tuple[Step, SourceValues]:
     """Convert a stream to a table that keeps each key's latest value."""
     stream.topology.new_name("KSTREAM-TOTABLE-", name)
-    step = stream.partitioned_by_key(name)
+    step = stream.repartition_if_rekeyed(name)
     store = table_store(name, step.key, step.value, ttl=ttl, history=history)
     return keep_latest_values(step, name, store)
 
@@ -151,7 +151,7 @@ def suppress(
     suppressed = SuppressedValues(values, store, is_final=is_final)
     idle_ms = None if idle is None else milliseconds(idle)
     start = suppressing.suppress(store, wait_ms, idle_ms, buffer, is_final=is_final)
-    return table.then_named(name, start, (store,)), suppressed
+    return table.add_named_step(name, start, (store,)), suppressed
 
 
 def _check_buffer(name: str, buffer: suppressing.BufferConfig, *, is_final: bool) -> None:

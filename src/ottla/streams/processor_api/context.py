@@ -10,13 +10,13 @@ from ottla.client.core.settings import check_choice
 from ottla.protocol.records.records import Header
 from ottla.streams.processor_api.stores import Opened, ProcessorStore
 from ottla.streams.processor_api.write_back_cache import WriteBackCache
-from ottla.streams.processors.deep_copy import copy_of
+from ottla.streams.processors.deep_copy import copy_value
 from ottla.streams.state.window_definitions import check_positive, milliseconds
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.table_values import ValueGetter
 from ottla.streams.topology.timers import Timer, TimerCallback
 from ottla.streams.topology.types import check_time
-from ottla.streams.topology.user_function import check_has_run
+from ottla.streams.topology.user_function import check_is_plain_result
 
 if TYPE_CHECKING:
     from ottla.streams.dsl import GlobalTable, Table
@@ -184,7 +184,7 @@ class BaseContext:
         """
         for name in self._task.shared_stores:
             self.caches[self._task.store(name)].save()
-        return copy_of(value)
+        return copy_value(value)
 
     def _forward_with(self, headers: Sequence[Header], key: Any, value: Any, timestamp: int) -> None:
         """Forward a record with `headers`, leaving the current record's headers unchanged."""
@@ -235,7 +235,7 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
             check_time(timestamp_ms, "timestamp_ms")
 
         if not self._task.only_writes:
-            key = copy_of(key)
+            key = copy_value(key)
             value = self._before_forward(value)
         if headers is None:
             self._task.forward(key, value, timestamp_ms)
@@ -285,7 +285,7 @@ def _call(caches: dict[object, WriteBackCache], function: Callable[..., object],
     """Call a processor or timer callback, then write back any store values that it modified."""
     try:
         if (result := function(*arguments)) is not None:
-            check_has_run(result)
+            check_is_plain_result(result)
         for cache in caches.values():
             if cache:
                 cache.save()

@@ -51,7 +51,7 @@ class Aggregation(NamedTuple):
 COUNTING: Final = Aggregation(int, lambda count, _: count + 1, int.__add__)
 
 
-def reduction(function: UserFunction) -> Aggregation:
+def reduce_aggregation(function: UserFunction) -> Aggregation:
     """Return an aggregation that uses the first value as its initial aggregate."""
     combine, takes_key = function
 

@@ -19,7 +19,7 @@ _COPY_HOOKS: Final = {
 }
 
 
-def copy_of(value: T) -> T:
+def copy_value(value: T) -> T:
     """Return a deep copy of a result that user code might still modify.
 
     Unlike with `deepcopy`, two references to one object can become two separate copies.
@@ -37,8 +37,8 @@ def with_copies(forward: Callable[[Any, Any, int], None]) -> Callable[[Any, Any,
 
     def forward_copies(key: Any, value: Any, timestamp: int) -> None:
         forward(
-            key if type(key) in IMMUTABLE else copy_of(key),
-            value if type(value) in IMMUTABLE else copy_of(value),
+            key if type(key) in IMMUTABLE else copy_value(key),
+            value if type(value) in IMMUTABLE else copy_value(value),
             timestamp,
         )
 

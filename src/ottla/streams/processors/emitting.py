@@ -24,7 +24,7 @@ class Emit(NamedTuple):
     """After this long without records, time advances with the wall clock so that windows can close."""
 
 
-def checked_emit(emit: EmitOn, idle: timedelta | None) -> Emit:
+def validate_emit(emit: EmitOn, idle: timedelta | None) -> Emit:
     """Validate and combine the `emit` and `idle` arguments to `windowed_by`. Raises ValueError."""
     check_choice("emit", emit, get_args(EmitOn))
     if idle is None:

@@ -160,7 +160,7 @@ class ForeignKeyJoin:
         forward = context.forward
         get = self.left.getter(context)
         join, takes_key = self.function
-        select = self.select.called_with_key()
+        select = self.select.as_keyed_function()
 
         def process(key: Any, response: Response, timestamp: int) -> None:
             found = get(key)

@@ -63,7 +63,7 @@ def join_stream(table: Values, function: UserFunction, *, is_left: bool) -> Proc
             if (
                 is_versioned
                 and found is None
-                and any(history.has_forgotten(timestamp) for history in histories)
+                and any(history.is_before_history(timestamp) for history in histories)
             ):
                 context.pass_late(key, value, timestamp)
 
@@ -168,10 +168,10 @@ class JoinedValues:
         self.sends_old = True
         return True
 
-    def changes_of_left(self, context: ProcessorContext) -> RecordHandler:
+    def left_change_handler(self, context: ProcessorContext) -> RecordHandler:
         return self._changes(context, self.right, self._join, keeps_unmatched=self._keeps_left)
 
-    def changes_of_right(self, context: ProcessorContext) -> RecordHandler:
+    def right_change_handler(self, context: ProcessorContext) -> RecordHandler:
         def join(key: Any, right: Any, left: Any) -> Any:
             return self._join(key, left, right)
 

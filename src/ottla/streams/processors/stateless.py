@@ -5,9 +5,9 @@ from functools import partial
 from types import CoroutineType
 from typing import Any
 
-from ottla.streams.processors.deep_copy import copy_of, with_copies
+from ottla.streams.processors.deep_copy import copy_value, with_copies
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
-from ottla.streams.topology.user_function import UserFunction, check_has_run, holds
+from ottla.streams.topology.user_function import UserFunction, check_is_plain_result, holds
 
 
 def filter_records(predicate: UserFunction) -> ProcessorFactory:
@@ -47,7 +47,7 @@ def map_values(function: UserFunction) -> ProcessorFactory:
         def process(key: Any, value: Any, timestamp: int) -> None:
             result = call(key, value) if takes_key else call(value)
             if result.__class__ is CoroutineType:
-                check_has_run(result)
+                check_is_plain_result(result)
             forward(key, result, timestamp)
 
         return process
@@ -60,7 +60,7 @@ def map_values_async(function: UserFunction) -> ProcessorFactory:
 
     def attempt(*arguments: Any) -> Any:
         """Pass copies, because a call may mutate its arguments, fail, and then be retried in place."""
-        return call(*map(copy_of, arguments))
+        return call(*map(copy_value, arguments))
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
@@ -130,7 +130,7 @@ def peek(function: Callable[[Any, Any], object]) -> ProcessorFactory:
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if (result := function(key, value)) is not None:
-                check_has_run(result)
+                check_is_plain_result(result)
             forward(key, value, timestamp)
 
         return process

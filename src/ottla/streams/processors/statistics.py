@@ -92,7 +92,7 @@ def sum_format(values: Format) -> Format:
     return values if isinstance(values, Unknown) else without_constraints(values)
 
 
-def summing(of: UserFunction | None, sign: int = 1) -> Aggregation:
+def sum_aggregation(of: UserFunction | None, sign: int = 1) -> Aggregation:
     """Return the aggregation that adds numbers, or subtracts them if `sign` is -1."""
     if of is None:  # the sum keeps the values' type
         signed = operator.pos if sign > 0 else operator.neg
@@ -100,7 +100,7 @@ def summing(of: UserFunction | None, sign: int = 1) -> Aggregation:
     return _merging(of, lambda number: sign * _addend(number), operator.add)
 
 
-def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
+def mean_aggregation(of: UserFunction | None, sign: int = 1) -> Aggregation:
     """Return the aggregation that adds numbers to a mean, or removes them if `sign` is -1."""
 
     def merge(first: _Mean, second: _Mean) -> _Mean | None:
@@ -110,17 +110,17 @@ def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
     return _merging(of, lambda number: _Mean.of(sign * _addend(number), sign), merge)
 
 
-def choosing(choose: Callable[[Any, Any], Any], of: UserFunction | None) -> Aggregation:
+def min_max_aggregation(choose: Callable[[Any, Any], Any], of: UserFunction | None) -> Aggregation:
     """Return the aggregation that keeps the value that `min` or `max` chooses."""
     return _merging(of, _reject_nan, choose)
 
 
-def summarizing(of: UserFunction | None) -> Aggregation:
+def summary_aggregation(of: UserFunction | None) -> Aggregation:
     """Return an aggregation that produces a `Summary`."""
     return _merging(of, _summary_of, _merge_summaries)
 
 
-def summarizing_each(functions: Mapping[str, UserFunction]) -> Aggregation:
+def multi_summary_aggregation(functions: Mapping[str, UserFunction]) -> Aggregation:
     """Return an aggregation that produces one `Summary` per function."""
 
     def summaries_of(*arguments: Any) -> dict[str, Summary]:

@@ -185,7 +185,7 @@ def group_by(function: UserFunction, serialize: Callable[[Any], object]) -> Proc
     return start
 
 
-def new_values(context: ProcessorContext) -> RecordHandler:
+def forward_new_values(context: ProcessorContext) -> RecordHandler:
     """Forward a table's new values, skipping deletions."""
     forward = context.forward
 
@@ -196,7 +196,7 @@ def new_values(context: ProcessorContext) -> RecordHandler:
     return process
 
 
-def new_values_and_deletions(context: ProcessorContext) -> RecordHandler:
+def forward_values_and_deletions(context: ProcessorContext) -> RecordHandler:
     """Forward a table's new values, with None for each deletion."""
     forward = context.forward
 

@@ -8,11 +8,11 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ottla.host.standard_output import prepare_output
-from ottla.streams.program.error_messages import errors_as_messages
+from ottla.streams.program.error_messages import exit_on_expected_errors
 from ottla.streams.program.reset import reset
 from ottla.streams.queries.client import fetch
 from ottla.streams.queries.errors import QueryFailed
-from ottla.streams.queries.paths import write_path
+from ottla.streams.queries.paths import build_path
 from ottla.streams.queries.results import JSON
 from ottla.streams.queries.server import table_formats
 from ottla.streams.topology.flowchart import mermaid
@@ -27,7 +27,7 @@ def run_command(app: "App", arguments: Sequence[str] | None) -> None:
     if options.command not in (None, "run"):  # leave a running application's output alone
         prepare_output()
 
-    with errors_as_messages():
+    with exit_on_expected_errors():
         match options.command:
             case "describe":
                 sys.stdout.write(mermaid(app.topology) if options.mermaid else app.topology.describe())
@@ -47,7 +47,7 @@ async def _query(app: "App", options: argparse.Namespace) -> str:
         raise QueryFailed(f"Unknown table {options.table}. Available tables: {', '.join(tables) or 'none'}")
 
     parameters = {"partition": options.partition, "allow_stale": "true" if options.allow_stale else None}
-    path = write_path(options.table, options.key.encode(), parameters)
+    path = build_path(options.table, options.key.encode(), parameters)
     id_ = app.topology.application_id
     response = await fetch(
         app.settings, id_, path, JSON, allow_stale=options.allow_stale, waits_for_start=False

@@ -14,7 +14,7 @@ from ottla.streams.program.pool import WorkerFailed
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.settings import UnusableSetting
 from ottla.streams.state.task_state import StateFailed
-from ottla.streams.topology.failures import BufferFull, InvalidResult, refuses_event_loop
+from ottla.streams.topology.failures import BufferFull, InvalidResult, is_django_async_error
 from ottla.streams.topology.graph import TopologyError
 
 _EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull, StateFailed)
@@ -24,7 +24,7 @@ _INTERRUPTED = 128 + signal.SIGINT
 
 
 @contextmanager
-def errors_as_messages() -> Iterator[None]:
+def exit_on_expected_errors() -> Iterator[None]:
     """Exit with a message on an expected error, or on an error in the application's own code.
 
     Errors in application code are shown with a traceback that starts at the failing function. All other
@@ -48,7 +48,7 @@ def errors_as_messages() -> Iterator[None]:
             raise
         sys.exit(
             "".join(format_exception(error.with_traceback(frames)))
-            + ("" if refuses_event_loop(error) else _HOW_TO_SKIP)
+            + ("" if is_django_async_error(error) else _HOW_TO_SKIP)
         )
 
 

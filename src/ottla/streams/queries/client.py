@@ -37,12 +37,12 @@ class QueryClient:
     def __init__(self, access: QueryAccess, content_type: str, timeout_ms: int) -> None:
         """`timeout_ms` applies to each request."""
         self._access = access
-        self._peers = access.new_peers()
+        self._peers = access.new_http_client()
         self._content_type = content_type
         self._timeout_s = timeout_ms / 1000
         self._unreachable: set[HostInfo] = set()
 
-    async def ask_any(self, endpoints: Sequence[HostInfo], path: str) -> bytes:
+    async def query_any(self, endpoints: Sequence[HostInfo], path: str) -> bytes:
         """Try the processes in order until one responds. Previously unreachable processes come last.
 
         Raises Unavailable if no process can supply the result, and QueryFailed if a process rejects the
@@ -73,11 +73,11 @@ class QueryClient:
         raise (QueryFailed if response.status in _REJECTION_STATUSES else Unavailable)(response.error_message)
 
 
-async def ask_application(topology: Topology, settings: StreamsSettings, query: KeyQuery) -> Result:
+async def query_application(topology: Topology, settings: StreamsSettings, query: KeyQuery) -> Result:
     """Query an application that is running elsewhere. Raises QueryFailed."""
     changelog = changelog_of(topology.application_id, topology.stores[query.store])
     await Topic(changelog.name, key=changelog.key).register()  # keys may embed their schema id
-    key_format, value_format = query.checked_formats(topology)
+    key_format, value_format = query.validate_and_get_serdes(topology)
     path = path_of(query, key_format)
     data = await fetch(settings, topology.application_id, path, BYTES, allow_stale=query.allow_stale)
     return decode_result(query, data, value_format)
@@ -118,7 +118,7 @@ async def fetch(
                 f"{application_id} does not serve queries. Set application_server, for example to "
                 "'localhost:8080'."
             )
-        return await client.ask_any(endpoints, path)
+        return await client.query_any(endpoints, path)
 
     try:
         async with aclosing(client):

@@ -48,7 +48,7 @@ class KeyQuery(NamedTuple):
         has_window = isinstance(format_, WindowSerde | SessionSerde)
         return self.key.key if isinstance(self.key, Windowed) and not has_window else self.key
 
-    def checked_formats(self, topology: Topology) -> tuple[Serde[Any], Serde[Any]]:
+    def validate_and_get_serdes(self, topology: Topology) -> tuple[Serde[Any], Serde[Any]]:
         """Validate the query, and return the store's serdes.
 
         Raises ValueError or TypeError if the query is not valid for this kind of store.

@@ -6,7 +6,7 @@ from urllib.parse import quote, unquote_to_bytes, urlencode
 
 from ottla.client.serdes.serde import Integer, Long, Serde, base_serde
 from ottla.streams.queries.key_query import KeyQuery
-from ottla.streams.queries.positions import bound_records, read_position, write_position
+from ottla.streams.queries.positions import bound_records, format_position, parse_position
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.topology.graph import Topology
@@ -20,7 +20,7 @@ def path_of(query: KeyQuery, format_: Serde[Any], *, local: bool = False) -> str
     key = query.key_in(format_)
     parameters: dict[str, object] = {
         "as_of_ms": query.as_of_ms,
-        "after": write_position(query.after) or None,
+        "after": format_position(query.after) or None,
         "partition": query.partition,
         "allow_stale": "true" if query.allow_stale else None,
         "local": "true" if local else None,
@@ -36,10 +36,10 @@ def path_of(query: KeyQuery, format_: Serde[Any], *, local: bool = False) -> str
     base = base_serde(format_)
     if data and isinstance(base, Long | Integer):  # integers are decimal in URLs, so people can type them
         data = b"%d" % base.deserialize(data)
-    return write_path(query.store, data, parameters)
+    return build_path(query.store, data, parameters)
 
 
-def write_path(store: str, key: bytes, parameters: Mapping[str, object]) -> str:
+def build_path(store: str, key: bytes, parameters: Mapping[str, object]) -> str:
     """Build a URL path, omitting parameters whose value is None."""
     given = {name: value for name, value in parameters.items() if value is not None}
     return f"/{quote(store)}/{quote(key, safe='')}?{urlencode(given)}".removesuffix("?")
@@ -65,7 +65,7 @@ def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str
     query = KeyQuery(
         store,
         key,
-        after=bound_records(topology, store, read_position(parameters.get("after", ""))),
+        after=bound_records(topology, store, parse_position(parameters.get("after", ""))),
         partition=numbers.pop("partition", None),
         allow_stale=read_flag(parameters, "allow_stale"),
     )

@@ -45,13 +45,13 @@ def _check_record(record: object, store: str, topics: set[str]) -> RecordMetadat
     return record
 
 
-def write_position(position: Iterable[RecordMetadata]) -> str:
+def format_position(position: Iterable[RecordMetadata]) -> str:
     """Format a position as a string, such as `beats:0:17,beats:1:4`."""
     return ",".join(f"{topic}:{partition}:{offset}" for topic, partition, offset in position)
 
 
-def read_position(text: str) -> Position:
-    """Parse a string produced by `write_position`. Raises ValueError if it is malformed."""
+def parse_position(text: str) -> Position:
+    """Parse a string produced by `format_position`. Raises ValueError if it is malformed."""
     records = [entry.split(":") for entry in text.split(",") if entry]
     try:
         return [RecordMetadata(topic, int(partition), int(offset)) for topic, partition, offset in records]

@@ -9,7 +9,7 @@ from ottla.client.producing.deliveries import RecordMetadata
 from ottla.client.serdes.json_serdes import has_pydantic_model
 from ottla.client.serdes.serde import Serde, format_name
 from ottla.streams.queries.key_query import KeyQuery, Result
-from ottla.streams.queries.positions import write_position
+from ottla.streams.queries.positions import format_position
 from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed
 
@@ -60,7 +60,7 @@ def result_as_json(query: KeyQuery, result: Result, format_: Serde[Any], *, with
         case "versions":
             payload = [version._asdict() | {"value": as_json(version.value)} for version in payload]
     if with_position:
-        payload = {"value": payload, "position": write_position(result.position)}
+        payload = {"value": payload, "position": format_position(result.position)}
     return json.encode(payload) + b"\n"
 
 

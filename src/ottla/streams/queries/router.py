@@ -50,7 +50,7 @@ class Router:
         Raises Unavailable if a partition can't be read right now, and ValueError or TypeError if the query is
         invalid.
         """
-        key_format, value_format = query.checked_formats(self._topology)
+        key_format, value_format = query.validate_and_get_serdes(self._topology)
         key = key_format.serialize(query.key_in(key_format)) or b""
         serde = schema_serde(key_format)
         partitions = await self._partitions(query, key if serde is None else key[serde.header_size(key) :])
@@ -61,13 +61,13 @@ class Router:
             for partition in partitions:
                 part = query._replace(partition=partition)
                 try:
-                    result = self.answer_here(part)
+                    result = self.answer_locally(part)
                 except Unavailable:
                     endpoints = self._locator.endpoints(query.store, partition, allow_stale=query.allow_stale)
                     others = [endpoint for endpoint in endpoints if endpoint != self._endpoint]
                     if not others:
                         raise
-                    data = await client.ask_any(others, path_of(part, key_format, local=True))
+                    data = await client.query_any(others, path_of(part, key_format, local=True))
                     result = decode_result(query, data, value_format)
                 position.update(result.position)
                 if query.has_key(result):
@@ -75,7 +75,7 @@ class Router:
 
         return Result(result.value, sorted(position))
 
-    def answer_here(self, query: KeyQuery) -> Result:
+    def answer_locally(self, query: KeyQuery) -> Result:
         """Answer a single-partition query from a local store, without forwarding the query.
 
         Raises Unavailable if this process has no readable replica of the partition.

@@ -72,7 +72,7 @@ class QueryAccess:
     def url_of(self, endpoint: HostInfo) -> str:
         return _listener(self._settings, endpoint).url
 
-    def new_peers(self) -> HttpClient:
+    def new_http_client(self) -> HttpClient:
         return HttpClient(self._current_context)
 
     async def authorization(self) -> dict[str, str]:

@@ -69,7 +69,7 @@ class QueryServer:
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
         """Listen on the endpoint for the duration of the block. Raises UnusableSetting."""
-        from ottla.web.server import serving  # imports aiohttp
+        from ottla.web.server import serve_http  # imports aiohttp
 
         service = query_service(self._settings, self._endpoint)
         routes = [
@@ -81,7 +81,7 @@ class QueryServer:
 
         async with AsyncExitStack() as stack:
             try:
-                await stack.enter_async_context(serving(service, routes))
+                await stack.enter_async_context(serve_http(service, routes))
             except ConfigException as error:
                 advice = " Choose another application_server." if isinstance(error, ListenFailed) else ""
                 raise UnusableSetting(f"Queries can't be answered. {error}{advice}") from None
@@ -136,7 +136,7 @@ class QueryServer:
             return await retry(partial(self._router.answer, query), timeout_ms, _RETRY_MS)
         if query.partition is None:
             raise ValueError("A query with local=true needs a partition.")
-        return self._router.answer_here(query)
+        return self._router.answer_locally(query)
 
 
 def _probe_response(health: Health, *, is_good: bool) -> Response:

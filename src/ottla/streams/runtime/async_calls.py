@@ -171,7 +171,7 @@ class _StageCalls:
             await asyncio.wait(unfinished)
 
         for timed in self._cancelled:
-            if not await timed.ends_soon() and self._supervision is not None:
+            if not await timed.wait_until_ended_or_hung() and self._supervision is not None:
                 self._supervision.progress.hung_calls[timed.task] = self._task.id
                 timed.task.add_done_callback(self._supervision.progress.hung_calls.pop)
 

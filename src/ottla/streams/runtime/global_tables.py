@@ -114,7 +114,9 @@ class GlobalTables:
             skipper=self._skipper,
         )
         try:  # creating the task decodes the first stored values
-            task = await self.registry.outlast(create_task, f"The global table for {subtopology.topics[0]}")
+            task = await self.registry.retry_until_available(
+                create_task, f"The global table for {subtopology.topics[0]}"
+            )
         except BaseException:
             state.close()
             raise
@@ -170,7 +172,7 @@ class GlobalTables:
         for record in records:
             task = self._by_topic[record.topic]
             process = partial(task.process, (record,), now_ms=0)  # it has no timers and writes no records
-            await self.registry.outlast(process, f"The global table for {record.topic}")
+            await self.registry.retry_until_available(process, f"The global table for {record.topic}")
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1
 
         for task in self.tasks:

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.background import Background
 from ottla.streams.processors.idling import CaughtUp
-from ottla.streams.runtime.upstream import Upstream, repeat_until_checked
+from ottla.streams.runtime.upstream import Upstream, retry_check
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import ChoosingSink, Sink, Subtopology, Topology
 from ottla.streams.topology.ordering import ordered_writers, topics_before
@@ -55,7 +55,7 @@ class IdleChecks:
         for task in tasks:
             if task.clock.idle_timers.next_ms <= now_ms and task not in self._checks:
                 upstream = Upstream(self._topology, self._cluster, self._topics[task.subtopology.id])
-                work = repeat_until_checked(partial(self._check, upstream, task))
+                work = retry_check(partial(self._check, upstream, task))
                 self._checks[task] = _Check(now_ms, upstream, self._background.start(work))
 
     def pop_result(self, task: StreamTask) -> CaughtUp | None:

@@ -36,7 +36,7 @@ async def fetch_limits(cluster: Cluster, skipper: Skipper, topics: Iterable[str]
     return has_changed
 
 
-async def note_unusable_topics(
+async def mark_unusable_topics(
     cluster: Cluster, view: ClusterView, topology: Topology, skipper: Skipper, code: ErrorCode
 ) -> bool:
     """Let tasks skip records that are routed to a topic that the producer can't write to.

@@ -35,7 +35,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.background import Background
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.runtime.task_feeder import TaskFeeder
-from ottla.streams.runtime.upstream import Upstream, repeat_until_checked
+from ottla.streams.runtime.upstream import Upstream, retry_check
 from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topics.partition_counts import count_tasks
 from ottla.streams.topology.graph import Topology
@@ -93,7 +93,7 @@ class OrderChecks:
                 for feeder in needing[id_]
                 for partition in feeder.waiting.lanes
             }
-            work = repeat_until_checked(partial(self._check, upstream, needing[id_], ends))
+            work = retry_check(partial(self._check, upstream, needing[id_], ends))
             self._checks[id_] = upstream, self._background.start(work)
 
     async def _check(

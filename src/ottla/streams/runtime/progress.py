@@ -115,7 +115,7 @@ class Progress:
                 return task_id, identity_of(step.work)
         return task_id, (position, None, None) if failed is None else identity_of(failed.work)
 
-    def begin_again(self, position: Position) -> None:
+    def start_new_wait(self, position: Position) -> None:
         """Start a new wait at a position, so that earlier operator requests no longer apply to it."""
         self._watch.finish(*position, self._now_ms())
         self._watch.begin(*position, self._now_ms())

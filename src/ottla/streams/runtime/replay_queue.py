@@ -58,7 +58,7 @@ class DeadLetterReplays(ReplayTarget):
             self._retries.skip(*self._progress.identify((partition, offset)))
             # All of a step's held-back results share this position, but a skip applies to only one.
             if offset == NO_OFFSET:
-                self._progress.begin_again((partition, offset))
+                self._progress.start_new_wait((partition, offset))
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         self._waiting = self._of_free_tasks(replays)

@@ -35,7 +35,7 @@ from ottla.streams.topics.offset_ranges import (
     find_offset_ranges,
     warn_if_incomplete,
 )
-from ottla.streams.topics.partition_counts import find_absent
+from ottla.streams.topics.partition_counts import find_absent_inputs
 from ottla.streams.topics.start_offsets import StartOffsets, TaskStart
 from ottla.streams.topology.graph import Subtopology, Topology
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata
@@ -174,7 +174,7 @@ class Restorer:
     def add(self, copy: StateCopy, *, becomes_active: bool) -> None:
         """Start reading a copy's changelogs.
 
-        With `becomes_active`, `take_restored` returns the copy once it is fully restored.
+        With `becomes_active`, `pop_restored` returns the copy once it is fully restored.
         """
         is_known = self.copies.get(copy.id) is copy
         if is_known and copy.becomes_active == becomes_active:
@@ -199,7 +199,7 @@ class Restorer:
         self._consumer.assign(self._by_changelog)
         self._update_progress()
 
-    def take_restored(self) -> list[StateCopy]:
+    def pop_restored(self) -> list[StateCopy]:
         """Remove and return the copies whose tasks can start."""
         complete = [copy for copy in self.copies.values() if copy.start and self._is_restored(copy)]
         for copy in complete:
@@ -236,7 +236,7 @@ class Restorer:
 
         If the task will run in this process, also find the offsets at which its restoration ends.
         """
-        if (absent := await find_absent(self._cluster, copy.topology, copy.all_inputs)) != copy.absent:
+        if (absent := await find_absent_inputs(self._cluster, copy.topology, copy.all_inputs)) != copy.absent:
             self._unassign(copy)
             copy.set_absent(absent)
 

@@ -32,7 +32,7 @@ from ottla.client.core.failure_policy import (
     FailurePolicy,
     HandlerTimedOut,
     SkippedByOperator,
-    wait_for_outage,
+    outage_decision,
 )
 from ottla.client.core.shared_backoff import SharedBackoff
 from ottla.client.dead_letters.requests import OperatorRequests
@@ -111,7 +111,7 @@ class Retries:
         if decision.action is not Action.GIVE_UP or not self._can_skip:
             return _NextStep(decision)
         if isinstance(error, RegistryError):  # the record may be valid
-            return _NextStep(wait_for_outage(previous))
+            return _NextStep(outage_decision(previous))
         if isinstance(error, HandlerTimedOut | SkippedByOperator) and not is_given_up:
             return _NextStep(previous._replace(action=Action.RETRY, delay_ms=0), is_deferred_skip=True)
         return _NextStep(decision)
@@ -235,7 +235,7 @@ class RegistryWait:
         self.reason = ""
         """A description of what is waiting, or an empty string if nothing is."""
 
-    async def outlast(self, work: Callable[[], Result], waiter: str) -> Result:
+    async def retry_until_available(self, work: Callable[[], Result], waiter: str) -> Result:
         """Run `work` until it succeeds. `waiter` describes it in `reason` and in the log."""
         decision = NOT_FAILED
         while True:
@@ -249,5 +249,5 @@ class RegistryWait:
             else:
                 self.reason = ""
                 return result
-            decision = wait_for_outage(decision)
+            decision = outage_decision(decision)
             await asyncio.sleep(decision.delay_ms / 1000)

@@ -45,7 +45,7 @@ from ottla.client.runtime.background import Background
 from ottla.client.runtime.ports import current_ports
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.streams.group.background_thread import run_in_background_thread
 from ottla.streams.group.member import MemberDescription
 from ottla.streams.group.membership import Membership
@@ -58,7 +58,7 @@ from ottla.streams.queries.router import Router
 from ottla.streams.queries.server import QueryServer
 from ottla.streams.runtime.async_calls import CallsAbandoned, Supervision
 from ottla.streams.runtime.global_tables import GlobalTables
-from ottla.streams.runtime.limit_fetching import fetch_limits, note_unusable_topics, refresh_limits
+from ottla.streams.runtime.limit_fetching import fetch_limits, mark_unusable_topics, refresh_limits
 from ottla.streams.runtime.metrics import StreamsMetrics
 from ottla.streams.runtime.progress import Progress
 from ottla.streams.runtime.purging import purge_repartition_topics
@@ -71,11 +71,11 @@ from ottla.streams.runtime.task_executor import MustAbort, TaskExecutor
 from ottla.streams.runtime.task_manager import StateFactory, TaskManager, open_state
 from ottla.streams.runtime.topic_limits import REFUSED_RECORD
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.cleaning import clean_regularly, delete_unused_state
+from ottla.streams.state.cleaning import clean_periodically, delete_unused_state
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.output_topics import OutputTopics
-from ottla.streams.topics.partition_counts import exists, refresh_regularly
+from ottla.streams.topics.partition_counts import exists, refresh_periodically
 from ottla.streams.topics.start_offsets import StartOffsets
 from ottla.streams.topics.table_aggregations import check_table_aggregations
 from ottla.streams.topics.takeover import check_takeover, check_tasks
@@ -324,7 +324,7 @@ class Runner:
             background.start(restorer.run())
             background.start(self._outputs.find(offsets_cluster))
             background.start(self.global_tables.run(global_consumer, offsets_cluster.view))
-            background.start(refresh_regularly(offsets_cluster, self._topics_that_can_grow))
+            background.start(refresh_periodically(offsets_cluster, self._topics_that_can_grow))
             self._start_maintenance(background, cluster_of(consumer), manager)
 
             if topic := self._settings.dead_letter_topic:
@@ -396,7 +396,7 @@ class Runner:
             background.start(refresh_limits(cluster, self._skipper, self._settings.metadata_max_age_ms))
         background.start(self._purge(cluster, manager))
         if self._path is not None:
-            background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
+            background.start(clean_periodically(self._path, self._settings.state_cleanup_delay_ms))
 
     async def _connect(
         self, stack: AsyncExitStack
@@ -405,7 +405,9 @@ class Runner:
 
         Returns the consumers for sources, changelogs and global tables, and all committed offsets.
         """
-        await self._registry.outlast(partial(register_schemas, self._topology), "The application")
+        await self._registry.retry_until_available(
+            partial(register_schemas, self._topology), "The application"
+        )
         consumers = [await stack.enter_async_context(self._create_consumer()) for _ in range(3)]
         telemetry = Telemetry(cluster_of(consumers[0]), "stream", metrics=self.metrics.pushed)
         telemetry.start()
@@ -529,7 +531,7 @@ class Runner:
         if (
             skipper is not None
             and error.code in _UNUSABLE_TOPIC
-            and await note_unusable_topics(cluster_of(consumer), view, self._topology, skipper, error.code)
+            and await mark_unusable_topics(cluster_of(consumer), view, self._topology, skipper, error.code)
         ):
             return True
         if error.code is ErrorCode.REQUEST_TIMED_OUT:  # brokers are unavailable, or a topic does not exist
@@ -544,7 +546,7 @@ class Runner:
         open_s = asyncio.get_running_loop().time() - self._transaction_began_s
         if open_s < self._settings.transaction_timeout_ms / 1000:
             _log.warning(_SAME_ID, self._topology.application_id)
-            self._process_id = uuid_text(current_ports().entropy.uuid())
+            self._process_id = format_uuid(current_ports().entropy.uuid())
             membership.change_ids(self._process_id, self._member_id)
 
     async def _process(self, membership: Membership, executor: TaskExecutor, cluster: Cluster) -> None:

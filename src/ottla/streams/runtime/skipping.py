@@ -15,7 +15,7 @@ from ottla.client.core.dead_letter import (
 from ottla.client.core.failure_policy import FailurePolicy, SkippedByOperator
 from ottla.client.core.health import NO_OFFSET
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.serdes.invalid_data import frames_of, text_of
+from ottla.client.serdes.invalid_data import format_safe_traceback, raw_error_message
 from ottla.client.serdes.serde import RegistryError
 from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.topic_limits import Limits
@@ -116,7 +116,7 @@ class Skipper:
             describe_work(work),
             type(error).__name__,
             self.topic,
-            f"\n{frames_of(error)}".rstrip(),
+            f"\n{format_safe_traceback(error)}".rstrip(),
         )
         headers_after = partial(
             letter_headers,
@@ -155,7 +155,7 @@ def _as_record(work: Work, now_ms: int) -> RawRecord:
 def _context(record: RawRecord, error: Exception) -> dict[str, object]:
     return {
         "exception": type(error).__qualname__,
-        "message": text_of(error),
-        "stacktrace": frames_of(error),
+        "message": raw_error_message(error),
+        "stacktrace": format_safe_traceback(error),
         **origin_of(record),
     }

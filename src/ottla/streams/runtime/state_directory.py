@@ -13,7 +13,7 @@ from typing import BinaryIO, NamedTuple
 from ottla.client.runtime.ports import current_ports
 from ottla.host.file_locks import try_lock
 from ottla.host.system_calls import boot_id, is_private, user_id
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.streams.settings import StreamsSettings, UnusableSetting
 
 _log = logging.getLogger("ottla.streams")
@@ -35,7 +35,7 @@ def locked_state_directory(settings: StreamsSettings, application_id: str) -> It
 
     Raises UnusableSetting, for example if another program uses the same `state_dir`.
     """
-    new_id = uuid_text(current_ports().entropy.uuid())
+    new_id = format_uuid(current_ports().entropy.uuid())
     if settings.state_store == "memory":
         yield StateDirectory(None, new_id)
         return

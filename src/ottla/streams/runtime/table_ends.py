@@ -60,7 +60,7 @@ class TableEnds:
             for table, wait in feeder.waiting.table_waits.items():
                 wait.advance(self._now_s())
                 if wait.needs_lookup:
-                    wait.begin_lookup(self._known_end)
+                    wait.start_lookup(self._known_end)
                     by_leader[self._cluster.view.leader(table)][table] = wait
 
         if by_leader:

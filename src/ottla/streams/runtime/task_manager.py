@@ -22,7 +22,7 @@ from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.start_offsets import TaskStart
 from ottla.streams.topology.graph import Subtopology, Topology
-from ottla.streams.topology.stored_formats import committed_formats, disk_formats, kept_times
+from ottla.streams.topology.stored_formats import committed_formats, disk_formats, retention_times
 from ottla.streams.topology.work import Position
 
 _log = logging.getLogger("ottla.streams")
@@ -122,7 +122,7 @@ class TaskManager:
             return False
 
         self._start_at_ms = 0
-        restored = self._restorer.take_restored()
+        restored = self._restorer.pop_restored()
         for copy in restored:
             assert copy.start is not None, "a restored copy has its start offsets"
             try:  # creating the task decodes the first stored values
@@ -186,7 +186,7 @@ class TaskManager:
 
         metadata = start.metadata.with_formats(committed_formats(self._topology, subtopology))
         metadata = metadata._replace(
-            times={**metadata.times, **kept_times(self._topology, subtopology.stores)}
+            times={**metadata.times, **retention_times(self._topology, subtopology.stores)}
         )
 
         task = StreamTask(

@@ -96,7 +96,7 @@ class Upstream:
         return decode_metadata([commit.metadata]).held_ms_for(self._topics)
 
 
-async def repeat_until_checked(check: Callable[[], Awaitable[Result]]) -> Result:
+async def retry_check(check: Callable[[], Awaitable[Result]]) -> Result:
     """Run a check and return its result, starting over after any broker error."""
     while True:
         try:

@@ -12,7 +12,7 @@ _INTERVAL_MIN_S: Final = 0.1
 _log = logging.getLogger("ottla.streams")
 
 
-async def clean_regularly(directory: Path, delay_ms: int) -> None:
+async def clean_periodically(directory: Path, delay_ms: int) -> None:
     """Call `delete_unused_state` every `delay_ms`, until cancelled."""
     while True:
         await asyncio.sleep(max(delay_ms / 1000, _INTERVAL_MIN_S))

@@ -98,14 +98,14 @@ class VersionedStore(Generic[K, V]):
             if as_of_ms is None or timestamp <= as_of_ms:
                 return Timestamped(self._value.deserialize(latest[8:]), timestamp)
 
-        if as_of_ms is None or self.has_forgotten(as_of_ms):
+        if as_of_ms is None or self.is_before_history(as_of_ms):
             return None
         found = self._ending_after(key_bytes, as_of_ms)
         if found is None or found.value is None or found.from_ms > as_of_ms:
             return None
         return Timestamped(self._value.deserialize(found.value), found.from_ms)
 
-    def has_forgotten(self, time_ms: int) -> bool:
+    def is_before_history(self, time_ms: int) -> bool:
         """Return whether `time_ms` is older than the retained history."""
         return time_ms < self._stream_time_ms - self._history_ms
 

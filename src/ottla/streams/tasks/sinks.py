@@ -76,7 +76,7 @@ def _add_with_id_headers(
     schemas: TopicSchemas, add: Callable[[EncodedRecord], None], record: EncodedRecord
 ) -> None:
     name, partition_hash, key, value, timestamp, headers = record
-    value, key, headers = schemas.ids_to_headers(value, key, headers)
+    value, key, headers = schemas.move_ids_to_headers(value, key, headers)
     add((name, partition_hash, key, value, timestamp, headers))
 
 

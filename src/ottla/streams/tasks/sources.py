@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.invalid_data import InvalidData, describe_error
-from ottla.client.serdes.schema_ids import ids_from_headers
+from ottla.client.serdes.schema_ids import move_ids_from_headers
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.streams.state.segments import TIME_MAX
@@ -44,7 +44,7 @@ def _as_timestamp(time: object) -> int:
 
 def decoded_timestamp(source: Source, record: RawRecord) -> int | None:
     """Return the timestamp that a task will use for a record, or None if it can't be decoded."""
-    record = ids_from_headers(record, source.id_headers)
+    record = move_ids_from_headers(record, source.id_headers)
     try:
         key = source.key.deserialize(record.key)
         value = source.value.deserialize(record.value)
@@ -62,7 +62,7 @@ def restore_if_decodable(store: Any, source: Source, record: RawRecord) -> None:
 
     An undecodable record is skipped.
     """
-    record = ids_from_headers(record, source.id_headers)
+    record = move_ids_from_headers(record, source.id_headers)
     timestamp = decoded_timestamp(source, record)
     if record.key is not None and timestamp is not None:
         # Re-encode the key, as the task does, because the producer may have used another schema version.

@@ -64,7 +64,7 @@ class TableWait:
         """Return whether a record must wait when no table rows are queued."""
         return record.topic in self._covered and record.offset >= self._covered[record.topic]
 
-    def begin_lookup(self, known_end: Callable[[TopicPartition], int]) -> None:
+    def start_lookup(self, known_end: Callable[[TopicPartition], int]) -> None:
         """Note which records to cover. `known_end` returns a partition's end as of its last fetch."""
         assert not self._covering, "one lookup at a time"
         self._covering = {

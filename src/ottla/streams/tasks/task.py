@@ -6,7 +6,7 @@ from typing import Any
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.invalid_data import describe_error
-from ottla.client.serdes.schema_ids import ids_from_headers
+from ottla.client.serdes.schema_ids import move_ids_from_headers
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.ids import TopicPartition
@@ -95,7 +95,7 @@ class StreamTask:
         self._open_stores()
         self._expirations = self._connect_expirations()
         self._sources = self._start_sources(Steps(self, global_stores))
-        self.clock.wall_timers.after_constructors()
+        self.clock.wall_timers.select_saved_timers()
         self._decoded_tables = topology.decoded_tables(subtopology)
 
         self.lanes = {
@@ -220,7 +220,7 @@ class StreamTask:
                 try:  # `runner.run` inlined, as calling it adds 10% to a simple record
                     self._process(record)
                 except Exception as error:
-                    self.runner.note_failure(record, error)
+                    self.runner.record_failure(record, error)
                     raise
 
             if timer_stage or timers.next_ms <= stream_time.ms:  # a later stage may still add timers
@@ -233,7 +233,7 @@ class StreamTask:
         decode_key, decode_value, extract, forward, id_headers = self._sources[record.topic]
         encoded = record
         if id_headers and record.headers:
-            encoded = ids_from_headers(record, id_headers)
+            encoded = move_ids_from_headers(record, id_headers)
             self.current.headers = encoded.headers
 
         try:

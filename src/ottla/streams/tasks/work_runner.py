@@ -15,7 +15,7 @@ from ottla.streams.topology.failures import (
     Failure,
     LateRecord,
     SkipPolicy,
-    refuses_event_loop,
+    is_django_async_error,
     run_steps,
 )
 from ottla.streams.topology.graph import Subtopology, Topology
@@ -80,7 +80,7 @@ class WorkRunner:
                 return True
             return self._run_or_skip(work, steps, self.skipper)
         except Exception as error:
-            self.note_failure(work, error)
+            self.record_failure(work, error)
             raise
         finally:
             self._current.work = outer
@@ -139,15 +139,15 @@ class WorkRunner:
 
     def fail(self, work: Work, error: Exception) -> NoReturn:
         """Raise an error that `work` caused outside its steps, recording it as the task's `failure`."""
-        self.note_failure(work, error)
+        self.record_failure(work, error)
         raise error
 
-    def note_failure(self, work: Work, error: Exception) -> None:
+    def record_failure(self, work: Work, error: Exception) -> None:
         if self._is_noted(error):
             return
 
         self.failure = Failure(work, error)
-        if refuses_event_loop(error):
+        if is_django_async_error(error):
             error.add_note(IN_EVENT_LOOP)
         if not isinstance(error, UndecodableRecord):  # its message already names the partition and offset
             error.add_note(f"Task {self._task_id} failed at {describe_work(work)}.")

@@ -32,7 +32,7 @@ def count_tasks(view: ClusterView, topology: Topology, subtopology: Subtopology)
     return max(counts) if all(counts) else 0
 
 
-async def find_absent(
+async def find_absent_inputs(
     cluster: Cluster, topology: Topology, inputs: Collection[TopicPartition]
 ) -> frozenset[TopicPartition]:
     """Return the task inputs whose topics have too few partitions. Raises ApiError.
@@ -60,7 +60,7 @@ async def find_absent(
     return absent
 
 
-async def refresh_regularly(cluster: Cluster, topics: Callable[[], Collection[str]]) -> None:
+async def refresh_periodically(cluster: Cluster, topics: Callable[[], Collection[str]]) -> None:
     """Keep `cluster`'s view of the partitions in `topics` up to date, until cancelled."""
     while True:
         await asyncio.sleep(_REFRESH_S)

@@ -11,7 +11,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata
 from ottla.streams.topology.reset_advice import RESET_OR_UNDO
-from ottla.streams.topology.stored_formats import aggregated_stores, never_added
+from ottla.streams.topology.stored_formats import aggregated_stores, missing_values_error
 
 Commits = Mapping[TopicPartition, CommittedOffset]
 
@@ -77,7 +77,7 @@ def _check_copy(topology: Topology, aggregation: str, table: str, committed: Com
         # `first_counts` has an entry `store/topic` for each input of a table.
         stores = aggregated_stores(metadata, aggregation)
         if table not in stores and not any(f"{store}/{topic}" in metadata.first_counts for store in stores):
-            raise never_added(aggregation, table)
+            raise missing_values_error(aggregation, table)
 
 
 def _own_commits(topic: str, committed: Commits) -> list[OffsetMetadata]:

@@ -19,7 +19,7 @@ from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata
 from ottla.streams.topology.reset_advice import RESET_OR_UNDO
-from ottla.streams.topology.stored_formats import kept_times
+from ottla.streams.topology.stored_formats import retention_times
 
 _POLL_MS: Final = 100
 _FOREIGN_KEY_SUFFIXES: Final = ("-subscription-registration-topic", "-subscription-response-topic")
@@ -44,7 +44,7 @@ async def extend_changelogs(cluster: Cluster, topology: Topology, metadata: Offs
     """
     for name, store in topology.stores.items():
         if store.source_topic is None and any(
-            metadata.times.get(time, ms) < ms for time, ms in kept_times(topology, [name]).items()
+            metadata.times.get(time, ms) < ms for time, ms in retention_times(topology, [name]).items()
         ):
             config = "retention.ms" if store.history_ms is None else "min.compaction.lag.ms"
             topic = topology.changelog(name)

@@ -8,7 +8,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import ReplayObstacle
 from ottla.client.core.failure_policy import is_panic
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.serdes.invalid_data import describe_error, text_of
+from ottla.client.serdes.invalid_data import describe_error, raw_error_message
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
@@ -101,14 +101,14 @@ class SkipPolicy(Protocol):
     ) -> list[Output]: ...
 
 
-def refuses_event_loop(error: BaseException) -> bool:
+def is_django_async_error(error: BaseException) -> bool:
     """Return whether Django rejected a database call in a plain step, as it would for every record."""
     return type(error).__name__ == "SynchronousOnlyOperation"
 
 
 def is_fatal(error: Exception) -> bool:
     """Return whether an error must stop the application, as neither skipping nor retrying can help."""
-    return isinstance(error, BufferFull | UnreadableState | StateFailed) or refuses_event_loop(error)
+    return isinstance(error, BufferFull | UnreadableState | StateFailed) or is_django_async_error(error)
 
 
 def run_steps(work: Callable[[], object]) -> None:
@@ -131,7 +131,7 @@ def loggable_traceback(error: BaseException) -> str:
     is_ours = isinstance(
         error, KafkaError | RegistryError | TopologyError | InvalidResult | BufferFull | StateFailed
     )
-    text = f"{type(error).__name__}: {text_of(error)}" if is_ours else describe_error(error)
-    if refuses_event_loop(error):
+    text = f"{type(error).__name__}: {raw_error_message(error)}" if is_ours else describe_error(error)
+    if is_django_async_error(error):
         text += f". {IN_EVENT_LOOP}"
     return "".join([f"{text}\n", *format_tb(error.__traceback__)]).rstrip()

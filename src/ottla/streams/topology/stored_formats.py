@@ -42,7 +42,7 @@ def aggregated_stores(metadata: OffsetMetadata, aggregation: str) -> set[str]:
     return {entry.removesuffix(suffix) for entry in metadata.formats if entry.endswith(suffix)}
 
 
-def kept_times(topology: Topology, stores: Iterable[str]) -> dict[str, int]:
+def retention_times(topology: Topology, stores: Iterable[str]) -> dict[str, int]:
     """Return how long stores keep their windows or versions, as saved times by name."""
     kept = {name: topology.stores[name].history_ms or topology.stores[name].retention_ms for name in stores}
     return {f"{name}/kept": ms for name, ms in kept.items() if ms is not None}
@@ -77,10 +77,10 @@ def check_formats(topology: Topology, metadata: OffsetMetadata) -> None:
             # The contents of a copy depend on its topic, not on its name. See `topics/table_aggregations.py`.
             is_copy = topology.stores[table].source_topic is not None
             if not is_copy and table in metadata.formats and f"{table}/{name}" not in metadata.formats:
-                raise never_added(name, table)
+                raise missing_values_error(name, table)
 
 
-def never_added(aggregation: str, table: str) -> TopologyError:
+def missing_values_error(aggregation: str, table: str) -> TopologyError:
     """Return the error for an aggregation that doesn't include the values that its table already holds."""
     return TopologyError(
         f"The step {aggregation} would subtract values of {table} that it never added. {RESET_OR_UNDO}"

@@ -101,7 +101,7 @@ class WallTimers(Timers):
         first_ms = min(first_ms, self._restored_ms.get(interval_ms, TIME_MAX))
         return super().add(first_ms, interval_ms, function)
 
-    def after_constructors(self) -> None:
+    def select_saved_timers(self) -> None:
         """Choose the timers to save. Timers that are added later are neither restored nor saved."""
         self._restored_ms = {}
         intervals = {number: interval_ms for _, number, interval_ms, _ in self._due}

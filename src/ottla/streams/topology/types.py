@@ -92,7 +92,7 @@ def check_is_function(function: object, *, may_be_async: bool = False) -> None:
         raise TypeError(f"The function for this step ({call_site()}) is an `async def`. {ONLY_AWAITED_BY}")
 
 
-def check_takes(function: Callable[..., Any], *arguments: str, may_be_async: bool = False) -> None:
+def check_signature(function: Callable[..., Any], *arguments: str, may_be_async: bool = False) -> None:
     """Raise TypeError if `function` can't be called with these arguments, such as "key" and "value"."""
     check_is_function(function, may_be_async=may_be_async)
     if isinstance(function, FunctionType):  # other callables' signatures may be missing or wrong

@@ -17,7 +17,7 @@ class UserFunction(NamedTuple):
     call: Callable[..., Any]
     takes_key: bool = False
 
-    def called_with_key(self) -> Callable[..., Any]:
+    def as_keyed_function(self) -> Callable[..., Any]:
         """Return a function that takes the key as its first argument, whether or not `takes_key` is set."""
         call = self.call
         return call if self.takes_key else lambda _key, *values: call(*values)
@@ -29,10 +29,10 @@ class UserFunction(NamedTuple):
 
 
 def holds(result: object) -> bool:
-    """Return whether a predicate's result is true. Raises TypeError as `check_has_run` does."""
+    """Return whether a predicate's result is true. Raises TypeError as `check_is_plain_result` does."""
     if result is True or result is False:
         return result
-    check_has_run(result)
+    check_is_plain_result(result)
     return bool(result)
 
 
@@ -40,10 +40,10 @@ def discard(_key: Any, value: Any, _timestamp: int) -> None:
     """Discard a childless step's result. Raises TypeError if it is a coroutine that never ran."""
     new = value[0] if value.__class__ is tuple and value else value  # tables forward (new, old) pairs
     if new.__class__ is CoroutineType:
-        check_has_run(new)
+        check_is_plain_result(new)
 
 
-def check_has_run(result: object) -> None:
+def check_is_plain_result(result: object) -> None:
     """Raise TypeError if a function returned a generator or an awaitable instead of a result."""
     if isgenerator(result):
         raise TypeError("A function returned a generator, which this step does not run. Remove `yield`.")

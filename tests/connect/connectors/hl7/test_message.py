@@ -6,7 +6,11 @@ from hypothesis import given, settings
 from ottla.config.config_exception import ConfigException
 from ottla.connect import Record
 from ottla.connect.api.errors import DataError
-from ottla.connect.connectors.hl7.acknowledgements import acknowledge, header_of, read_acknowledgement
+from ottla.connect.connectors.hl7.acknowledgements import (
+    acknowledge,
+    parse_partial_header,
+    read_acknowledgement,
+)
 from ottla.connect.connectors.hl7.converter import Hl7Converter
 from ottla.connect.connectors.hl7.frames import FrameDecoder
 from ottla.connect.connectors.hl7.patient_key import PatientKey
@@ -21,7 +25,7 @@ from tests.schemas.hl7_samples import ANY_BYTES, ODD, admission
 @given(ANY_BYTES)
 @settings(max_examples=50)
 def test_any_bytes_can_be_acknowledged(data: bytes) -> None:
-    answer = acknowledge(header_of(data), "AR", Hl7Error("No."), time="2026", control_id="1")
+    answer = acknowledge(parse_partial_header(data), "AR", Hl7Error("No."), time="2026", control_id="1")
     assert (read := read_acknowledgement(answer)) is not None
     assert read.code == "AR"
 
@@ -36,7 +40,7 @@ def test_the_key_is_the_id_from_the_configured_authority_or_else_the_first_id(
 
 
 def test_a_message_without_a_patient_is_keyed_by_its_facility() -> None:
-    assert PatientKey(hl7_key_authority="NORTH").key_of(header_of(admission())) == "NORTH"
+    assert PatientKey(hl7_key_authority="NORTH").key_of(parse_partial_header(admission())) == "NORTH"
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 7, 1000])

@@ -2,16 +2,19 @@
 
 from ottla.backup.restoring.standby import AGE_MAX_MS
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.gaps import Gap, warning_of
+from ottla.connect.connectors.postgres.gaps import Gap, format_gap_warning
 
 
 def test_the_warning_names_every_table_in_a_large_migration() -> None:
     gaps = [Gap(f"public.t{number:02}", reason, 0) for number in range(30) for reason in ("one", "two")]
-    assert [gap.table for gap in gaps if gap.table not in str(warning_of("db", gaps))] == []
+    assert [gap.table for gap in gaps if gap.table not in str(format_gap_warning("db", gaps))] == []
 
 
 def test_the_warning_stays_short_for_thousands_of_tables() -> None:
-    assert len(str(warning_of("db", [Gap(f"public.t{number}", "one", 0) for number in range(5_000)]))) < 3_000
+    assert (
+        len(str(format_gap_warning("db", [Gap(f"public.t{number}", "one", 0) for number in range(5_000)])))
+        < 3_000
+    )
 
 
 def test_by_default_the_slot_outlasts_the_oldest_restore_point_of_a_ready_standby() -> None:

@@ -13,9 +13,10 @@ from ottla.connect.connectors.typed_fields.debezium import EPOCH
 @given(strategies.datetimes())
 def test_a_timestamp_is_converted_to_microseconds(moment: datetime) -> None:
     expected = (moment - EPOCH) // timedelta.resolution
-    assert text_format.timestamp_us(str(moment)) == expected
+    assert text_format.parse_timestamp_us(str(moment)) == expected
     assert (
-        text_format.days(str(moment.date())) * text_format.DAY_US + text_format.time_us(str(moment.time()))
+        text_format.days(str(moment.date())) * text_format.DAY_US
+        + text_format.parse_time_us(str(moment.time()))
         == expected
     )
 
@@ -23,14 +24,14 @@ def test_a_timestamp_is_converted_to_microseconds(moment: datetime) -> None:
 def test_years_outside_the_python_range_are_supported() -> None:
     assert text_format.days("0001-12-31 BC") == text_format.days("0001-01-01") - 1
     assert (
-        text_format.timestamp_us("10000-01-01 00:00:00")
+        text_format.parse_timestamp_us("10000-01-01 00:00:00")
         == (text_format.days("9999-12-31") + 1) * text_format.DAY_US
     )
-    assert text_format.zoned_timestamp("0002-01-01 00:00:00+00 BC", 0) == "-0001-01-01T00:00:00Z"
+    assert text_format.to_iso_zoned_timestamp("0002-01-01 00:00:00+00 BC", 0) == "-0001-01-01T00:00:00Z"
 
 
 def test_a_zoned_time_is_converted_to_utc() -> None:
-    assert text_format.zoned_time("00:10:00+05:30") == "18:40:00Z"
+    assert text_format.to_iso_zoned_time("00:10:00+05:30") == "18:40:00Z"
 
 
 def test_an_array_distinguishes_null_from_the_string_null() -> None:

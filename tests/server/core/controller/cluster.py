@@ -88,7 +88,7 @@ class FewConfigs:
         return [EffectiveConfig(name, topic.get(name), 1 if name in topic else 5) for name in self.known]
 
 
-KAFKA_4_0 = metadata_version.level_of("4.0")
+KAFKA_4_0 = metadata_version.parse_level("4.0")
 
 
 def a_config(**changes: Any) -> ControllerConfig:

@@ -12,7 +12,7 @@ from ottla.protocol.ids import Ticket
 from ottla.server.core.controller.activation import Activate
 from ottla.server.core.controller.failover import CHANGES_PER_PASS_MAX, NEXT_PASS_MS, ContinueFailover
 from ottla.server.core.controller.machine import ControllerMachine
-from ottla.server.core.controller.partition_search import is_any, led_by, replica_directories
+from ottla.server.core.controller.partition_search import has_partition_where, led_by, replica_directories
 from ottla.server.core.controller.registration import RegisterBroker, UnregisterBroker
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
 from tests.server.core.controller.cluster import Cluster, a_registration, directory, incarnation
@@ -90,7 +90,7 @@ def test_a_pass_wraps_around_to_the_topics_before_its_starting_topic() -> None:
     cluster.heartbeat(1, want_fence=True)
     cluster.timers.clear()
     cluster.run(ContinueFailover(first_topic=b"\xff" * 16))
-    assert not is_any(cluster.image, led_by(1))
+    assert not has_partition_where(cluster.image, led_by(1))
 
 
 def test_a_new_controller_completes_the_remaining_passes() -> None:
@@ -148,7 +148,7 @@ def test_a_broker_that_is_fenced_during_elections_loses_its_partitions_first() -
     cluster.pass_ms(2 * NEXT_PASS_MS)
     cluster.heartbeat(2, want_fence=True)
     cluster.pass_ms(2 * NEXT_PASS_MS)
-    assert not is_any(cluster.image, led_by(2))
+    assert not has_partition_where(cluster.image, led_by(2))
     assert _led_by(cluster, NO_LEADER) > 0
     cluster.pass_ms(200)
     assert _led_by(cluster, NO_LEADER) == 0
@@ -160,7 +160,7 @@ def test_a_failover_pass_displaced_by_elections_resumes_after_them() -> None:
     cluster.heartbeat(2, want_fence=True)
     cluster.run(ContinueFailover(is_electing=True))
     cluster.pass_ms(200)
-    assert not is_any(cluster.image, led_by(2))
+    assert not has_partition_where(cluster.image, led_by(2))
 
 
 @pytest.mark.parametrize("is_replaced", [False, True], ids=["same controller", "new controller"])

@@ -9,8 +9,8 @@ from ottla.protocol.wire.messages.partition_change_record import PartitionChange
 from ottla.server.core.controller.heartbeats import ExpireBrokerSession, FenceDeadBroker
 from ottla.server.core.controller.partition_search import (
     has_no_leader,
+    has_partition_where,
     in_isr,
-    is_any,
     led_by,
     partitions_where,
 )
@@ -169,9 +169,9 @@ class TestControlledShutdown:
         cluster = Cluster().start_brokers(1)
         cluster.create_topic("foo", [[1]])
         assert state(cluster.heartbeat(1, want_shut_down=True)) == (True, False, False)
-        assert not is_any(cluster.image, led_by(1))
+        assert not has_partition_where(cluster.image, led_by(1))
         assert state(cluster.heartbeat(1, want_shut_down=True)) == (True, True, True)
-        assert is_any(cluster.image, has_no_leader)
+        assert has_partition_where(cluster.image, has_no_leader)
 
     def test_a_broker_in_controlled_shutdown_cannot_join_an_isr_or_become_leader(self) -> None:
         cluster = Cluster().start_brokers(1, 2)
@@ -217,7 +217,7 @@ class TestDirectories:
         cluster.heartbeat(1, want_fence=True)
         for _ in range(2):
             cluster.heartbeat(1, offline_log_dirs=[directory(1, 0)])
-            assert not is_any(cluster.image, led_by(1))
+            assert not has_partition_where(cluster.image, led_by(1))
         assert cluster.image.brokers.is_active(1)
 
     def test_a_directory_failure_is_recorded_once(self) -> None:
@@ -255,8 +255,8 @@ def test_partitions_can_be_looked_up_by_leader_and_isr() -> None:
     cluster = Cluster().start_brokers(1, 2)
     cluster.create_topic("foo", [[1, 2]])
     cluster.heartbeat(1, want_fence=True)
-    assert not is_any(cluster.image, led_by(1))
-    assert not is_any(cluster.image, in_isr(1))
+    assert not has_partition_where(cluster.image, led_by(1))
+    assert not has_partition_where(cluster.image, in_isr(1))
     for condition in (led_by(2), in_isr(2)):
         assert [key.partition_id for key in partitions_where(cluster.image, condition)] == [0]
 
@@ -267,4 +267,4 @@ def test_a_delayed_heartbeat_does_not_make_a_broker_leader_after_its_controlled_
     cluster.heartbeat(1, want_shut_down=True)
     assert cluster.heartbeat(1, want_shut_down=True).should_shut_down
     assert cluster.heartbeat(1).is_fenced
-    assert not is_any(cluster.image, led_by(1))
+    assert not has_partition_where(cluster.image, led_by(1))

@@ -7,7 +7,7 @@ from ottla.protocol.wire.messages.list_partition_reassignments_request import (
     ListPartitionReassignmentsRequest,
     ListPartitionReassignmentsTopics,
 )
-from ottla.server.core.controller.reassignment import Reassignment, reassign, revert
+from ottla.server.core.controller.reassignment import Reassignment, reassign, revert_reassignment
 from ottla.server.core.controller.reassignments import ListPartitionReassignments
 from tests.server.core.controller.cluster import Cluster
 from tests.server.core.controller.requests import move, partition, propose
@@ -152,13 +152,13 @@ class TestArithmetic:
         assert Reassignment((1, 2), (), ()).completed((1, 2)) is None
 
     def test_a_cancelled_move_restores_the_original_replicas(self) -> None:
-        back = revert(
+        back = revert_reassignment(
             a_partition(replicas=(3, 4, 1, 2), adding_replicas=(3, 4), removing_replicas=(1, 2), isr=(1, 3))
         )
         assert back == ((1, 2), (1,), False)
 
     def test_cancelling_is_unclean_if_only_new_replicas_are_in_sync(self) -> None:
-        back = revert(
+        back = revert_reassignment(
             a_partition(replicas=(3, 1, 2), adding_replicas=(3,), removing_replicas=(1, 2), isr=(3,))
         )
         assert back == ((1, 2), (1,), True)

@@ -161,7 +161,7 @@ class Surroundings:
     def log_changed(self, partition: Partition) -> None:
         pass
 
-    def log_truncated(self, partition: Partition) -> None:
+    def on_log_truncated(self, partition: Partition) -> None:
         raise AssertionError("a leader never truncates")
 
     def propose_isr(self, partition: Partition, proposal: ProposeIsr) -> None:

@@ -414,7 +414,7 @@ def test_offsets_of_a_deleted_topic_are_deleted_in_all_partitions() -> None:
             await host.ask(commits(5, group=name), name)
         before = apply(host.image, TopicRecord(name="t", topic_id=Uuid(TOPIC_ID)))
         after = apply(before, RemoveTopicRecord(topic_id=Uuid(TOPIC_ID)))
-        host.groups.metadata_changed(MetadataDelta(before, after, {"topics": {Uuid(TOPIC_ID)}}))
+        host.groups.on_metadata_changed(MetadataDelta(before, after, {"topics": {Uuid(TOPIC_ID)}}))
         await asyncio.sleep(0.1)
         for name in ("g1", "g2", "g3"):
             assert (await host.ask(fetches(group=name), name))[0].offset == -1

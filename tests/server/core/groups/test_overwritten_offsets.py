@@ -9,7 +9,7 @@ from ottla.protocol.ids import Offset, ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.records.batch import read_header, set_base_offset
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
-from ottla.protocol.records.records import Record, record_bytes, spans
+from ottla.protocol.records.records import Record, find_spans, record_bytes
 from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages.offset_commit_key import OffsetCommitKey
 from ottla.server.core.groups.apply import apply
@@ -62,7 +62,7 @@ def queue_of(log: list[LogEntry], committed_end: int) -> LogReplayQueue:
         set_base_offset(batch, Offset(offset))
         header = read_header(batch)
         data = record_bytes(batch, 0, header)
-        queue.add(header, data, list(spans(data, 1)), 0)
+        queue.add(header, data, list(find_spans(data, 1)), 0)
     return queue
 
 

@@ -108,7 +108,7 @@ class _KillingDisk(SimDisk):
 
     changes_left = -1
 
-    def may_fail(self, operation: str, path: str) -> None:
+    def maybe_fail(self, operation: str, path: str) -> None:
         self.changes_left -= operation != "read"
         if self.changes_left == 0:
             self.changes_left = -1
@@ -117,7 +117,7 @@ class _KillingDisk(SimDisk):
 
     def remove(self, path: str) -> None:
         if self.exists(path):
-            self.may_fail("write", path)
+            self.maybe_fail("write", path)
         super().remove(path)
 
 

@@ -8,7 +8,7 @@ from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.checkpoints import (
     PARTITION_METADATA,
     delete_clean_shutdown,
-    offsets_text,
+    encode_offsets,
     partition_metadata,
     read_offsets,
     read_partition_metadata,
@@ -23,7 +23,7 @@ ID = Uuid(bytes(range(16)))
 
 def test_a_checkpoint_stores_one_topic_partition_and_offset_per_line() -> None:
     disk = MemoryDisk()
-    disk.replace(PATH, offsets_text({TopicPartition("b", 10): 7, TopicPartition("a", 0): 5}))
+    disk.replace(PATH, encode_offsets({TopicPartition("b", 10): 7, TopicPartition("a", 0): 5}))
     assert disk.read_all(PATH) == b"0\n2\nb 10 7\na 0 5\n"
     assert read_offsets(disk, PATH) == {("a", 0): 5, ("b", 10): 7}
 

@@ -3,7 +3,7 @@
 from typing import Any
 
 from ottla.protocol.ids import Offset
-from ottla.server.core.log.cleanable import Cleanable, cleanable, filthiest
+from ottla.server.core.log.cleanable import Cleanable, cleanable, pick_log_to_compact
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import a_batch, a_log, at, put
 
@@ -72,7 +72,7 @@ def test_a_checkpoint_outside_the_log_is_ignored() -> None:
 
 def test_the_log_with_the_largest_dirty_ratio_is_cleaned_first() -> None:
     logs = [look(of_segments(4), since) for since in (1, 0, 2)]
-    chosen = filthiest(logs)
+    chosen = pick_log_to_compact(logs)
     assert chosen is logs[1]
-    assert filthiest([look(of_segments(4), 4)]) is None
-    assert filthiest([look(of_segments(0))]) is None
+    assert pick_log_to_compact([look(of_segments(4), 4)]) is None
+    assert pick_log_to_compact([look(of_segments(0))]) is None

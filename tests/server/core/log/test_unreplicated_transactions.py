@@ -18,7 +18,7 @@ def test_a_log_without_readers_forgets_replicated_transactions() -> None:
     log = a_log()
     commit_transactions(log, 10)
 
-    log.replicated_to(Offset(19))
+    log.on_high_watermark(Offset(19))
 
     assert log.first_unstable_offset == 18
 

@@ -11,7 +11,7 @@ from ottla.server.core.metadata import metadata_version as mv
     [("3.3-IV3", 7), ("3.9", 21), ("4.0", 25), ("4.0.1", 25), ("4.0-IV0", 22), ("4.2", 29), ("4.4-IV2", 33)],
 )
 def test_a_release_or_internal_version_name_maps_to_a_level(text: str, level: int) -> None:
-    assert mv.level_of(text) == level
+    assert mv.parse_level(text) == level
 
 
 @pytest.mark.parametrize("text", ["3.2", "4.5-IV0", "four", ""])
@@ -19,7 +19,7 @@ def test_the_error_for_an_unknown_level_lists_the_supported_ones(
     text: str,
 ) -> None:
     with pytest.raises(ValueError, match=f"Unknown metadata.version '{text}'.*3.3-IV3, .*, 4.4-IV2"):
-        mv.level_of(text)
+        mv.parse_level(text)
 
 
 @pytest.mark.parametrize(("level", "version"), [(7, 1), (8, 2), (16, 2), (17, 3), (29, 3), (30, 4)])

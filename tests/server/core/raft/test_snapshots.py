@@ -137,12 +137,12 @@ def test_the_log_start_advances_to_the_next_snapshot_if_the_log_is_too_large_or_
     sizes: dict[EpochAndOffset, int], oldest_ms: int, log_size: int, start: EpochAndOffset | None
 ) -> None:
     retention = SnapshotRetention(bytes_max=100, ms_max=100)
-    assert retention.new_start(sizes, oldest_ms, log_size, now_ms=1_000) == start
+    assert retention.next_log_start(sizes, oldest_ms, log_size, now_ms=1_000) == start
 
 
 def test_without_limits_no_snapshot_is_deleted() -> None:
     retention = SnapshotRetention(bytes_max=-1, ms_max=-1)
-    assert retention.new_start({OLDER: 1, SNAPSHOT: 1}, 0, 10**12, now_ms=10**12) is None
+    assert retention.next_log_start({OLDER: 1, SNAPSHOT: 1}, 0, 10**12, now_ms=10**12) is None
 
 
 def test_startup_keeps_only_complete_snapshots_at_or_after_the_log_start() -> None:

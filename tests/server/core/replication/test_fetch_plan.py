@@ -6,7 +6,12 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.replication.config import RACK_AWARE, ReplicationConfig
-from ottla.server.core.replication.fetch_plan import FetchingFollower, FetchParams, read_end, refuse_read
+from ottla.server.core.replication.fetch_plan import (
+    FetchingFollower,
+    FetchParams,
+    read_end,
+    rejected_read_result,
+)
 from ottla.server.core.replication.fetch_sessions import FetchResult, RequestedPartition
 from ottla.server.core.replication.throttle import Throttle
 from tests.server.core.log.a_log import a_batch, a_log, at
@@ -40,13 +45,13 @@ def test_a_fetch_with_a_mismatched_leader_epoch_fails(
     log: PartitionLog, named: int, error: ErrorCode
 ) -> None:
     fetch = requested(leader_epoch=named)
-    result = refuse_read(a_leader(), log, fetch, CONSUMER, ReplicationConfig())
+    result = rejected_read_result(a_leader(), log, fetch, CONSUMER, ReplicationConfig())
     assert result == FetchResult(fetch, error)
 
 
 def test_a_follower_that_is_ahead_of_the_leader_must_truncate(log: PartitionLog) -> None:
     fetch = requested(offset=7, last_epoch=LEADER_EPOCH)
-    result = refuse_read(a_leader(), log, fetch, follower(2), ReplicationConfig())
+    result = rejected_read_result(a_leader(), log, fetch, follower(2), ReplicationConfig())
     assert result == FetchResult(fetch, diverging=(LEADER_EPOCH, 3))
 
 
@@ -56,7 +61,7 @@ def test_a_consumer_is_redirected_to_the_follower_in_its_rack(log: PartitionLog)
     leader = a_leader(cluster=cluster)
     leader._followers[2].record_fetch(3, 0, EPOCH, 3, 0)
     config = ReplicationConfig(replica_selector_class=RACK_AWARE)
-    result = refuse_read(leader, log, requested(), CONSUMER._replace(rack="near"), config)
+    result = rejected_read_result(leader, log, requested(), CONSUMER._replace(rack="near"), config)
     assert result == FetchResult(requested(), preferred_replica=2)
 
 

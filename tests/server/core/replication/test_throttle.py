@@ -1,7 +1,7 @@
 """Tests for replication throttles, which measure their rate over time windows."""
 
 from ottla.server.core.replication.config import ReplicationConfig
-from ottla.server.core.replication.throttle import Throttle, is_throttled, throttles
+from ottla.server.core.replication.throttle import Throttle, create_throttles, is_throttled
 
 
 def test_a_throttle_stays_exceeded_until_its_windows_expire() -> None:
@@ -40,7 +40,7 @@ def test_moves_between_directories_use_separate_rate_windows() -> None:
         alter_log_dirs_replication_quota_window_num=2,
         alter_log_dirs_replication_quota_window_size_seconds=3,
     )
-    directories = throttles(config).directories
+    directories = create_throttles(config).directories
     directories.bytes_per_s = 1
     directories.record(100, 0)
     assert directories.is_exceeded(5_999)

@@ -204,14 +204,14 @@ class DeliveryHistory:
 
     def copy(self) -> None:
         """Finish the oldest copy to the dead-letter queue, and start new ones."""
-        self.copies += self.partition.start_copies()
+        self.copies += self.partition.start_dead_letter_copies()
         if not self.copies:
             return
         copy = self.copies.pop(0)
         records = set(range(copy.first, copy.last + 1))
         must(records <= self.given_up, "the dead-letter queue gets only records that were given up", copy)
         self.copied |= records
-        write = self.partition.finish_copy(copy.id)
+        write = self.partition.finish_dead_letter_copy(copy.id)
         if write is not None:
             self._store(write)
 

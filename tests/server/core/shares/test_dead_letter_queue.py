@@ -7,7 +7,7 @@ import pytest
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Record
 from ottla.server.core.shares.config import DeliverySettings
-from ottla.server.core.shares.dead_letter_queue import DeadLetterTopic, Original, batches_of, refusal
+from ottla.server.core.shares.dead_letter_queue import DeadLetterTopic, Original, dead_letter_batches, refusal
 from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.share_partition import (
@@ -29,7 +29,7 @@ def rejected(partition: SharePartition) -> list[DeadLetters]:
     assert write is not None
     assert write.batches == [StateBatch(0, 0, RecordState.ARCHIVING, 1)]
     partition.finish_write(write.id, is_stored=True)
-    return partition.start_copies()
+    return partition.start_dead_letter_copies()
 
 
 def test_a_rejected_record_stays_in_the_window_until_it_is_copied() -> None:
@@ -37,8 +37,8 @@ def test_a_rejected_record_stays_in_the_window_until_it_is_copied() -> None:
     [letters] = rejected(partition)
     assert letters[1:] == (0, 0, 1, REJECTED)
     assert partition.start_offset == 0
-    assert partition.start_copies() == []
-    write = partition.finish_copy(letters.id)
+    assert partition.start_dead_letter_copies() == []
+    write = partition.finish_dead_letter_copy(letters.id)
     assert write is not None
     assert write.batches == [StateBatch(0, 0, RecordState.ARCHIVED, 1)]
     assert partition.start_offset == 1
@@ -48,9 +48,9 @@ def test_a_record_that_exceeds_the_delivery_limit_is_dead_lettered() -> None:
     partition = SharePartition(0, [], SETTINGS)
     for now_ms in (0, 30_000):
         partition.acquire("ann", [LogBatch(0, 0)], now_ms, max_records=1)
-        assert partition.start_copies() == []
+        assert partition.start_dead_letter_copies() == []
         partition.expire_locks(now_ms + 30_000)
-    [letters] = partition.start_copies()
+    [letters] = partition.start_dead_letter_copies()
     assert letters[1:] == (0, 0, 2, DELIVERED_TOO_OFTEN)
 
 
@@ -59,13 +59,13 @@ def test_a_new_leader_resumes_unfinished_copies() -> None:
         StateBatch(0, 4, RecordState.ARCHIVING, 1),
         StateBatch(5, 5, RecordState.ARCHIVING, 2),
     ]
-    copies = SharePartition(0, stored, SETTINGS).start_copies()
+    copies = SharePartition(0, stored, SETTINGS).start_dead_letter_copies()
     assert [letters[1:] for letters in copies] == [(0, 4, 1, REJECTED), (5, 5, 2, DELIVERED_TOO_OFTEN)]
 
 
 def test_headers_identify_the_original_record() -> None:
     letters, originals = DeadLetters(1, 7, 8, 2, REJECTED), {7: Original(b"key", b"value")}
-    [[copied, missing]] = batches_of(letters, "g", SOURCE, originals, 1_000, 1_000)
+    [[copied, missing]] = dead_letter_batches(letters, "g", SOURCE, originals, 1_000, 1_000)
     assert copied == Record(
         0,
         1_000,
@@ -86,7 +86,7 @@ def test_headers_identify_the_original_record() -> None:
 def test_records_are_split_into_batches_that_fit_the_topic_limit() -> None:
     letters = DeadLetters(1, 0, 9, 1, REJECTED)
     originals = {0: Original(None, bytes(5_000)), 1: Original(None, bytes(500))}
-    batches = list(batches_of(letters, "g", SOURCE, originals, 0, 1_000))
+    batches = list(dead_letter_batches(letters, "g", SOURCE, originals, 0, 1_000))
     assert sum(map(len, batches)) == 10
     assert len(batches) > 1
     assert batches[0][0].value is None

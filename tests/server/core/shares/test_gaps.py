@@ -64,7 +64,7 @@ def test_a_gap_produces_no_dead_letters() -> None:
     partition = SharePartition(0, [], DeliverySettings(delivery_count_limit=1, has_dead_letter_queue=True))
     acquire(partition, LOG)
     partition.expire_locks(30_000)
-    assert [(letters.first, letters.last) for letters in partition.start_copies()] == LOG
+    assert [(letters.first, letters.last) for letters in partition.start_dead_letter_copies()] == LOG
 
 
 def test_the_stored_delivery_complete_count_fits_in_32_bits() -> None:

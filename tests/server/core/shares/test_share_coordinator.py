@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.messages.delete_share_group_state_request import PartitionData
 from ottla.protocol.wire.messages.share_snapshot_value import ShareSnapshotValue
 from ottla.protocol.wire.messages.share_update_value import ShareUpdateValue
@@ -13,7 +13,7 @@ from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.core.shares.record_state import RecordState, StateBatch
 from tests.server.core.shares.coordinator import KEY, OTHER, TOPIC_ID, Coordinator
 
-_ID = uuid_text(TOPIC_ID)
+_ID = format_uuid(TOPIC_ID)
 ACCEPTED = StateBatch(3, 5, RecordState.ACKNOWLEDGED, 1)
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.server.core.state_machine.deferred import Deferred, all_of
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds
 
 
 def test_a_result_is_delivered_whether_it_is_read_before_or_after_it_is_set() -> None:
@@ -28,7 +28,7 @@ def test_transformations_run_in_order_before_or_after_the_result_is_set() -> Non
 def test_results_are_collected_in_request_order() -> None:
     results: list[list[str]] = []
     first, second = Deferred[str](), Deferred[str]()
-    all_of([first, second]).on_result(results.append)
+    gather_deferreds([first, second]).on_result(results.append)
     second.settle("b")
     assert results == []
     first.settle("a")

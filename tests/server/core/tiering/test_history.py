@@ -157,9 +157,9 @@ def test_an_interrupted_copy_is_deleted_once_another_copy_covers_its_records() -
     """(KAFKA-17062, KAFKA-17428)"""
     store, log = Store(), a_replica(2)
     store.copy(log, state=CopyState.STARTED)
-    assert not policy.needless(store.history(log), 0)
+    assert not policy.deletable_remote_segments(store.history(log), 0)
     store.copy(log)
-    assert policy.needless(store.history(log), 0) == store.copies[:1]
+    assert policy.deletable_remote_segments(store.history(log), 0) == store.copies[:1]
 
 
 def test_a_copy_cannot_be_finished_once_a_new_leader_starts_deleting_it() -> None:

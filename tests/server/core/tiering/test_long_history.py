@@ -54,7 +54,7 @@ def calls_of_a_round(count: int) -> int:
         updated(history)
         start = Offset(policy.start_after_retention(log, history, count, 0))
         log.advance_log_start(start)
-        for copy in policy.needless(history, start):
+        for copy in policy.deletable_remote_segments(history, start):
             copies.put(copy._replace(state=CopyState.DELETED))
         assert updated(history).spans.all[0].start == start > 0
         assert next(segments.reaching(count - 1, start)).base_offset == count - 1

@@ -27,7 +27,7 @@ from ottla.server.node.configuration.settings import (
     transactions_config,
     upkeep_schedule,
 )
-from ottla.server.node.first_start.quick_start import Ports, alone_properties
+from ottla.server.node.first_start.quick_start import Ports, single_node_properties
 
 RULES = NodeConfigRules(BrokerValues({}))
 GIVEN = {"node.id": "1", "process.roles": "broker,controller"}
@@ -144,4 +144,4 @@ def settings(properties: Mapping[str, str]) -> Iterator[Any]:
 
 
 def test_single_node_defaults_use_only_supported_settings() -> None:
-    assert set(alone_properties("data", Ports(9092, 9093))) <= set(BROKER_SUPPORTED)
+    assert set(single_node_properties("data", Ports(9092, 9093))) <= set(BROKER_SUPPORTED)

@@ -12,7 +12,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.protocol.acls import Acl, PatternType, PermissionType
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.server.node.security.certificate_files import AUTHORITY, create_certificate
 from ottla.server.node.security.lockout import check_controller
@@ -32,7 +32,7 @@ def production_controller(directory: Path, changes: dict[str, str]) -> NodeConfi
         "ssl.truststore.location": str(directory / AUTHORITY),
     }
     return node_config(
-        file_properties(str(ROOT / "deploy/docker/production/node.properties")) | own | changes
+        read_properties_file(str(ROOT / "deploy/docker/production/node.properties")) | own | changes
     )
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
 from ottla.server.core.raft.batches import read_batches
 from ottla.server.core.raft.control_records import apply_control_records
@@ -74,7 +74,7 @@ def test_an_initial_controller_takes_its_directory_id_from_the_list(tmp_path: Pa
     run_format(a_node(tmp_path), initial_controllers=f"1@h1:9093:{JEXY},2@h2:9093:MvDxzVmcRsaTz33bUuRU6A")
     meta = load_log_directories(local_disk(), [f"{tmp_path}/a"]).formatted[f"{tmp_path}/a"]
     assert meta.directory_id is not None
-    assert uuid_text(meta.directory_id) == JEXY
+    assert format_uuid(meta.directory_id) == JEXY
     assert voters_in(tmp_path / "a").last.ids == [1, 2]
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ottla.protocol.uuid import Uuid, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid
 from ottla.server.node.storage.log_directories import (
     StorageError,
     load_log_directories,
@@ -89,7 +89,7 @@ def _damaged(root: Path) -> list[str]:
     [
         (_other_cluster, "Invalid cluster.id in: {root}/b/meta.properties. Expected c, but read d"),
         (_other_node, "Stored node id 2 doesn't match previous node id 1 in {root}/a/meta.properties."),
-        (_same_directory_id, f"Duplicate directory ID Optional[{uuid_text(ONE)}] found."),
+        (_same_directory_id, f"Duplicate directory ID Optional[{format_uuid(ONE)}] found."),
         (_reserved_directory_id, "Invalid reserved directory ID AAAAAAAAAAAAAAAAAAAAAg found in {root}/a"),
         (_not_formatted, "No `meta.properties` found in {root}/b (have you run `kafka-storage.sh`"),
         (_nothing_formatted, "No readable meta.properties files found."),

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from ottla.server.node.system.garbage_collection import freezing_on_growth, frozen_objects
+from ottla.server.node.system.garbage_collection import freeze_new_objects, freeze_on_growth
 
 
 @pytest.fixture(autouse=True)
@@ -15,7 +15,7 @@ def _as_before() -> Iterator[None]:
 
 
 def test_objects_created_at_startup_are_excluded_from_collection() -> None:
-    with frozen_objects():
+    with freeze_new_objects():
         assert not gc.isenabled()
         lasts = [object()]
     assert gc.isenabled()
@@ -28,14 +28,14 @@ def test_a_large_node_freezes_new_objects_only_if_there_are_many() -> None:
         gc.collect()
         return not any(each is survivors for each in gc.get_objects())
 
-    with freezing_on_growth(lambda: 1_000):
+    with freeze_on_growth(lambda: 1_000):
         gc.collect()
         assert (is_frozen(10), is_frozen(20_001)) == (False, True)
 
 
 def test_a_large_node_runs_full_collections_more_often_until_shutdown() -> None:
     usual = gc.get_threshold()
-    with freezing_on_growth(lambda: 1_000):
+    with freeze_on_growth(lambda: 1_000):
         gc.collect()
         assert gc.get_threshold()[2] <= 1
     assert gc.get_threshold() == usual
@@ -43,7 +43,7 @@ def test_a_large_node_runs_full_collections_more_often_until_shutdown() -> None:
 
 def test_objects_are_frozen_only_when_the_node_grows_well_beyond_its_previous_peak() -> None:
     size, frozen = 0, []
-    with freezing_on_growth(lambda: size):
+    with freeze_on_growth(lambda: size):
         for size in (999, 1_000, 0, 1_999, 2_000):
             survivor = [object()]
             gc.collect()

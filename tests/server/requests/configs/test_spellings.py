@@ -17,7 +17,7 @@ from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import GROUP, TOPIC, ConfigKey, Definitions
 from ottla.server.core.metadata.configs import ConfigsImage, set_config
 from ottla.server.core.replication.config import ReplicationConfig
-from ottla.server.core.replication.throttle import UNLIMITED, throttles
+from ottla.server.core.replication.throttle import UNLIMITED, create_throttles
 from ottla.server.node.configuration.settings import throttle_replication
 from tests.server.requests.node_in_process import a_node, a_produce_request
 from tests.support.waiting import wait_until_async
@@ -88,6 +88,6 @@ def test_share_group_settings_tolerate_whitespace_and_uppercase() -> None:
 
 
 def test_a_throttle_uses_the_rate_as_parsed_during_validation() -> None:
-    limits = throttles(ReplicationConfig())
+    limits = create_throttles(ReplicationConfig())
     throttle_replication(limits, BrokerValues({"leader.replication.throttled.rate": "1000\x01"}))
     assert [each.bytes_per_s for each in limits] == [1000, UNLIMITED, UNLIMITED]

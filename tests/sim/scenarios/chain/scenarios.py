@@ -38,7 +38,7 @@ class NodeChainRun(NodeRun):
 
     async def _restart(self) -> None:
         await super()._restart()
-        await self._chain.read_again()
+        await self._chain.rewind_to()
 
     def _operations(self) -> int:
         return self._chain.key_count
@@ -80,7 +80,7 @@ class ClusterChainRun(ClusterRun):
 
     async def _restart_all(self) -> None:
         await super()._restart_all()
-        await self._chain.read_again()
+        await self._chain.rewind_to()
 
     def _operations(self) -> int:
         return self._chain.key_count

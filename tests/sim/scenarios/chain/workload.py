@@ -37,7 +37,7 @@ class Chain:
         await asyncio.gather(self._write(), self._read(reader), *map(self._run_members, _MEMBERS))
         await reader.finish(self.key_count)
 
-    async def read_again(self) -> None:
+    async def rewind_to(self) -> None:
         """Check all levels from their start. Raises Violation."""
         reader = LevelReader(self._settings("second-reader"))
         await reader.start()

@@ -84,7 +84,7 @@ class Operator:
             await asyncio.sleep(0.1)
         self.restarting = machine
         machine.kill()
-        await self._injector.start_again(machine)
+        await self._injector.restart_node(machine)
         self.restarting = None
 
     async def _repeat(self, goal: Goal) -> None:

@@ -3,7 +3,7 @@
 import asyncio
 from typing import Final
 
-from ottla.server.core.controller.partition_search import is_any
+from ottla.server.core.controller.partition_search import has_partition_where
 from ottla.sim.cluster.isr_checker import newest_image
 from ottla.sim.cluster.members import Members
 from ottla.sim.cluster.plan import Fault, Kind
@@ -52,4 +52,6 @@ class UncleanStops:
         broker = None if image is None else image.brokers.get(broker_id)
         if image is None or broker is None or broker.epoch <= old_epoch:
             return False
-        return not is_any(image, lambda state: broker_id in state.replicas and broker_id not in state.isr)
+        return not has_partition_where(
+            image, lambda state: broker_id in state.replicas and broker_id not in state.isr
+        )

@@ -9,7 +9,7 @@ from ottla.client import KafkaError
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview.dead_letters import DeadLetterTopic
 from ottla.overview.findings import NotFound
-from ottla.overview.reader_requests import OffsetSelection, plan_resend, plan_skip, send_again, skip
+from ottla.overview.reader_requests import OffsetSelection, execute_resend, plan_resend, plan_skip, skip
 from ottla.overview.readers import Readers
 from ottla.protocol.ids import TopicPartition
 from tests.sim.scenarios.services.checker import Checker
@@ -52,7 +52,7 @@ class Operator:
             self._readers, reader, INPUT, [OffsetSelection(partition.partition, first, last)]
         )
         self._checker.before_resend(number_at(partition, offset) for offset in range(first, last + 1))
-        await send_again(self._readers, plan, timeout_s=0)
+        await execute_resend(self._readers, plan, timeout_s=0)
 
     async def await_resends(self) -> None:
         """Wait until the reader has closed each request to get records again."""

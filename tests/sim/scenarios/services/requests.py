@@ -11,9 +11,9 @@ from ottla.overview.findings import NotFound
 from ottla.overview.reader_requests import (
     OffsetSelection,
     cancel_requests,
+    execute_resend,
     plan_resend,
     plan_skip,
-    send_again,
     skip,
 )
 from ottla.overview.readers import Readers
@@ -134,7 +134,7 @@ class RequestsRun(ServiceRun):
             self._note("send again", number)
             partition, offset = _position_of(number)
             selection = OffsetSelection(partition.partition, offset, offset)
-            await send_again(
+            await execute_resend(
                 self._requests, await plan_resend(self._requests, self._name, INPUT, [selection]), 0
             )
 

@@ -14,7 +14,7 @@ from ottla.connect.api.connector import SelfReconnecting
 from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.config.plugins import Plugins
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.connectors.hl7.frames import framed
+from ottla.connect.connectors.hl7.frames import encode_frame
 from ottla.connect.connectors.hl7.sink import MllpSink
 from ottla.connect.core.task_spec import TaskId, TaskSpec
 from ottla.connect.tasks.sink_runner import SinkRunner
@@ -133,7 +133,7 @@ class Receiver:
             code = b"AE"
         else:
             code = b"AA"
-        writer.write(framed(_HEADER % (b"ACK", number) + b"MSA|%b|%d\r" % (code, number)))
+        writer.write(encode_frame(_HEADER % (b"ACK", number) + b"MSA|%b|%d\r" % (code, number)))
 
 
 class SinkTask(Reader):

@@ -12,7 +12,13 @@ from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.cluster.members import Members
 from ottla.sim.invariants import Invariant, Violation
-from ottla.sim.streams.process import BROKER_SETTINGS, SESSION_S, ProcessFault, SimProcess, unless_failed
+from ottla.sim.streams.process import (
+    BROKER_SETTINGS,
+    SESSION_S,
+    ProcessFault,
+    SimProcess,
+    await_unless_failed,
+)
 from ottla.sim.world import SimWorld
 from ottla.streams import App
 from tests.sim.scenarios.cluster.continuous_producer import ContinuousProducer
@@ -97,7 +103,7 @@ class CountingApplication:
             for number in range(1, _PROCESSES + 1)
         ]
         await asyncio.gather(self._write(), *map(self._inject_faults, processes))
-        await unless_failed(processes, self._check())
+        await await_unless_failed(processes, self._check())
         await asyncio.gather(*(process.stop() for process in processes))
 
     async def _write(self) -> None:

@@ -16,7 +16,13 @@ from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant, Violation
-from ottla.sim.streams.process import BROKER_SETTINGS, SESSION_S, ProcessFault, SimProcess, unless_failed
+from ottla.sim.streams.process import (
+    BROKER_SETTINGS,
+    SESSION_S,
+    ProcessFault,
+    SimProcess,
+    await_unless_failed,
+)
 from ottla.sim.world import SimWorld
 from ottla.streams import App
 from ottla.streams.state.task_state import StateFailed
@@ -147,7 +153,7 @@ class SurroundingsRun:
                         self._checker.check((record.key, *record.value) for record in await results.poll())
             self._checker.check_complete()
 
-        await unless_failed(self._processes, read())
+        await await_unless_failed(self._processes, read())
 
     # --- faults ------------------------------------------------------------------------------------
 
@@ -205,7 +211,7 @@ class SurroundingsRun:
 
     async def _clone(self, process: SimProcess, lasts_s: float) -> None:
         clone = process.clone(f"clone-{self._injected['clone']}")
-        await unless_failed([clone], asyncio.sleep(lasts_s))
+        await await_unless_failed([clone], asyncio.sleep(lasts_s))
         await clone.end(self._random.choice([ProcessFault.RESTART, ProcessFault.KILL]))
 
     async def _damage(self, process: SimProcess, lasts_s: float) -> None:

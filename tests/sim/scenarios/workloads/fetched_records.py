@@ -24,7 +24,7 @@ def check_records(
     `thinned` allows gaps between offsets, for compacted topics. After a power loss all topics may have gaps.
     """
     thinned = thinned or history.power_cuts > 0
-    history.note_high_watermark(reader, partition, result.high_watermark)
+    history.record_high_watermark(reader, partition, result.high_watermark)
     for position, header in batches(result.records or b""):
         if header.last_offset < offset or (header.base_offset > offset and not thinned):
             raise Violation(
@@ -33,7 +33,7 @@ def check_records(
             )
         _check_bytes(partition, result.records, position, header)
         for record in records(result.records, position, header):
-            history.note_read(partition, record.offset, record.value, result.high_watermark)
+            history.record_read(partition, record.offset, record.value, result.high_watermark)
         offset = header.last_offset + 1
     return offset
 

@@ -100,7 +100,7 @@ class GroupMember:
         self._power_cuts = power_cuts
         self._owned = [TopicPartition(*pair) for pair in json.loads(response.assignment or b"[]")]
         for partition in self._owned:
-            self._history.note_owner(self._group, self._generation, partition, self._member)
+            self._history.record_owner(self._group, self._generation, partition, self._member)
 
     def _assign(self, members: list[str]) -> list[SyncGroupRequestAssignment]:
         """Return the assignment by range. `members` is empty unless this member is the group's leader."""
@@ -166,7 +166,7 @@ class GroupMember:
                 f"{self._group} accepted a commit of generation {generation} after {self._generation}",
             )
         else:
-            self._history.note_commit(self._group, partition, offset)
+            self._history.record_commit(self._group, partition, offset)
 
     def _next_offset(self, partition: TopicPartition) -> int:
         """Return a higher offset than any member of the group has committed."""

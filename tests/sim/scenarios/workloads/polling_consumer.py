@@ -123,7 +123,7 @@ class PollingConsumer:
         )
         response = await self._client.ask(request, _COMMIT_VERSION)
         if response.topics[0].partitions[0].error_code == ErrorCode.NONE:
-            self._history.note_commit(self._group, topic_partition, offset)
+            self._history.record_commit(self._group, topic_partition, offset)
 
     async def _check_committed(self, partition: TopicPartition) -> None:
         topic = OffsetFetchRequestTopics(name=partition.topic, partition_indexes=[partition.partition])

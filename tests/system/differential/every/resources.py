@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple
 
 from ottla.protocol.topics import GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
@@ -46,7 +46,7 @@ class Resources:
         recorder.send("find_coordinator", 4, transactional)
         recorder.wait_for_topic(TRANSACTION_STATE_TOPIC, 3)
         sharing = FindCoordinatorRequest(
-            coordinator_keys=[f"g:{uuid_text(self.topic_id)}:0"], key_type=_SHARE
+            coordinator_keys=[f"g:{format_uuid(self.topic_id)}:0"], key_type=_SHARE
         )
         recorder.send("find_coordinator", 6, sharing)
         recorder.wait_for_topic(SHARE_GROUP_STATE_TOPIC, 3)

@@ -7,9 +7,9 @@ from typing import Any
 
 from ottla.protocol.records.batch import batches, read_header
 from ottla.protocol.records.batch_builder import build_batch
-from ottla.protocol.records.records import Record, record_bytes, spans
+from ottla.protocol.records.records import Record, find_spans, record_bytes
 from ottla.protocol.records.work import WorkBudget
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.messages import initialize_share_group_state_request as initialize
 from ottla.protocol.wire.messages import share_acknowledge_request as acknowledge
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
@@ -91,7 +91,7 @@ def offsets_in(data: bytes) -> Iterator[int]:
     """Yield the offsets of the records that an application gets."""
     for at, header in batches(data):
         if not header.is_control:
-            for span in spans(record_bytes(data, at, header, WorkBudget()), header.record_count):
+            for span in find_spans(record_bytes(data, at, header, WorkBudget()), header.record_count):
                 yield header.base_offset + span.offset_delta
 
 
@@ -106,7 +106,7 @@ class Member:
         self._epochs = count()
 
     def create_group(self) -> None:
-        key = f"{self._group}:{uuid_text(self._topic_id)}:0"
+        key = f"{self._group}:{format_uuid(self._topic_id)}:0"
         self._recorder.send(
             "find_coordinator", 6, FindCoordinatorRequest(key_type=_SHARE, coordinator_keys=[key])
         )

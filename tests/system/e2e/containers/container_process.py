@@ -7,7 +7,7 @@ from pathlib import Path
 from unittest.mock import patch
 from uuid import uuid4
 
-from ottla.host.health_socket import ask_for_problem
+from ottla.host.health_socket import query_health_problem
 from tests.cli.kafka import our_tools
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_for_output
@@ -54,7 +54,7 @@ class Container:
 
     def problem(self) -> str | None:
         with patch.dict(os.environ, self.variables):
-            return ask_for_problem()
+            return query_health_problem()
 
     def has_three_voters(self) -> bool:
         command = [

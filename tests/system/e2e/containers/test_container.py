@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ottla.server.config.support_checks import ignored_keys
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from tests.support.paths import ROOT
 
 
@@ -97,4 +97,4 @@ def test_the_right_name_is_suggested_for_a_misspelt_variable(tmp_path: Path) -> 
 
 
 def test_every_image_default_has_an_effect() -> None:
-    assert not list(ignored_keys(file_properties(str(ROOT / "deploy/docker/server.properties"))))
+    assert not list(ignored_keys(read_properties_file(str(ROOT / "deploy/docker/server.properties"))))

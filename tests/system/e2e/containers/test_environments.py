@@ -11,7 +11,7 @@ import yaml
 
 from ottla.cli.main import run
 from ottla.cli.toolkit.migration.advice import migration_advice
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_for_output
 from tests.system.e2e.containers.isolated import (
@@ -207,7 +207,7 @@ def test_authentication_on_the_default_listener_also_protects_the_controller(tmp
 def test_the_default_controller_listens_only_on_loopback(tmp_path: Path) -> None:
     with isolated_container(tmp_path, {}) as container:
         assert container.process.poll() is None, container.output
-    listeners = file_properties(str(tmp_path / "config"))["listeners"]
+    listeners = read_properties_file(str(tmp_path / "config"))["listeners"]
     assert listeners == "PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093"
 
 

@@ -11,7 +11,7 @@ import pytest
 from ottla.client import Acknowledgement, Admin, Consumer, Producer, ShareConsumer
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.uuid import ZERO, uuid_text
+from ottla.protocol.uuid import ZERO, format_uuid
 from ottla.protocol.wire.messages.alter_share_group_offsets_request import (
     AlterShareGroupOffsetsRequest,
     AlterShareGroupOffsetsRequestPartition,
@@ -44,7 +44,7 @@ def test_the_share_coordinator_topic_uses_the_configured_properties(tmp_path: Pa
         "share.coordinator.state.topic.segment.bytes=2000000",
     )
     with serving(tmp_path, *keys) as node:
-        request = FindCoordinatorRequest(key_type=_SHARE, coordinator_keys=[f"g:{uuid_text(ZERO)}:0"])
+        request = FindCoordinatorRequest(key_type=_SHARE, coordinator_keys=[f"g:{format_uuid(ZERO)}:0"])
         wait_until(lambda: node.ask(request, 6).coordinators[0].error_code, equals=ErrorCode.NONE)
         assert len(node.metadata("__share_group_state").topics[0].partitions) == 2
         configs = node.configs("__share_group_state")

@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient
 
 from ottla.config.config_exception import ConfigException
 from ottla.server.core.raft.election_state import ElectionState, encode_quorum_state
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
 from tests.support.nodes.start_command import refused, started, stop
 from tests.support.waiting import wait_until
@@ -77,7 +77,8 @@ def test_a_node_whose_directory_was_lost_is_recreated(tmp_path: Path, lost: int)
     nodes = local_nodes(tmp_path, 3, 0, [])
     prepare(nodes)
     assert (
-        len({file_properties(f"{node.directory}/data/meta.properties")["cluster.id"] for node in nodes}) == 1
+        len({read_properties_file(f"{node.directory}/data/meta.properties")["cluster.id"] for node in nodes})
+        == 1
     )
     assert (
         nodes[lost].settings["controller.quorum.voters"] == before[lost].settings["controller.quorum.voters"]

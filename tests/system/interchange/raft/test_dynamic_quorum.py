@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from ottla.protocol.ids import Ticket
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
 from ottla.server.core.raft.config import QuorumConfig
 from ottla.server.core.raft.events import Proposed
@@ -106,7 +106,7 @@ def _remove(theirs: ApacheKafka) -> None:
         "--controller-id",
         "2",
         "--controller-directory-id",
-        uuid_text(DIRECTORY),
+        format_uuid(DIRECTORY),
     )
 
 

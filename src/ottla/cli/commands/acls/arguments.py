@@ -83,7 +83,7 @@ def parse_filters(
     ]
 
 
-def usual_commands(principal: str, options: Mapping[str, Any]) -> tuple[list[str], list[str]]:
+def suggest_allow_commands(principal: str, options: Mapping[str, Any]) -> tuple[list[str], list[str]]:
     """Return the `acls allow` arguments for consuming, and for producing, with the given resources."""
 
     def repeat(option: str, names: Sequence[str]) -> list[str]:

@@ -16,19 +16,19 @@ from ottla.cli.commands.acls.arguments import (
     parse_acls,
     parse_filters,
     rule_options,
-    usual_commands,
+    suggest_allow_commands,
 )
 from ottla.cli.toolkit.acl_display import acls_json, acls_table
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.confirmation import Confirmation, change_options
 from ottla.cli.toolkit.name_completion import complete_users
 from ottla.cli.toolkit.options import combined, json_option
-from ottla.cli.toolkit.output import Screen, printable, render
+from ottla.cli.toolkit.output import Screen, escape_control_chars, render
 from ottla.cli.toolkit.permissions import require_cluster_permission
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
 from ottla.ottla_command import ottla_command
-from ottla.overview.lockout import acl_lockout, first_cluster_acl_warning
+from ottla.overview.lockout import acl_lockout_reason, first_cluster_acl_warning
 from ottla.protocol.acls import MATCH, Acl, AclFilter, PatternType, PermissionType
 from ottla.protocol.authorization import Operation
 
@@ -144,7 +144,7 @@ def _create(
         if permission == "deny":
             raise
         consume, produce = (
-            target.command("acls", "allow", *words) for words in usual_commands(principal, options)
+            target.command("acls", "allow", *words) for words in suggest_allow_commands(principal, options)
         )
         raise click.UsageError(
             f"{error.message}\nTo allow consuming: {consume}\nTo allow producing: {produce}"
@@ -190,8 +190,8 @@ def _has_uncovered_resource(acls: Sequence[Acl], others: Sequence[Acl]) -> bool:
 
 
 def _check_lockout(cluster: Cluster, revoked: Sequence[Acl], existing: Sequence[Acl]) -> None:
-    if reason := acl_lockout(revoked, existing, cluster.settings):
+    if reason := acl_lockout_reason(revoked, existing, cluster.settings):
         raise click.ClickException(
-            f"{printable(reason)} Nothing was changed.\nIf you are sure, use Kafka's tool: "
+            f"{escape_control_chars(reason)} Nothing was changed.\nIf you are sure, use Kafka's tool: "
             f"{ottla_command('help', 'acls-tool')}"
         )

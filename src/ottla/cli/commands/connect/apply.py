@@ -9,7 +9,7 @@ from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client
 from ottla.cli.shared.connect.files import read_connector
 from ottla.cli.toolkit.changes import apply_plan
 from ottla.cli.toolkit.http_access import HttpEndpoint
-from ottla.cli.toolkit.options import check_json_needs_no_prompt, json_option, yes_option
+from ottla.cli.toolkit.options import json_option, reject_json_with_prompt, yes_option
 from ottla.connect.core.config_state import TargetState
 from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.connectors import plan_connectors
@@ -31,7 +31,7 @@ def command(
     The command shows a diff, then creates and updates connectors from the .json and .properties files. It
     makes no changes if any file is invalid, and only deletes connectors if you pass --prune.
     """
-    check_json_needs_no_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
+    reject_json_with_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
 
     async def apply(worker: WorkerClient) -> int:
         planned = [

@@ -9,7 +9,7 @@ import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
 from ottla.cli.toolkit.http_access import HttpEndpoint
-from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
+from ottla.cli.toolkit.options import confirm, json_option, reject_json_with_prompt, yes_option
 from ottla.operations.apply.change import ApplyRefused
 
 
@@ -31,7 +31,7 @@ def command(endpoint: HttpEndpoint, connectors: tuple[str, ...], *, yes: bool, a
     This lowers the offsets stored in each sink's target to the restored end offsets, so that new records
     aren't skipped. It applies to all connectors by default, and is safe to run more than once.
     """
-    check_json_needs_no_prompt(as_json=as_json, yes=yes)
+    reject_json_with_prompt(as_json=as_json, yes=yes)
     if not yes:
         confirm(
             "The target systems still hold the records that the cluster lost, and may receive them again. "

@@ -9,7 +9,7 @@ import click
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client
 from ottla.cli.toolkit.addresses import CONNECT
 from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
-from ottla.cli.toolkit.output import Screen, number_text, printable, styled, table
+from ottla.cli.toolkit.output import Screen, escape_control_chars, format_number, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.core.dead_letter import reader_name
 from ottla.ottla_command import ottla_command
@@ -74,7 +74,9 @@ def screen(overview: Json) -> Screen:
 
     notes = [f"{worker['url']}: {worker['error']}" for worker in workers if worker["error"]]
     for connector in connectors:
-        notes += [f"{connector['name']}: {printable(connector['trace'])}"] if connector["trace"] else []
+        notes += (
+            [f"{connector['name']}: {escape_control_chars(connector['trace'])}"] if connector["trace"] else []
+        )
         for task in connector["tasks"]:
             notes += (f"{connector['name']}, task {task['id']}: {note}" for note in _task_notes(task))
             for record in task.get("waiting_records") or ():
@@ -88,11 +90,11 @@ def _task_notes(task: Json) -> Iterator[str]:
     # A running task's trace says where it is waiting but not why, whereas a failed task's trace already
     # contains the error.
     if task["last_error"] and (task["state"] == "RUNNING" or not task["trace"]):
-        yield f"last error: {printable(task['last_error'])}"
+        yield f"last error: {escape_control_chars(task['last_error'])}"
     if task["trace"]:
-        yield printable(task["trace"])
+        yield escape_control_chars(task["trace"])
     if task.get("activity"):
-        yield printable(task["activity"])
+        yield escape_control_chars(task["activity"])
 
 
 def _skip_hint(connector: str, record: Json, brokers: str) -> str:
@@ -108,7 +110,7 @@ def _row(connector: Json) -> tuple[object, ...]:
 
     def total(key: str) -> str:
         numbers = [task[key] for task in tasks]
-        return number_text(None if None in numbers else sum(numbers))
+        return format_number(None if None in numbers else sum(numbers))
 
     running = sum(task["state"] == "RUNNING" for task in tasks)
     has_lag = connector["type"] == "sink" and state not in ("PAUSED", "STOPPED")

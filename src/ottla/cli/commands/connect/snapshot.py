@@ -7,7 +7,7 @@ import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
 from ottla.cli.toolkit.http_access import HttpEndpoint
-from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
+from ottla.cli.toolkit.options import confirm, json_option, reject_json_with_prompt, yes_option
 from ottla.ottla_command import ottla_command
 
 
@@ -25,7 +25,7 @@ def snapshot(
     Specify each table as SCHEMA.TABLE. The snapshot clears the warnings for these tables, but doesn't delete
     rows from downstream copies.
     """
-    check_json_needs_no_prompt(as_json=as_json, yes=yes)
+    reject_json_with_prompt(as_json=as_json, yes=yes)
     if not yes:
         confirm("All consumers and sinks will receive these rows again. Take the snapshot?")
     progress = ottla_command("connect", "--connect", endpoint.url)

@@ -7,7 +7,7 @@ import click
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.confirmation import Confirmation, change_options
 from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, number_text, table, time_text
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, format_local_time, format_number, table
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import delete_group
 from ottla.client.runtime.ports import wall_ms
@@ -87,7 +87,7 @@ def delete(target: TargetCluster, name: str, **options: bool) -> None:
             effect=[
                 f"This deletes the offsets of group {name} in "
                 f"{join_truncated(group.topics) or 'all topics'}.",
-                f"Its lag is {number_text(group.lag)}. New members will start according to "
+                f"Its lag is {format_number(group.lag)}. New members will start according to "
                 "auto.offset.reset.",
             ],
             fields={"group": name, "topics": group.topics, "lag": group.lag},
@@ -117,7 +117,13 @@ def _position(to: str | None, offset: int | None, shift: int | None) -> ResetTar
 
 def _plan_screen(plan: Plan) -> Screen:
     rows = [
-        (name, number_text(before), after, plan.ends[name] - after, time_text(plan.times_ms.get(name)))
+        (
+            name,
+            format_number(before),
+            after,
+            plan.ends[name] - after,
+            format_local_time(plan.times_ms.get(name)),
+        )
         for name, before, after in plan.moves
     ]
     return [

@@ -12,12 +12,17 @@ from ottla.cli.commands.groups.changes import group_options
 from ottla.cli.toolkit.audit import audit_option, audit_request
 from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
 from ottla.cli.toolkit.options import combined, confirm, json_option, yes_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, printable
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, escape_control_chars
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.health import NO_OFFSET
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview import reader_requests
-from ottla.overview.reader_requests import OffsetSelection, TimeSelection, parse_offsets, resend_outcome
+from ottla.overview.reader_requests import (
+    OffsetSelection,
+    TimeSelection,
+    describe_resend_outcome,
+    parse_offsets,
+)
 from ottla.overview.readers import Readers, ResendStatus
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
@@ -73,7 +78,7 @@ def skip(
 
         topic, letter, text = await reader_requests.skip(readers, request, timeout_s)
         result = {"skipped": letter is not None, "deadLetterTopic": topic, "id": letter and str(letter)}
-        print(json.dumps(result, indent=2) if as_json else printable(text))
+        print(json.dumps(result, indent=2) if as_json else escape_control_chars(text))
         return 0 if letter else EXIT_PROBLEMS
 
     return run_connected(target, work)
@@ -114,11 +119,11 @@ def reprocess(
             readers, reader, audit_topic, "consumer.reprocess", {"topic": topic, "ranges": offsets}
         )
 
-        statuses = await reader_requests.send_again(readers, plan, timeout_s)
+        statuses = await reader_requests.execute_resend(readers, plan, timeout_s)
         if as_json:
             print(json.dumps(list(map(resend_json, statuses)), indent=2))
         else:
-            print(printable(f"Requested: {ranges}. {resend_outcome(statuses)}"))
+            print(escape_control_chars(f"Requested: {ranges}. {describe_resend_outcome(statuses)}"))
         return 0 if all(status.state == "done" for status in statuses) else EXIT_PROBLEMS
 
     return run_connected(target, work)
@@ -146,7 +151,7 @@ def cancel(target: TargetCluster, name: str, *, audit_topic: str | None, as_json
 def _ask(question: str, warning: str, *, is_agreed: bool) -> None:
     print(warning, file=sys.stderr)
     if not is_agreed:
-        confirm(printable(question))
+        confirm(escape_control_chars(question))
 
 
 def _selection(

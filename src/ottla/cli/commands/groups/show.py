@@ -9,16 +9,16 @@ import click
 from ottla.cli.commands.groups.requests import resend_json
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_groups
-from ottla.cli.toolkit.output import Screen, number_text, styled, table
+from ottla.cli.toolkit.output import Screen, format_number, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
-from ottla.cli.toolkit.waits import wait_json, wait_lines
+from ottla.cli.toolkit.waits import describe_waits, wait_json
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
 from ottla.client.core.dead_letter import group_of
-from ottla.client.core.health import position_text
-from ottla.overview.groups import GroupProgress, GroupsState, fetch_groups, missing_group
-from ottla.overview.phrases import duration_text
-from ottla.overview.readers import READING_S, Readers, unread_text
+from ottla.client.core.health import format_position
+from ottla.overview.groups import GroupProgress, GroupsState, dead_group, fetch_groups
+from ottla.overview.phrases import format_duration
+from ottla.overview.readers import READING_S, Readers, describe_unreadable_topic
 
 
 @click.command("show", hidden=True)
@@ -51,7 +51,7 @@ def _show(target: TargetCluster, group: str | None, view: dict[str, Any]) -> int
 
         def with_requests(state: GroupsState) -> Screen:
             waits = (wait for progress in state.groups for wait in progress.waits)
-            return [*screen(state), *wait_lines(waits, target), *_requests(readers, state)]
+            return [*screen(state), *describe_waits(waits, target), *_requests(readers, state)]
 
         def as_json(state: GroupsState) -> Any:
             return {
@@ -72,12 +72,12 @@ async def _fetch(readers: Readers, name: str | None) -> GroupsState:
         requested = {group_of(reader) for reader in readers.names() if readers.has_open_requests(reader)}
         unlisted = sorted(requested - {group.listing.id for group in state.groups})
         if state.gap is None:
-            state = state._replace(groups=[*state.groups, *map(missing_group, unlisted)])
+            state = state._replace(groups=[*state.groups, *map(dead_group, unlisted)])
     elif (reader := readers.resolve(name)) in readers.names():
         state = await fetch_groups(readers.cluster, group_of(reader), missing_ok=True)
     else:
         state = await fetch_groups(readers.cluster, name)
-    return await readers.added_to(state)
+    return await readers.attach_to(state)
 
 
 def _requests(readers: Readers, state: GroupsState) -> Screen:
@@ -87,7 +87,7 @@ def _requests(readers: Readers, state: GroupsState) -> Screen:
         if group.reader is None:
             continue
         for skip in readers.skips(group.reader):
-            records = position_text(skip.partition, skip.offset)
+            records = format_position(skip.partition, skip.offset)
             rows.append((group.listing.id, "skip", records, "requested"))
         for status in readers.resends(group.reader):
             if status.is_open or state.is_one:
@@ -95,7 +95,7 @@ def _requests(readers: Readers, state: GroupsState) -> Screen:
                 progress = f"{status.state}: {status.obstacle or f'{status.finished} finished'}"
                 rows.append((group.listing.id, "reprocess", records, progress))
 
-    unread: Screen = [unread_text(topic, reason) for topic, reason in readers.unread.items()]
+    unread: Screen = [describe_unreadable_topic(topic, reason) for topic, reason in readers.unread.items()]
     return ["", table(("GROUP", "REQUEST", "RECORDS", "STATE"), rows), *unread] if rows else unread
 
 
@@ -103,7 +103,7 @@ def _requests_as_json(readers: Readers, reader: str | None) -> dict[str, Any]:
     if reader is None:
         return {"deadLetterTopic": None, "skips": [], "reprocessing": []}
     return {
-        "deadLetterTopic": readers.states_of(reader).dead_letter_topic,
+        "deadLetterTopic": readers.state_topic_of(reader).dead_letter_topic,
         "skips": [{**skip.partition._asdict(), "offset": skip.offset} for skip in readers.skips(reader)],
         "reprocessing": list(map(resend_json, readers.resends(reader))),
     }
@@ -125,7 +125,7 @@ def _groups_table(groups: list[GroupProgress]) -> Screen:
             styled(*_state(group)),
             "?" if group.members is None else len(group.members),
             len(group.partitions),
-            number_text(group.lag),
+            format_number(group.lag),
             ", ".join(group.topics),
         )
         for group in groups
@@ -138,10 +138,10 @@ def _group_details(group: GroupProgress, now_ms: int) -> Screen:
         (
             topic_partition.topic,
             topic_partition.partition,
-            number_text(progress.committed),
-            number_text(progress.end),
-            number_text(progress.lag),
-            "?" if progress.behind_ms is None else duration_text(progress.behind_ms),
+            format_number(progress.committed),
+            format_number(progress.end),
+            format_number(progress.lag),
+            "?" if progress.behind_ms is None else format_duration(progress.behind_ms),
             ", ".join(reader.client_id for reader in progress.readers) or "-",
             ", ".join(reader.host.lstrip("/") for reader in progress.readers),
         )
@@ -153,7 +153,7 @@ def _group_details(group: GroupProgress, now_ms: int) -> Screen:
     head: Screen = [title + styled(*_state(group))]
     if (last := listing.last_rebalance) is not None:
         started = datetime.fromtimestamp(last.since_ms // 1000, UTC).astimezone()
-        ago = duration_text(max(0, now_ms - last.since_ms))
+        ago = format_duration(max(0, now_ms - last.since_ms))
         head.append(f"Last rebalance: {started:%Y-%m-%d %H:%M:%S}, {ago} ago. Reason: {last.reason}")
 
     if group.error is not None:

@@ -8,9 +8,9 @@ from typing import Any
 
 import click
 
-from ottla.cli.commands.schemas.commands import problems_of, verdict
+from ottla.cli.commands.schemas.commands import find_schema_problems, format_verdict
 from ottla.cli.commands.schemas.running import Output, with_registry
-from ottla.client.schemas.local_check import local_problems
+from ottla.client.schemas.local_check import find_incompatibilities
 from ottla.client.schemas.rest_client import RegistryClient, SchemaResponse
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.serde import RegistryError, all_schema_serdes
@@ -32,7 +32,7 @@ def check(client: RegistryClient, topics: tuple[str, ...]) -> Output:
         for subject, schema in schemas:
             _check(client, subject, schema, results)
 
-    lines = [line for subject, problems in results.items() for line in verdict(subject, problems)]
+    lines = [line for subject, problems in results.items() for line in format_verdict(subject, problems)]
     as_json = [{"subject": subject, "problems": problems} for subject, problems in results.items()]
     return Output(lines, as_json, any(results.values()))
 
@@ -44,7 +44,7 @@ def _check(
     registered = {name: _check(client, name, referenced, results) for name, referenced in schema.references}
     problems = results.setdefault(subject, [])
     if not all(registered.values()):
-        problems += local_problems(client, subject, schema, {})
+        problems += find_incompatibilities(client, subject, schema, {})
         return None
 
     references = tuple(
@@ -57,7 +57,9 @@ def _check(
         if error.error_code not in (Code.SUBJECT_NOT_FOUND, Code.SCHEMA_NOT_FOUND):
             raise
 
-    problems += [problem for problem in problems_of(client, subject, request) if problem not in problems]
+    problems += [
+        problem for problem in find_schema_problems(client, subject, request) if problem not in problems
+    ]
     return None
 
 

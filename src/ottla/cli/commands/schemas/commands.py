@@ -8,9 +8,9 @@ import click
 from msgspec import to_builtins
 
 from ottla.cli.commands.schemas.running import Output, with_registry
-from ottla.cli.toolkit.output import Screen, table, wrapped
+from ottla.cli.toolkit.output import Screen, table, wrap_paragraph
 from ottla.client.schemas.rest_client import RegistryClient, SchemaResponse, subject_path
-from ottla.client.schemas.schema import KINDS_BY_SUFFIX, readable_lines
+from ottla.client.schemas.schema import KINDS_BY_SUFFIX, format_schema_lines
 from ottla.client.serdes.serde import RegistryError
 from ottla.ottla_command import ottla_command
 from ottla.schemas.errors import Code
@@ -89,8 +89,10 @@ def register(
 
     references = tuple(_reference(client, argument) for argument in reference)
     schema = SchemaDefinition(kind=KINDS_BY_SUFFIX[path.suffix], text=text, references=references)
-    if (problems := problems_of(client, subject, schema)) or dry_run:
-        return Output(verdict(subject, problems), {"subject": subject, "problems": problems}, bool(problems))
+    if (problems := find_schema_problems(client, subject, schema)) or dry_run:
+        return Output(
+            format_verdict(subject, problems), {"subject": subject, "problems": problems}, bool(problems)
+        )
 
     client.register(subject, schema, normalize=False)
     registered = client.look_up(subject, schema, normalize=False)
@@ -117,7 +119,7 @@ def configure(client: RegistryClient, subject: str, compatibility: str | None, p
     return Output([f"{key}: {value}" for key, value in config.items()], config)
 
 
-def problems_of(client: RegistryClient, subject: str, schema: SchemaDefinition) -> list[str]:
+def find_schema_problems(client: RegistryClient, subject: str, schema: SchemaDefinition) -> list[str]:
     """Return the reasons why a subject would reject a schema, if any."""
     try:
         result = client.call(
@@ -134,8 +136,8 @@ def problems_of(client: RegistryClient, subject: str, schema: SchemaDefinition) 
     )
 
 
-def verdict(subject: str, problems: list[str]) -> Screen:
-    lines = [line for problem in problems for line in wrapped(problem, "  - ")]
+def format_verdict(subject: str, problems: list[str]) -> Screen:
+    lines = [line for problem in problems for line in wrap_paragraph(problem, "  - ")]
     return [f"{subject}: {'not compatible' if problems else 'compatible'}", *lines]
 
 
@@ -148,4 +150,4 @@ def _reference(client: RegistryClient, text: str) -> Reference:
 
 
 def _lines(schema: SchemaResponse) -> list[str]:
-    return readable_lines(schema.kind, schema.text)
+    return format_schema_lines(schema.kind, schema.text)

@@ -10,7 +10,7 @@ import click
 from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
 from ottla.cli.toolkit.options import Callback, json_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, printable, render
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, escape_control_chars, render
 from ottla.client.schemas.access import configured_client
 from ottla.client.schemas.rest_client import Login, RegistryClient
 from ottla.client.serdes.serde import RegistryError
@@ -40,7 +40,7 @@ def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Ca
         try:
             output = work(registry_client(endpoint), **options)
         except (RegistryError, ConfigException, ValueError) as error:
-            message = printable(str(error), keep="\n\t")
+            message = escape_control_chars(str(error), keep="\n\t")
             is_outage = isinstance(error, RegistryError) and error.is_temporary and error.error_code is None
             # The registry is down, not its identity provider.
             if is_outage and message.startswith("The schema registry"):

@@ -7,9 +7,9 @@ from typing import Any, Final
 from ottla.cli.toolkit.output import (
     SEVERITY_STYLES,
     Screen,
-    number_text,
+    format_number,
+    format_suggestion,
     styled,
-    suggestion_text,
     table,
 )
 from ottla.client.connecting.cluster import Cluster
@@ -19,7 +19,7 @@ from ottla.overview.cluster.findings import findings, unchecked
 from ottla.overview.cluster.state import ClusterState, NodeState
 from ottla.overview.dead_letters import DeadLetterTopics
 from ottla.overview.findings import Finding, Suggestion, verdict_of
-from ottla.overview.phrases import duration_text
+from ottla.overview.phrases import format_duration
 from ottla.overview.tier_findings import fetch_tier_findings
 from ottla.overview.tiering.copies import RemoteCopies
 
@@ -61,7 +61,7 @@ def finding_lines(found: Iterable[Finding]) -> Screen:
     lines: Screen = []
     for finding in found:
         lines.append(styled("! ", SEVERITY_STYLES[finding.severity], finding.what))
-        lines += [f"  {suggestion_text(finding.suggestion)}"] if finding.suggestion else []
+        lines += [f"  {format_suggestion(finding.suggestion)}"] if finding.suggestion else []
     return lines
 
 
@@ -87,10 +87,10 @@ def _row(state: ClusterState, node: NodeState) -> tuple[str, ...]:
     condition: str = state.condition_of(node)
     if node.leads_quorum:
         condition += ", active controller"
-    metadata = number_text(node.metadata_lag)
+    metadata = format_number(node.metadata_lag)
     broker_columns = ("", "", "")
     if "broker" in node.roles:
-        lag = number_text(state.lag_of(node.id))
+        lag = format_number(state.lag_of(node.id))
         broker_columns = (str(state.led_by(node.id)), str(state.replicas_at(node.id)), lag)
     return (str(node.id), ", ".join(node.roles), node.address, condition, *broker_columns, metadata)
 
@@ -112,7 +112,7 @@ def unchecked_lines(names: Sequence[str]) -> list[str]:
 def _backup(state: ClusterState) -> list[str]:
     if state.backup is None:
         return []
-    return [f"The latest restore point is {duration_text(state.backup.age_ms)} old."]
+    return [f"The latest restore point is {format_duration(state.backup.age_ms)} old."]
 
 
 def _power_cut(state: ClusterState) -> list[str]:
@@ -131,7 +131,7 @@ def _power_cut(state: ClusterState) -> list[str]:
     command = ("configs", "--bootstrap-server", state.bootstrap, "--alter", *change.split())
     return [
         "A power cut on all nodes can lose acknowledged records.",
-        f"  {suggestion_text(Suggestion(advice, command))}",
+        f"  {format_suggestion(Suggestion(advice, command))}",
     ]
 
 
@@ -158,5 +158,5 @@ def finding_json(finding: Finding) -> dict[str, str]:
     return {
         "severity": finding.severity.name.lower(),
         "message": finding.what,
-        "remedy": suggestion_text(finding.suggestion),
+        "remedy": format_suggestion(finding.suggestion),
     }

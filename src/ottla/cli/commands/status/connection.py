@@ -15,7 +15,7 @@ from ottla.config.providers import resolve_variables
 from ottla.net.sasl.jaas import parse_jaas
 from ottla.ottla_command import with_runnable_commands
 from ottla.server.config.definitions import BROKER
-from ottla.server.config.misspelt import similar
+from ottla.server.config.misspelt import closest_name
 
 _OWN_KEYS: Final = ("bootstrap.servers", "sasl.jaas.config", "sasl.mechanism", "security.protocol")
 """Client-only settings. All other TLS and SASL settings are shared by clients and nodes."""
@@ -69,7 +69,7 @@ def check_client_properties(given: Mapping[str, str]) -> None:
     """Raise ConfigException if a setting is misspelt, or if Java clients can't use the login module."""
     valid_names = {*_OWN_KEYS, *[name for name in BROKER.names() if name.startswith(("sasl.", "ssl."))]}
     for name in given:
-        suggestion = None if name in valid_names else similar(name, valid_names)
+        suggestion = None if name in valid_names else closest_name(name, valid_names)
         if suggestion is not None:
             raise ConfigException(f"Did you mean {suggestion} instead of {name}?")
 

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any, Final
 
-from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrapped
+from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrap_paragraph
 from ottla.ottla_command import ottla_command
 from ottla.overview.explanations.explanation import Explanation
 
@@ -25,13 +25,13 @@ def screen(explanations: Sequence[Explanation], config: str | None = None) -> Sc
 
 def _lines(explanation: Explanation, config: str | None) -> Screen:
     style = f"bold {SEVERITY_STYLES[explanation.severity]}"
-    lines: Screen = [styled(line, style) for line in wrapped(explanation.question, "")]
-    lines += [*wrapped(explanation.answer, "  "), styled("  Evidence:", "dim")]
+    lines: Screen = [styled(line, style) for line in wrap_paragraph(explanation.question, "")]
+    lines += [*wrap_paragraph(explanation.answer, "  "), styled("  Evidence:", "dim")]
     for fact in explanation.evidence:
-        lines += wrapped(fact, "    - ")
+        lines += wrap_paragraph(fact, "    - ")
     lines.append(styled("  Next:", "dim"))
     for text, command in explanation.suggestions:
-        lines += wrapped(text, "    - ")
+        lines += wrap_paragraph(text, "    - ")
         if command:
             lines.append(styled(f"        {_command_text(command, config)}", "bold"))
     return lines

@@ -16,7 +16,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topic_changes import TopicChange, TopicPlanner
 from ottla.overview.topics import fetch_topics
-from ottla.overview.units import without_unit
+from ottla.overview.units import to_base_unit
 
 _topic_options = cluster_options("TOPIC", complete_topics, is_change=True)
 
@@ -51,7 +51,7 @@ def create(
 ) -> None:
     """Create a topic."""
     explicit_counts = {name: count for name, count in counts.items() if count is not None}
-    configs = {key: without_unit(key, text) for key, text in config}
+    configs = {key: to_base_unit(key, text) for key, text in config}
     run_connected(
         target,
         lambda cluster: create_topic(
@@ -97,7 +97,10 @@ def alter_config(
 def add_partitions(target: TargetCluster, topic: str, num: int, **options: bool) -> None:
     """Add partitions. This can't be undone."""
     _change(
-        Confirmation(target, **options), topic, lambda planner: planner.more_partitions(num), done="Changed"
+        Confirmation(target, **options),
+        topic,
+        lambda planner: planner.plan_add_partitions(num),
+        done="Changed",
     )
 
 
@@ -106,7 +109,7 @@ def add_partitions(target: TargetCluster, topic: str, num: int, **options: bool)
 @change_options
 def empty(target: TargetCluster, topic: str, **options: bool) -> None:
     """Delete (purge) all records but keep the topic."""
-    _change(Confirmation(target, **options), topic, TopicPlanner.emptying, done="Emptied")
+    _change(Confirmation(target, **options), topic, TopicPlanner.plan_emptying, done="Emptied")
 
 
 @click.command()

@@ -7,7 +7,7 @@ import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.output import Screen, number_text, size_text, styled, table
+from ottla.cli.toolkit.output import Screen, format_number, format_size, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
@@ -119,8 +119,8 @@ def _partitions_table(state: TopicsState) -> Screen:
             "none" if partition.described.leader is None else partition.described.leader,
             _ids(partition.described.replicas),
             _ids(partition.described.isr),
-            number_text(partition.start),
-            number_text(partition.end),
+            format_number(partition.start),
+            format_number(partition.end),
             *_sizes([partition], titles),
             styled(partition.problem, "red"),
         )
@@ -172,7 +172,7 @@ def _sum(amounts: list[int | None]) -> int | None:
 
 
 def _size(size: int | None) -> str:
-    return "?" if size is None else size_text(size)
+    return "?" if size is None else format_size(size)
 
 
 def _ids(brokers: tuple[int, ...]) -> str:

@@ -46,7 +46,7 @@ async def remove(cluster: Cluster, rules: Rules, *, confirmed: bool) -> None:
             await _call(cluster, delete_acls(filters))
 
 
-async def list_(cluster: Cluster, patterns: Sequence[Pattern], principals: Sequence[str]) -> None:
+async def print_acls(cluster: Cluster, patterns: Sequence[Pattern], principals: Sequence[str]) -> None:
     """Print the matching ACLs. An empty `patterns` or `principals` matches everything."""
     filters = [_filter_for(pattern) for pattern in patterns] or [AclFilter(ANY, None, ANY, *_ANY_PERMISSION)]
     acls = {acl for filter_ in filters for acl in await _call(cluster, describe_acls(filter_))}

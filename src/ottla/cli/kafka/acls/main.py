@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import JavaException, ToolExit, message_of, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace, message_of
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.acls.rules import patterns, rules
 from ottla.cli.shared.client_properties import read_properties
@@ -21,14 +21,16 @@ _ACTIONS = ("list", "add", "remove")
 def run(arguments: list[str]) -> int:
     usage = Usage(__file__)
     try:
-        options = usage.parse_or_end(arguments)
-        usage.help_or_version(options, arguments, "This tool helps to manage acls on kafka.")
+        options = usage.parse_or_exit(arguments)
+        usage.maybe_print_help_or_version(options, arguments, "This tool helps to manage acls on kafka.")
         _check_arguments(usage, options)
         _run_action(usage, options)
     except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
-        sys.stdout.write(f"Error while executing ACL command: {message_of(error)}\n{stack_trace(error)}\n")
+        sys.stdout.write(
+            f"Error while executing ACL command: {message_of(error)}\n{format_stack_trace(error)}\n"
+        )
         return 1
     return 0
 
@@ -66,11 +68,11 @@ def _check_arguments(usage: Usage, options: Options) -> None:
 
 
 def _run_action(usage: Usage, options: Options) -> None:
-    from ottla.cli.kafka.acls.actions import add, list_, remove
+    from ottla.cli.kafka.acls.actions import add, print_acls, remove
 
     async def run_action(cluster: Cluster) -> None:
         if options.has("list"):
-            await list_(
+            await print_acls(
                 cluster,
                 patterns(options),
                 [str(principal) for principal in parse_principals(options.texts("principal"))],

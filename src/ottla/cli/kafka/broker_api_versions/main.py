@@ -5,7 +5,7 @@ import sys
 
 from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.api_versions import api_versions_text
+from ottla.cli.shared.api_versions import describe_node_apis
 from ottla.cli.shared.client_properties import Definition, read_properties
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE
@@ -21,7 +21,9 @@ def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
         options = usage.parse(arguments)
-        usage.help_or_version(options, arguments, "This tool helps to retrieve broker version information.")
+        usage.maybe_print_help_or_version(
+            options, arguments, "This tool helps to retrieve broker version information."
+        )
         usage.require(options, "bootstrap-server")
         return asyncio.run(_print_versions(_cluster(options)))
     except ToolExit as ended:
@@ -33,18 +35,18 @@ def run(arguments: list[str]) -> int:
 
 def _cluster(options: Options) -> Cluster:
     from ottla.cli.shared.client_properties import ClientProperties
-    from ottla.cli.shared.cluster_connection import addresses_of, notice_logger
+    from ottla.cli.shared.cluster_connection import notice_logger, resolve_bootstrap
 
     config = options.text("command-config")
     properties = ClientProperties({} if config is None else read_properties(config), _REQUEST_TIMEOUT)
-    addresses = addresses_of(options.text("bootstrap-server") or "")
+    addresses = resolve_bootstrap(options.text("bootstrap-server") or "")
     return Cluster(addresses, properties.settings("admin-1"), notice_logger("LegacyAdminClient", "admin-1"))
 
 
 async def _print_versions(cluster: Cluster) -> int:
     try:
         for node in await _discover_brokers(cluster):
-            sys.stdout.write(await api_versions_text(cluster, node))
+            sys.stdout.write(await describe_node_apis(cluster, node))
     finally:
         await cluster.close()
     return 0

@@ -4,7 +4,7 @@ import sys
 from operator import attrgetter
 
 from ottla.cli.java.exceptions import execution_failure
-from ottla.cli.shared.api_versions import api_versions_text
+from ottla.cli.shared.api_versions import describe_node_apis
 from ottla.cli.shared.log_line import log
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -51,7 +51,7 @@ async def print_api_versions(cluster: Cluster) -> None:
     """Print the API versions of each broker, or of each controller with `--bootstrap-controller`."""
     described = await _describe_cluster(cluster)
     for node in sorted(described.nodes, key=attrgetter("id")):
-        sys.stdout.write(await api_versions_text(cluster, node))
+        sys.stdout.write(await describe_node_apis(cluster, node))
 
 
 async def list_endpoints(cluster: Cluster, *, fenced: bool) -> None:

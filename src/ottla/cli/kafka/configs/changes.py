@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.java.split import dropped_end
+from ottla.cli.java.split import drop_trailing_empty
 from ottla.cli.shared.client_properties import read_properties
 
 _OUTSIDE_BRACKETS = r"(?=[^\]]*(?:\[|$))"
@@ -39,7 +39,7 @@ def changes(options: Options) -> Changes:
 
 def _parse_pairs(text: str) -> dict[str, str]:
     """Parse `k1=v1,k2=[v1,v2]`. A value that contains commas must be in brackets."""
-    pairs = [_EQUALS.split(part) for part in dropped_end(_COMMA.split(text))]
+    pairs = [_EQUALS.split(part) for part in drop_trailing_empty(_COMMA.split(text))]
     if any(len(pair) != 2 for pair in pairs):
         raise IllegalArgument(
             "Invalid entity config: all configs to be added must be in the format "

@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, message_of, stack_trace
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, format_stack_trace, message_of
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import changes
@@ -25,7 +25,7 @@ def run(arguments: list[str]) -> int:
     usage = Usage(__file__)
     try:
         options = usage.parse(arguments)
-        usage.help_or_version(
+        usage.maybe_print_help_or_version(
             options,
             arguments,
             "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
@@ -44,7 +44,7 @@ def run(arguments: list[str]) -> int:
         else:
             words = without_passwords(" ".join(arguments))
             sys.stderr.write(f"Error while executing config command with args '{words}'\n")
-            sys.stderr.write(stack_trace(error))
+            sys.stderr.write(format_stack_trace(error))
         return 1
     return 0
 

@@ -12,7 +12,7 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.quotas import ClientQuotaFilterComponent, Entity, alter_quotas, describe_quotas
 from ottla.client.core.admin.scram import MECHANISMS
-from ottla.java.double import double_text, parse_double
+from ottla.java.double import format_double, parse_double
 from ottla.java.hash_order import hash_order, string_hash
 from ottla.protocol.client_quotas import CLIENT_ID, CLIENT_QUOTAS, IP, IP_QUOTAS, USER
 from ottla.protocol.errors import ApiError
@@ -36,7 +36,7 @@ async def describe_quotas_of(cluster: Cluster, entities: Entities) -> None:
             if kind in names
         ]
         quotas = ", ".join(
-            f"{key}={double_text(values[key])}" for key in hash_order(values, capacity=len(values))
+            f"{key}={format_double(values[key])}" for key in hash_order(values, capacity=len(values))
         )
         sys.stdout.write(f"Quota configs for {', '.join(parts)} are {quotas}\n")
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from ottla.cli.java.exceptions import JavaException, execution_failure
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import Changes
-from ottla.client.administering.groups import all_groups
+from ottla.client.administering.groups import list_all_groups
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import BROKERS, CONTROLLERS, describe_cluster
@@ -94,7 +94,7 @@ async def _exists(cluster: Cluster, kind: str, name: str) -> bool:
     if kind == kinds.CLIENT_METRICS:
         return name in await cluster.call(list_config_resources(ConfigResourceType.CLIENT_METRICS))
 
-    if any(group.id == name for group in await all_groups(cluster)):
+    if any(group.id == name for group in await list_all_groups(cluster)):
         return True
     configured = await _configured_groups(cluster)
     return configured is None or name in configured
@@ -108,7 +108,7 @@ async def _all_names(cluster: Cluster, kind: str) -> list[str]:
     if kind == kinds.CLIENT_METRICS:
         return await cluster.call(list_config_resources(ConfigResourceType.CLIENT_METRICS))
 
-    groups = [group.id for group in await all_groups(cluster)]
+    groups = [group.id for group in await list_all_groups(cluster)]
     return list(dict.fromkeys([*groups, *(await _configured_groups(cluster) or ())]))
 
 

@@ -11,9 +11,9 @@ def run(arguments: list[str]) -> int:
         sys.stdout.write(USAGE)
         return 1
 
-    from ottla.server.node.system.garbage_collection import frozen_objects
+    from ottla.server.node.system.garbage_collection import freeze_new_objects
 
-    with frozen_objects():
+    with freeze_new_objects():
         from ottla.cli.shared.connect.process import distributed, run_until_signal
 
     return run_until_signal(lambda: distributed(arguments[0]))

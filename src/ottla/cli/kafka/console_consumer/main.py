@@ -3,7 +3,7 @@
 import re
 import sys
 
-from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.java.regex import java_pattern
 from ottla.cli.kafka.console_consumer.options import ConsumerOptions
@@ -43,7 +43,7 @@ def run(arguments: list[str]) -> int:
     except ToolExit as ended:
         return ended.code
     except JavaException as failure:
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
 
     try:

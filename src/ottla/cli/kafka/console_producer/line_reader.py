@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.java.split import dropped_end
+from ottla.cli.java.split import drop_trailing_empty
 from ottla.protocol.records.records import Header
 
 _KAFKA_EXCEPTION = "org.apache.kafka.common.KafkaException"
@@ -64,7 +64,7 @@ class LineReader:
     def _headers(self, text: str | None) -> tuple[Header, ...]:
         if text is None or text == self._null_marker:
             return ()
-        return tuple(self._header(part) for part in dropped_end(self._headers_pattern.split(text)))
+        return tuple(self._header(part) for part in drop_trailing_empty(self._headers_pattern.split(text)))
 
     def _header(self, pair: str) -> Header:
         name, separator, value = pair.partition(self._headers_key_separator)

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable
 from functools import partial
 
-from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.kafka.console_producer.line_reader import Line, LineReader
 from ottla.cli.kafka.console_producer.options import ProducerOptions
@@ -29,7 +29,7 @@ def run(arguments: list[str]) -> int:
         sys.stderr.write(f"{failure}\n")
         return 1
     except (JavaException, ConfigException) as failure:
-        sys.stderr.write(stack_trace(failure))
+        sys.stderr.write(format_stack_trace(failure))
         return 1
     return 0
 
@@ -91,7 +91,7 @@ class _Session:
                     await self._send(client, self._reader(line))
             except JavaException as failure:
                 # Report the invalid line now, before the records from earlier lines are flushed.
-                sys.stderr.write(stack_trace(failure))
+                sys.stderr.write(format_stack_trace(failure))
                 raise ToolExit(1) from failure
 
     def _print_prompt(self) -> None:
@@ -111,7 +111,7 @@ class _Session:
                 )
         except ApiError as error:
             if self._options.sync:
-                trace = stack_trace(error)
+                trace = format_stack_trace(error)
                 raise JavaException(trace.rstrip("\n"), "java.util.concurrent.ExecutionException") from error
             _log_send_error(topic, line, error)
 

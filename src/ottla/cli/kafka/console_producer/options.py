@@ -34,8 +34,8 @@ class ProducerOptions:
 
     def __init__(self, arguments: list[str]) -> None:
         self._usage = Usage(__file__)
-        self._options = options = self._usage.parse_or_end(arguments)
-        self._usage.help_or_version(
+        self._options = options = self._usage.parse_or_exit(arguments)
+        self._usage.maybe_print_help_or_version(
             options, arguments, "This tool helps to read data from standard input and publish it to Kafka."
         )
 

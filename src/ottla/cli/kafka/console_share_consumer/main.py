@@ -3,7 +3,7 @@
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.kafka.console_share_consumer.options import ShareConsumerOptions
 from ottla.cli.shared.clients import share_consumer
 from ottla.cli.shared.console_consumers.printer import Printer, run_until_terminated
@@ -28,7 +28,7 @@ def run(arguments: list[str]) -> int:
     except ToolExit as ended:
         return ended.code
     except JavaException as failure:
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
 
     try:

@@ -2,10 +2,10 @@
 
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
-from ottla.cli.shared.group_tools.deletion import delete_all
+from ottla.cli.shared.group_tools.deletion import delete_and_report
 from ottla.client.connecting.cluster import Cluster
 
 
 async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> None:
     groups = await chosen_groups(cluster, options, timeout_ms)
-    await delete_all(cluster, "consumer", groups, {}, timeout_ms)
+    await delete_and_report(cluster, "consumer", groups, {}, timeout_ms)

@@ -4,7 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import execution_failure
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.shared.group_tools.partitions import named_partitions
+from ottla.cli.shared.group_tools.partitions import parse_topic_partitions
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import delete_offsets as delete_call
@@ -37,7 +37,7 @@ async def delete_offsets(cluster: Cluster, options: Options, timeout_ms: int) ->
 async def delete_offsets_of(cluster: Cluster, group: str, topics: list[str], timeout_ms: int) -> None:
     """Delete a group's offsets for the given topics, each written as `topic` or `topic:0,1`."""
     whole_topics = [text for text in topics if ":" not in text]
-    partitions = {name for text in topics if ":" in text for name in named_partitions(text)}
+    partitions = {name for text in topics if ":" in text for name in parse_topic_partitions(text)}
     outcome: Outcome = {}
 
     view = await cluster.refresh(whole_topics) if whole_topics else cluster.view

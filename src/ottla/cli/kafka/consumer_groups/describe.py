@@ -5,11 +5,11 @@ import sys
 from ottla.cli.java.exceptions import JavaException, execution_failure
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
-from ottla.cli.kafka.consumer_groups.members_report import members_report
+from ottla.cli.kafka.consumer_groups.members_report import format_members_report
 from ottla.cli.kafka.consumer_groups.offsets_report import offsets_report
 from ottla.cli.kafka.consumer_groups.state_report import state_report
 from ottla.cli.shared.group_tools.command import print_error
-from ottla.client.administering.groups import described_group
+from ottla.client.administering.groups import fetch_group_description
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import DescribedGroup, GroupState, NotAConsumerGroup
@@ -29,7 +29,7 @@ async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -
     """Describe the chosen groups. If any group can't be described, nothing is printed."""
     ids = sorted(await chosen_groups(cluster, options, timeout_ms))
     try:
-        groups = [await described_group(cluster, id_, timeout_ms) for id_ in dict.fromkeys(ids)]
+        groups = [await fetch_group_description(cluster, id_, timeout_ms) for id_ in dict.fromkeys(ids)]
     except (ApiError, CallTimedOut, NotAConsumerGroup) as error:
         raise execution_failure(error) from error
 
@@ -37,7 +37,7 @@ async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -
     for group in groups:
         if options.has("members"):
             shown = _print_state_note(group, rows=len(group.members))
-            text = members_report(group, verbose=verbose, widen=shown)
+            text = format_members_report(group, verbose=verbose, widen=shown)
         elif options.has("state"):
             text = (
                 await state_report(cluster, group, verbose=verbose)

@@ -4,7 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
-from ottla.client.administering.groups import all_groups
+from ottla.client.administering.groups import list_all_groups
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.java.hash_order import hash_order
@@ -57,7 +57,7 @@ async def chosen_groups(cluster: Cluster, options: Options, timeout_ms: int) -> 
 async def _consumer_groups(
     cluster: Cluster, states: tuple[GroupState, ...], types: tuple[GroupType, ...], timeout_ms: int
 ) -> list[GroupListing]:
-    listed = await all_groups(cluster, states, types, timeout_ms)
+    listed = await list_all_groups(cluster, states, types, timeout_ms)
     groups = {group.id: group for group in listed if group.protocol_type in _CONSUMER_PROTOCOL_TYPES}
     return [groups[id_] for id_ in hash_order(groups)]
 

@@ -3,7 +3,7 @@
 import re
 import sys
 
-from ottla.cli.java.exceptions import ToolExit, stack_trace
+from ottla.cli.java.exceptions import ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.connecting.cluster import Cluster
@@ -46,7 +46,7 @@ def run(arguments: list[str]) -> int:
     except ToolExit as ended:
         return ended.code
     except OptionFailure as failure:
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
     return 0
 
@@ -86,7 +86,7 @@ async def _execute(cluster: Cluster, usage: Usage, options: Options, timeout_ms:
 
 
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
-    usage.help_or_version(
+    usage.maybe_print_help_or_version(
         options,
         arguments,
         "This tool helps to list, describe, delete and manage the offsets of consumer groups.",

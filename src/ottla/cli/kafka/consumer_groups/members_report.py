@@ -11,7 +11,7 @@ _Column = tuple[str, int, Callable[[DescribedMember], str]]
 """A column's title, its minimum width, and the function that formats a member's cell."""
 
 
-def members_report(group: DescribedGroup, *, verbose: bool, widen: bool) -> str:
+def format_members_report(group: DescribedGroup, *, verbose: bool, widen: bool) -> str:
     """Format the table, even if it has no rows. With `widen`, columns grow to fit their contents."""
     members = group.members if widen else ()
     static = any(member.instance_id for member in members)

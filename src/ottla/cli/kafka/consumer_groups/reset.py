@@ -6,10 +6,10 @@ from ottla.cli.java.exceptions import execution_failure, runtime_failure
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
 from ottla.cli.shared.group_tools.command import print_error
-from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
-from ottla.cli.shared.group_tools.partitions import check_partitions, chosen_partitions
+from ottla.cli.shared.group_tools.csv_plan import Plan, format_plan
+from ottla.cli.shared.group_tools.partitions import check_partitions, resolve_partitions
 from ottla.cli.shared.group_tools.reset_scenarios import Scenarios
-from ottla.client.administering.groups import described_group
+from ottla.client.administering.groups import fetch_group_description
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets, fetch_offsets
@@ -28,9 +28,9 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
 
     plan = {group: plan[group] for group in hash_order(plan)}
     if options.has("export"):
-        sys.stdout.write(plan_text(plan, with_group=len(options.texts("group")) != 1) + "\n")
+        sys.stdout.write(format_plan(plan, with_group=len(options.texts("group")) != 1) + "\n")
     else:
-        sys.stdout.write(plan_table(plan))
+        sys.stdout.write(format_plan_table(plan))
 
 
 class _OffsetResetter:
@@ -57,7 +57,7 @@ class _OffsetResetter:
 
     async def _state(self, group: str) -> GroupState:
         try:
-            return (await described_group(self._cluster, group, self._timeout_ms)).state
+            return (await fetch_group_description(self._cluster, group, self._timeout_ms)).state
         except ApiError as error:
             if error.code is ErrorCode.GROUP_ID_NOT_FOUND:
                 return GroupState.DEAD
@@ -71,7 +71,7 @@ class _OffsetResetter:
             committed = await self._cluster.call(fetch_offsets(group, None), self._timeout_ms)
             return hash_order(committed, partition_hash)
         if options.has("topic"):
-            return await chosen_partitions(self._cluster, options.texts("topic"))
+            return await resolve_partitions(self._cluster, options.texts("topic"))
         if not options.has("from-file"):
             self._usage.end("One of the reset scopes should be defined: --all-topics, --topic.")
         return []
@@ -109,7 +109,7 @@ def plan_rows(plan: Plan) -> list[tuple[str, str, str, str]]:
     ]
 
 
-def plan_table(plan: Plan) -> str:
+def format_plan_table(plan: Plan) -> str:
     """Format the groups' new offsets as a table."""
     group_width = max(15, *(len(group) for group in plan), 0)
     topic_width = max(

@@ -22,7 +22,7 @@ _TIMEOUT_MS = 10_000
 def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
-        options = usage.parse_or_end(arguments)
+        options = usage.parse_or_exit(arguments)
         _check(usage, options, arguments)
         if not options.has("hide-header"):
             first = "time, threadId" if options.has("show-detailed-stats") else "start.time, end.time"
@@ -38,7 +38,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
-    usage.help_or_version(options, arguments, _ABOUT)
+    usage.maybe_print_help_or_version(options, arguments, _ABOUT)
     usage.require(options, "bootstrap-server")
     usage.require_one(options, "include", "topic")
     usage.require_one(options, "messages", "num-records")

@@ -114,12 +114,13 @@ def _rates(read: _Totals, before: _Totals, elapsed_ms: int, joining_ms: int) -> 
     records = read.records - before.records
     fetching_ms = elapsed_ms - joining_ms
     return (
-        f"{read.size / MIB:.4f}, {per_s(mib, elapsed_ms)}, {read.records}, {per_s(records, elapsed_ms)}, "
-        f"{joining_ms}, {fetching_ms}, {per_s(mib, fetching_ms)}, {per_s(records, fetching_ms)}"
+        f"{read.size / MIB:.4f}, {format_rate(mib, elapsed_ms)}, {read.records}, "
+        f"{format_rate(records, elapsed_ms)}, {joining_ms}, {fetching_ms}, "
+        f"{format_rate(mib, fetching_ms)}, {format_rate(records, fetching_ms)}"
     )
 
 
-def per_s(amount: float, within_ms: int) -> str:
+def format_rate(amount: float, within_ms: int) -> str:
     """Format `amount` as a rate per second."""
     return f"{amount * 1000 / within_ms:.4f}" if within_ms > 0 else "0.0000"
 

@@ -45,7 +45,7 @@ def run(arguments: list[str]) -> int:
         usage = Usage(__file__)
         options = usage.parse(arguments)
         about = "This tool helps to create, renew, expire, or describe delegation tokens."
-        usage.help_or_version(options, arguments, about)
+        usage.maybe_print_help_or_version(options, arguments, about)
         _check_arguments(usage, options)
         properties = read_properties(options.text("command-config") or "")
         with_admin(options.text("bootstrap-server") or "", properties, lambda cluster: _act(cluster, options))

@@ -20,7 +20,7 @@ def run(arguments: list[str]) -> int:
         usage = Usage(__file__)
         options = usage.parse(arguments)
         about = "This tool helps to delete records of the given partitions down to the specified offset."
-        usage.help_or_version(options, arguments, about)
+        usage.maybe_print_help_or_version(options, arguments, about)
         usage.require(options, "bootstrap-server", "offset-json-file")
         return _delete(options)
     except ToolExit as ended:
@@ -46,12 +46,12 @@ def _delete(options: Options) -> int:
 
 
 async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
-    from ottla.cli.shared.partition_errors import log_refusals
+    from ottla.cli.shared.partition_errors import log_partition_errors
     from ottla.client.administering.offsets import delete_before
 
     sys.stdout.write("Executing records delete operation\n")
     deleted, missing = await delete_before(cluster, offsets)
-    log_refusals("DeleteRecords", cluster.settings.client_id, deleted)
+    log_partition_errors("DeleteRecords", cluster.settings.client_id, deleted)
 
     sys.stdout.write("Records delete operation completed:\n")
     for name in hash_order(offsets, partition_hash):
@@ -77,7 +77,7 @@ def _read_offsets(path: str) -> dict[TopicPartition, int]:
 
 
 def _offsets(text: str) -> dict[TopicPartition, list[int]]:
-    document = values.part(dict, values.value_of(text))
+    document = values.part(dict, values.parse_json_value(text))
     values.check_version(document)
     if "partitions" not in document:
         raise JavaException("Missing partitions field", values.OPERATION)

@@ -8,7 +8,7 @@ from pathlib import PurePath
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.kafka.dump_log.parsers import Parser
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
-from ottla.cli.shared.record_json.message_json import json_text, message_json
+from ottla.cli.shared.record_json.message_json import format_json, message_json
 from ottla.protocol.records.batch import (
     LOG_APPEND_TIME,
     MAGIC,
@@ -200,4 +200,4 @@ def _control_text(record: Record) -> str:
         return f" controlType: {kind.name}({type_id})"
 
     message = control_record_class(kind).read(Reader(value), 0)
-    return name + json_text(message_json(message, 0))
+    return name + format_json(message_json(message, 0))

@@ -3,13 +3,18 @@
 import sys
 from pathlib import PurePath
 
-from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.dump_log.index_dump import IndexDump
 from ottla.cli.kafka.dump_log.log_dump import BYTES_MAX, LogDump
-from ottla.cli.kafka.dump_log.parsers import Parser, coordinator_records, decoders, metadata_records
+from ottla.cli.kafka.dump_log.parsers import (
+    Parser,
+    coordinator_record_parser,
+    decoder_parser,
+    parse_metadata_record,
+)
 from ottla.cli.kafka.dump_log.producer_dump import dump_producers, dump_transactions
-from ottla.cli.kafka.dump_log.remote_log import remote_log_records
+from ottla.cli.kafka.dump_log.remote_log import parse_remote_log_record
 
 _STRING_DECODER = "org.apache.kafka.tools.api.StringDecoder"
 _MESSAGE_SIZE = 5_242_880
@@ -29,7 +34,7 @@ def run(arguments: list[str]) -> int:
     usage = Usage(__file__)
     try:
         options = usage.parse(arguments)
-        usage.help_or_version(
+        usage.maybe_print_help_or_version(
             options,
             arguments,
             "This tool helps to parse a log file and dump its contents to the console, useful for debugging "
@@ -41,7 +46,7 @@ def run(arguments: list[str]) -> int:
         return ended.code
     except JavaException as failure:
         sys.stdout.flush()
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
     return 0
 
@@ -95,16 +100,16 @@ def _log_dump(options: Options, gaps: dict[str, dict[int, int]]) -> LogDump:
 
 def _parser(options: Options) -> Parser:
     if options.has("offsets-decoder"):
-        return coordinator_records("group")
+        return coordinator_record_parser("group")
     if options.has("transaction-log-decoder"):
-        return coordinator_records("transaction")
+        return coordinator_record_parser("transaction")
     if options.has("cluster-metadata-decoder"):
-        return metadata_records
+        return parse_metadata_record
     if options.has("remote-log-metadata-decoder"):
-        return remote_log_records
+        return parse_remote_log_record
     if options.has("share-group-state-decoder"):
-        return coordinator_records("share")
-    return decoders(
+        return coordinator_record_parser("share")
+    return decoder_parser(
         options.text("key-decoder-class") or _STRING_DECODER,
         options.text("value-decoder-class") or _STRING_DECODER,
     )

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.record_json.coordinator_record import UnknownType, Unreadable, read_record, value_json
-from ottla.cli.shared.record_json.message_json import json_text, message_json
+from ottla.cli.shared.record_json.message_json import format_json, message_json
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.index import METADATA_RECORDS
 from ottla.protocol.wire.message import Message
@@ -24,7 +24,7 @@ _INT = Struct(">i")
 _LONG = Struct(">q")
 
 
-def decoders(key_class: str, value_class: str) -> Parser:
+def decoder_parser(key_class: str, value_class: str) -> Parser:
     """Return a parser that uses the equivalents of the named Kafka decoder classes.
 
     Raises JavaException if Ottla doesn't implement one of the classes.
@@ -41,7 +41,7 @@ def decoders(key_class: str, value_class: str) -> Parser:
     return parse
 
 
-def coordinator_records(family: str) -> Parser:
+def coordinator_record_parser(family: str) -> Parser:
     """Return a parser for the records written by the `group`, `transaction` or `share` coordinator."""
 
     def parse(record: Record) -> tuple[str | None, str | None]:
@@ -60,7 +60,7 @@ def coordinator_records(family: str) -> Parser:
     return parse
 
 
-def metadata_records(record: Record) -> tuple[str | None, str | None]:
+def parse_metadata_record(record: Record) -> tuple[str | None, str | None]:
     """Parse a record from the metadata log. These records don't have keys."""
     frame_error = _frame_error(record.value or b"")
     if frame_error is not None:
@@ -72,7 +72,7 @@ def metadata_records(record: Record) -> tuple[str | None, str | None]:
         return None, f"Error at {record.offset}, skipping. {error}"
 
     kind = METADATA_RECORDS[message.KEY].module.upper()
-    return None, json_text({"type": kind, "version": version, "data": message_json(message, version)})
+    return None, format_json({"type": kind, "version": version, "data": message_json(message, version)})
 
 
 def _frame_error(value: bytes) -> str | None:
@@ -97,7 +97,7 @@ def _frame_error(value: bytes) -> str | None:
 
 def _coordinator_record(family: str, key: bytes, value: bytes | None) -> tuple[str, str]:
     decoded, message, version = read_record(family, key, value)
-    key_text = json_text({"type": str(decoded.KEY), "data": message_json(decoded, 0)})
+    key_text = format_json({"type": str(decoded.KEY), "data": message_json(decoded, 0)})
     if message is None:
         return key_text, "<DELETE>"
 
@@ -106,7 +106,7 @@ def _coordinator_record(family: str, key: bytes, value: bytes | None) -> tuple[s
         for member, shown in zip(message.members, data["members"], strict=True):
             _replace(shown, "subscription", member.subscription, ConsumerProtocolSubscription)
             _replace(shown, "assignment", member.assignment, ConsumerProtocolAssignment)
-    return key_text, json_text({"version": str(version), "data": data})
+    return key_text, format_json({"version": str(version), "data": data})
 
 
 def _replace(member: dict[str, Any], field: str, data: bytes, message: type[Message]) -> None:

@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from ottla.protocol.records.records import Record
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.catalogue import remote_log_record_class
 from ottla.protocol.wire.messages.remote_log_segment_metadata_record import RemoteLogSegmentMetadataRecord
 from ottla.protocol.wire.messages.remote_log_segment_metadata_update_record import (
@@ -25,7 +25,7 @@ _PARTITION_STATES: Final = dict(
 )
 
 
-def remote_log_records(record: Record) -> tuple[str | None, str | None]:
+def parse_remote_log_record(record: Record) -> tuple[str | None, str | None]:
     """Parse a remote log metadata record. These records don't have keys."""
     try:
         message, _ = decode_metadata_record(record.value or b"", remote_log_record_class)
@@ -74,11 +74,11 @@ def _format_segment_metadata(message: RemoteLogSegmentMetadataRecord) -> str:
 
 def _segment_id(entry: Any) -> str:
     partition = _partition(entry.topic_id_partition)
-    return _java_text("RemoteLogSegmentId", topicIdPartition=partition, id=uuid_text(entry.id))
+    return _java_text("RemoteLogSegmentId", topicIdPartition=partition, id=format_uuid(entry.id))
 
 
 def _partition(entry: Any) -> str:
-    return f"{uuid_text(entry.id)}:{entry.name}-{entry.partition}"
+    return f"{format_uuid(entry.id)}:{entry.name}-{entry.partition}"
 
 
 def _custom(data: bytes | None) -> str:

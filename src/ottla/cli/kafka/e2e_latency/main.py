@@ -23,7 +23,7 @@ def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
         named = _to_named_options(arguments)
-        options = usage.parse_or_end(named)
+        options = usage.parse_or_exit(named)
         _check(usage, options, named)
         _measure(options)
     except ToolExit as ended:
@@ -53,7 +53,7 @@ def _to_named_options(arguments: list[str]) -> list[str]:
 
 
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
-    usage.help_or_version(options, arguments, _ABOUT)
+    usage.maybe_print_help_or_version(options, arguments, _ABOUT)
     usage.require(options, *_REQUIRED)
 
     if options.text("producer-acks") not in ("1", "all"):

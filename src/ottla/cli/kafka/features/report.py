@@ -3,7 +3,7 @@
 import sys
 
 from ottla.cli.java.exceptions import IllegalArgument
-from ottla.cli.kafka.features.tables import shown_level
+from ottla.cli.kafka.features.tables import format_level
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.features import describe_features
 
@@ -18,7 +18,7 @@ async def describe(cluster: Cluster, node: int | None) -> None:
     for name, (low, high) in sorted(features.supported.items()):
         level = features.finalized.get(name, 0)
         sys.stdout.write(
-            f"Feature: {name:40}  SupportedMinVersion: {shown_level(name, low):15}  "
-            f"SupportedMaxVersion: {shown_level(name, high):15}  "
-            f"FinalizedVersionLevel: {shown_level(name, level):15}  Epoch: {epoch}\n"
+            f"Feature: {name:40}  SupportedMinVersion: {format_level(name, low):15}  "
+            f"SupportedMaxVersion: {format_level(name, high):15}  "
+            f"FinalizedVersionLevel: {format_level(name, level):15}  Epoch: {epoch}\n"
         )

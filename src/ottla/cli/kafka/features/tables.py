@@ -41,7 +41,7 @@ def dependency_lines(argument: str) -> Iterator[str]:
         raise JavaException(str(error)) from None
 
 
-def shown_level(feature: str, level: int) -> str:
+def format_level(feature: str, level: int) -> str:
     if feature != _METADATA:
         return str(level)
     return metadata_version.NAMES.get(level, f"UNKNOWN {level}")

@@ -3,7 +3,7 @@
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import JavaException, TerseFailure, ToolExit, message_of, stack_trace
+from ottla.cli.java.exceptions import JavaException, TerseFailure, ToolExit, format_stack_trace, message_of
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.java.number import LONG, is_number
 from ottla.cli.shared.bootstrap_list import bootstrap_error
@@ -39,7 +39,7 @@ def run(arguments: list[str]) -> int:
     except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
-        trace = "" if isinstance(error, TerseFailure) else f"{stack_trace(error)}\n"
+        trace = "" if isinstance(error, TerseFailure) else f"{format_stack_trace(error)}\n"
         sys.stderr.write(f"Error occurred: {message_of(error)}\n{trace}")
         return 1
 
@@ -75,7 +75,7 @@ def _options(arguments: list[str]) -> Options:
     except OptionFailure as failure:
         raise TerseFailure(str(failure)) from None
 
-    usage.help_or_version(options, arguments, _ABOUT)
+    usage.maybe_print_help_or_version(options, arguments, _ABOUT)
     usage.require(options, "bootstrap-server")
     error = bootstrap_error(options.text("bootstrap-server") or "")
     if error is not None:

@@ -4,7 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import TerseFailure, execution_failure, message_of
 from ottla.cli.kafka.get_offsets.partition_filter import PartitionFilter
-from ottla.cli.shared.partition_errors import log_refusals
+from ottla.cli.shared.partition_errors import log_partition_errors
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -30,7 +30,7 @@ async def report_offsets(
         raise TerseFailure("Could not match any topic-partitions with the specified filters")
 
     found, missing = await find_offsets(cluster, dict.fromkeys(partitions, timestamp))
-    log_refusals("ListOffsets", cluster.settings.client_id, found)
+    log_partition_errors("ListOffsets", cluster.settings.client_id, found)
 
     for topic_partition in sorted(partitions, key=str):
         result = found.get(topic_partition)

@@ -38,7 +38,7 @@ def _options(arguments: list[str]) -> Options:
     except OptionFailure as failure:
         usage.end(str(failure))
 
-    usage.help_or_version(options, arguments, _ABOUT)
+    usage.maybe_print_help_or_version(options, arguments, _ABOUT)
     if not options.has("list"):
         usage.end("Command must include exactly one action: --list.")
     if options.has("group-type") and GroupType.parse(options.text("group-type") or "") is GroupType.UNKNOWN:
@@ -52,14 +52,14 @@ def _options(arguments: list[str]) -> Options:
 
 def _run_action(options: Options) -> int:
     from ottla.cli.shared.cluster_connection import with_admin
-    from ottla.client.administering.groups import NodesUnknown, all_groups
+    from ottla.client.administering.groups import NodesUnknown, list_all_groups
     from ottla.java.hash_order import hash_order
 
     config = options.text("command-config")
     properties = {} if config is None else read_properties(config)
 
     async def run_action(cluster: Cluster) -> int:
-        groups = {group.id: group for group in await all_groups(cluster, timeout_ms=_TIMEOUT_MS)}
+        groups = {group.id: group for group in await list_all_groups(cluster, timeout_ms=_TIMEOUT_MS)}
         wanted = _group_filter(options)
         _print([groups[id_] for id_ in hash_order(groups) if wanted(groups[id_])])
         return 0

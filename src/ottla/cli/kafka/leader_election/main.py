@@ -25,7 +25,7 @@ def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
         options = usage.parse(arguments)
-        usage.help_or_version(options, arguments, _ABOUT)
+        usage.maybe_print_help_or_version(options, arguments, _ABOUT)
         _check(usage, options)
         return _elect(options)
     except ToolExit as ended:

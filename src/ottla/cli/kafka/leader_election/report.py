@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Iterable, Sequence
 
-from ottla.cli.java.exceptions import JavaException, execution_failure, runtime_failure, thrown_text
+from ottla.cli.java.exceptions import JavaException, execution_failure, format_throwable, runtime_failure
 from ottla.cli.shared.json_values import COMMAND
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -32,7 +32,7 @@ async def elect(cluster: Cluster, kind: ElectionType, partitions: Sequence[Topic
     if failed:
         failure = JavaException(f"{len(failed)} replica(s) could not be elected", COMMAND)
         for name in hash_order(failed, partition_hash):
-            reason = thrown_text(failed[name])
+            reason = format_throwable(failed[name])
             _print_line(f"Error completing leader election ({kind.name}) for partition: {name}: {reason}")
             failure.suppressed.append(failed[name])
         raise failure

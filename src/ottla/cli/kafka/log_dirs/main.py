@@ -20,7 +20,7 @@ def run(arguments: list[str]) -> int:
         usage = Usage(__file__)
         options = usage.parse(arguments)
         about = "This tool helps to query log directory usage on the specified brokers."
-        usage.help_or_version(options, arguments, about)
+        usage.maybe_print_help_or_version(options, arguments, about)
         usage.require(options, "bootstrap-server", "describe")
         return _run_action(options)
     except ToolExit as ended:

@@ -9,7 +9,7 @@ from ottla.cli.shared.pretty_table import pretty_table
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import BROKERS, CONTROLLERS, describe_cluster
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
-from ottla.protocol.uuid import ZERO, Uuid, uuid_text
+from ottla.protocol.uuid import ZERO, Uuid, format_uuid
 from ottla.protocol.wire.messages.describe_quorum_response import ReplicaState
 
 _COLUMNS = (
@@ -82,7 +82,7 @@ def _listed(quorum: DescribedQuorum, replicas: Iterable[ReplicaState]) -> str:
 
 def _described(quorum: DescribedQuorum, replica: ReplicaState) -> str:
     directory = replica.replica_directory_id
-    shown = "null" if directory == ZERO else f'"{uuid_text(Uuid(directory))}"'
+    shown = "null" if directory == ZERO else f'"{format_uuid(Uuid(directory))}"'
     endpoints = ", ".join(f'"{endpoint}"' for endpoint in quorum.endpoints.get(replica.replica_id, ()))
     where = f', "endpoints": [{endpoints}]' if endpoints else ""
     return f'{{"id": {replica.replica_id}, "directoryId": {shown}{where}}}'
@@ -95,7 +95,7 @@ def _row(leader: ReplicaState, replica: ReplicaState, status: str, *, human_read
     )
     return (
         str(replica.replica_id),
-        uuid_text(Uuid(replica.replica_directory_id)),
+        format_uuid(Uuid(replica.replica_directory_id)),
         str(replica.log_end_offset),
         str(leader.log_end_offset - replica.log_end_offset),
         *(_ago(at_ms, what) if human_readable and at_ms >= 0 else str(at_ms) for at_ms, what in times),

@@ -12,7 +12,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import unregister_controller
 from ottla.client.core.admin.quorum import VoterEndpoint, add_voter, remove_voter
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.uuid import Uuid, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE, parse_meta_properties
 
@@ -34,7 +34,7 @@ class NewController:
     def __str__(self) -> str:
         listed = ", ".join(map(str, self.endpoints))
         return (
-            f"controller {self.id} with directory id {uuid_text(self.directory_id)} and endpoints: {listed}"
+            f"controller {self.id} with directory id {format_uuid(self.directory_id)} and endpoints: {listed}"
         )
 
 
@@ -58,7 +58,9 @@ async def remove(
     if not dry_run:
         await _remove_voter(cluster, controller_id, directory_id, unregister=unregister)
     done = "DRY RUN of removing " if dry_run else "Removed "
-    sys.stdout.write(f"{done}KRaft controller {controller_id} with directory id {uuid_text(directory_id)}\n")
+    sys.stdout.write(
+        f"{done}KRaft controller {controller_id} with directory id {format_uuid(directory_id)}\n"
+    )
 
     if unregister:
         if not dry_run:

@@ -6,7 +6,7 @@ _GAP = 2
 _NARROWEST = 4
 
 
-def in_columns(names: Sequence[str], width: int | None) -> Iterator[str]:
+def format_columns(names: Sequence[str], width: int | None) -> Iterator[str]:
     """Yield lines of at most `width` characters, or one line per name if `width` is None."""
     widths = _widths(names, width)
     rows = -(-len(names) // len(widths))

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from ottla.cli.kafka.metadata_shell.columns import in_columns
+from ottla.cli.kafka.metadata_shell.columns import format_columns
 from ottla.cli.kafka.metadata_shell.image_tree import Node
 from ottla.cli.kafka.metadata_shell.paths import find_entries
 
@@ -108,13 +108,13 @@ def _ls(session: Session, targets: list[str]) -> Lines:
                 directories.append((entry.name, sorted(entry.node())))
 
     if files:
-        yield from in_columns(files, session.width)
+        yield from format_columns(files, session.width)
     show_headings = bool(files) or len(directories) > 1
     for index, (name, entries) in enumerate(directories):
         if entries:
             if show_headings:
                 yield f"{name}:" if index == 0 and not files else f"\n{name}:"
-            yield from in_columns(entries, session.width)
+            yield from format_columns(entries, session.width)
 
 
 def _pwd(session: Session, targets: list[str]) -> Lines:
@@ -150,13 +150,13 @@ def _help(session: Session, targets: list[str]) -> Lines:
 
 
 def _man(session: Session, names: list[str]) -> Lines:
-    from ottla.cli.kafka.metadata_shell.manual import manual
+    from ottla.cli.kafka.metadata_shell.manual import format_manual
 
     command = COMMANDS.get(names[0])
     if command is None:
         yield f"man: unknown command {names[0]}. Type help to get a list of commands."
     else:
-        yield manual(names[0], command)
+        yield format_manual(names[0], command)
 
 
 COMMANDS: Final = {

@@ -11,9 +11,9 @@ from typing import Final, Union
 
 from ottla import KAFKA_VERSION
 from ottla.cli.kafka.metadata_shell import registrations as texts
-from ottla.java.double import double_text
+from ottla.java.double import format_double
 from ottla.protocol.config_resource import ConfigResource
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.client_quotas import ClientQuotasImage, QuotaEntity
 from ottla.server.core.metadata.image import MetadataImage, Provenance
@@ -36,7 +36,7 @@ def tree(image: MetadataImage) -> Node:
 def _image(image: MetadataImage) -> Entries:
     return {
         "acls": lambda: {
-            "byId": lambda: {uuid_text(id_): texts.acl(acl) for id_, acl in image.acls.sorted_items()}
+            "byId": lambda: {format_uuid(id_): texts.acl(acl) for id_, acl in image.acls.sorted_items()}
         },
         "clientQuotas": lambda: _quotas(image.client_quotas),
         "cluster": lambda: {"brokers": partial(_brokers, image), "controllers": partial(_controllers, image)},
@@ -53,7 +53,7 @@ def _image(image: MetadataImage) -> Entries:
         "scram": partial(_scram, image),
         "topics": lambda: {
             "byId": lambda: {
-                uuid_text(topic.id): partial(_topic, topic) for topic in image.topics.sorted_by_name()
+                format_uuid(topic.id): partial(_topic, topic) for topic in image.topics.sorted_by_name()
             },
             "byName": lambda: {topic.name: partial(_topic, topic) for topic in image.topics.sorted_by_name()},
         },
@@ -65,7 +65,7 @@ def _entries(items: Iterable[tuple[str, str]]) -> Entries:
 
 
 def _acls(image: MetadataImage) -> Entries:
-    return {uuid_text(id_): texts.acl(acl) for id_, acl in image.acls.sorted_items()}
+    return {format_uuid(id_): texts.acl(acl) for id_, acl in image.acls.sorted_items()}
 
 
 def _brokers(image: MetadataImage) -> Entries:
@@ -108,14 +108,14 @@ def _scram(image: MetadataImage) -> Entries:
 
 def _topics(topics: list[Topic]) -> Entries:
     return {
-        "byId": lambda: {uuid_text(topic.id): partial(_topic, topic) for topic in topics},
+        "byId": lambda: {format_uuid(topic.id): partial(_topic, topic) for topic in topics},
         "byName": lambda: {topic.name: partial(_topic, topic) for topic in topics},
     }
 
 
 def _topic(topic: Topic) -> Entries:
     partitions = {str(index): texts.partition(partition) for index, partition in topic.sorted_partitions()}
-    return {"name": topic.name, "id": uuid_text(topic.id), **partitions}
+    return {"name": topic.name, "id": format_uuid(topic.id), **partitions}
 
 
 def _resource(resource: ConfigResource) -> str:
@@ -125,7 +125,7 @@ def _resource(resource: ConfigResource) -> str:
 def _quotas(quotas: ClientQuotasImage) -> Entries:
     return {
         _entity(entity): partial(
-            _entries, [(key, double_text(value)) for key, value in values.sorted_items()]
+            _entries, [(key, format_double(value)) for key, value in values.sorted_items()]
         )
         for entity, values in quotas.sorted_items()
     }

@@ -3,7 +3,13 @@
 import sys
 from argparse import Namespace
 
-from ottla.cli.java.exceptions import JavaException, ToolExit, execution_failure, message_of, stack_trace
+from ottla.cli.java.exceptions import (
+    JavaException,
+    ToolExit,
+    execution_failure,
+    format_stack_trace,
+    message_of,
+)
 from ottla.cli.shared.tool_parser import ToolParser
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.wire.primitives import ProtocolError
@@ -18,7 +24,7 @@ def run(arguments: list[str]) -> int:
         return ended.code
     except (CorruptBatch, JavaException, InvalidRecord, ProtocolError, ReplayError) as error:
         failure = execution_failure(error)
-        sys.stderr.write(f"Unexpected error: {message_of(failure)}\n{stack_trace(failure)}")
+        sys.stderr.write(f"Unexpected error: {message_of(failure)}\n{format_stack_trace(failure)}")
         return 1
     return 0
 

@@ -23,7 +23,7 @@ def help_text(commands: "Mapping[str, Command]") -> str:
     )
 
 
-def manual(name: str, command: "Command") -> str:
+def format_manual(name: str, command: "Command") -> str:
     text = f"{name}: {command.about}\n\nusage: {name}"
     argument = command.argument
     if not argument:

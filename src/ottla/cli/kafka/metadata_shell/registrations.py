@@ -5,7 +5,7 @@ from typing import Final
 
 from ottla.protocol.acls import Acl
 from ottla.protocol.security_protocol import SecurityProtocol
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.core.metadata.brokers import BrokerRegistration, Endpoint
 from ottla.server.core.metadata.controllers import ControllerRegistration
 from ottla.server.core.metadata.delegation_tokens import DelegationToken
@@ -47,20 +47,20 @@ _PERMISSIONS: Final = ("UNKNOWN", "ANY", "DENY", "ALLOW")
 
 
 def broker(it: BrokerRegistration) -> str:
-    cordoned = None if it.cordoned_directories is None else map(uuid_text, it.cordoned_directories)
+    cordoned = None if it.cordoned_directories is None else map(format_uuid, it.cordoned_directories)
     return (
-        f"BrokerRegistration(id={it.id}, epoch={it.epoch}, incarnationId={uuid_text(it.incarnation_id)}, "
+        f"BrokerRegistration(id={it.id}, epoch={it.epoch}, incarnationId={format_uuid(it.incarnation_id)}, "
         f"{_listeners(it.endpoints, it.features)}, rack={_optional(it.rack)}, fenced={_bool(it.fenced)}, "
         f"inControlledShutdown={_bool(it.in_controlled_shutdown)}, "
         f"isMigratingZkBroker={_bool(it.is_migrating_zk_broker)}, "
-        f"directories={_list(map(uuid_text, it.directories))}, "
+        f"directories={_list(map(format_uuid, it.directories))}, "
         f"cordonedDirectories={'null' if cordoned is None else _list(cordoned)})"
     )
 
 
 def controller(it: ControllerRegistration) -> str:
     return (
-        f"ControllerRegistration(id={it.id}, incarnationId={uuid_text(it.incarnation_id)}, "
+        f"ControllerRegistration(id={it.id}, incarnationId={format_uuid(it.incarnation_id)}, "
         f"zkMigrationReady={_bool(it.zk_migration_ready)}, {_listeners(it.endpoints, it.features)})"
     )
 
@@ -68,7 +68,7 @@ def controller(it: ControllerRegistration) -> str:
 def partition(it: PartitionRegistration) -> str:
     return (
         f"PartitionRegistration(replicas={_list(it.replicas)}, "
-        f"directories={_list(map(uuid_text, it.directories))}, isr={_list(it.isr)}, "
+        f"directories={_list(map(format_uuid, it.directories))}, isr={_list(it.isr)}, "
         f"removingReplicas={_list(it.removing_replicas)}, addingReplicas={_list(it.adding_replicas)}, "
         f"elr={_list(it.elr)}, lastKnownElr={_list(it.last_known_elr)}, leader={it.leader}, "
         f"leaderRecoveryState={it.leader_recovery_state.name}, leaderEpoch={it.leader_epoch}, "

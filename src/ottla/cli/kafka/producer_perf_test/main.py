@@ -6,11 +6,11 @@ from argparse import Namespace
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, stack_trace
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, format_stack_trace
 from ottla.cli.shared.tool_parser import ToolParser, int32, int64
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 
 if TYPE_CHECKING:
     from random import Random
@@ -43,7 +43,7 @@ def run(arguments: list[str]) -> int:
     except ToolExit as ended:
         return ended.code
     except (ConfigException, JavaException) as failure:
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
     return 0
 
@@ -178,7 +178,9 @@ def _transaction_ms(given: Namespace, properties: dict[str, str]) -> int | None:
     if transactional_id is not None:
         properties["transactional.id"] = transactional_id
     elif duration_ms is not None:
-        properties.setdefault("transactional.id", f"performance-producer-{uuid_text(SystemEntropy().uuid())}")
+        properties.setdefault(
+            "transactional.id", f"performance-producer-{format_uuid(SystemEntropy().uuid())}"
+        )
 
     if "transactional.id" not in properties:
         return None
@@ -192,7 +194,7 @@ def _payloads(given: Namespace, random: "Random") -> Iterator[bytes]:
     size = given.record_size
     if path is not None:
         delimiter = given.payload_delimiter or "\\n"
-        return payloads.chosen_from(path, "\n" if delimiter == "\\n" else delimiter, random)
+        return payloads.payloads_from_file(path, "\n" if delimiter == "\\n" else delimiter, random)
     return payloads.numbers() if size is None else payloads.random_letters(size, random.randbytes)
 
 

@@ -36,7 +36,7 @@ def keys(distribution: str, key_range: int, random: Random) -> Iterator[bytes | 
     return (b"%d" % random.randrange(key_range) for _ in repeat(None))
 
 
-def chosen_from(path: str, delimiter: str, random: Random) -> Iterator[bytes]:
+def payloads_from_file(path: str, delimiter: str, random: Random) -> Iterator[bytes]:
     """Generate values by picking at random from the delimited payloads in a file.
 
     Raises IllegalArgument if the file is empty or can't be read.

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from ottla.cli.java.exceptions import stack_trace
+from ottla.cli.java.exceptions import format_stack_trace
 from ottla.cli.kafka.producer_perf_test.latencies import Latencies
 from ottla.cli.shared.clients import producer
 from ottla.cli.shared.throttle import Throttle
@@ -92,7 +92,7 @@ async def _send_all(client: Producer, test: PerfTestOptions) -> list[Latencies]:
         try:
             await client.enqueue(test.topic, payload, key=key, on_delivery=record_latency)
         except ApiError as error:
-            sys.stderr.write(stack_trace(error))
+            sys.stderr.write(format_stack_trace(error))
 
         if transactions is not None:
             await transactions.commit_if_due(start_ms)
@@ -111,7 +111,7 @@ def _record_latency(
     result: RecordMetadata | ApiError,
 ) -> None:
     if isinstance(result, ApiError):
-        sys.stderr.write(stack_trace(result))
+        sys.stderr.write(format_stack_trace(result))
         return
     for latencies in stats:
         latencies.record(clock() - start_ms, size)

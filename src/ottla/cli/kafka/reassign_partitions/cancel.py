@@ -5,7 +5,7 @@ import sys
 from ottla.cli.java.exceptions import TerseFailure
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.reassign_partitions.directory_moves import find_directories, move
-from ottla.cli.kafka.reassign_partitions.messages import listed, reason_lines
+from ottla.cli.kafka.reassign_partitions.messages import format_errors, listed
 from ottla.cli.kafka.reassign_partitions.plan_file import read_plan
 from ottla.cli.kafka.reassign_partitions.throttles import clear_throttles
 from ottla.client.connecting.cluster import Cluster
@@ -46,5 +46,5 @@ async def _cancel(cluster: Cluster, moving: list[TopicPartition]) -> None:
     errors = {name: error for name, error in results.items() if error is not None}
     if errors:
         ending = "" if len(errors) == 1 else "s"
-        raise TerseFailure(f"Error cancelling partition reassignment{ending} for:\n{reason_lines(errors)}")
+        raise TerseFailure(f"Error cancelling partition reassignment{ending} for:\n{format_errors(errors)}")
     sys.stdout.write(f"Successfully cancelled partition reassignment{plural} for: {listed(moving)}\n")

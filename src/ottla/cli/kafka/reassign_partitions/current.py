@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 
 from ottla.cli.kafka.reassign_partitions.directory_moves import find_directories
 from ottla.cli.kafka.reassign_partitions.plan_file import TopicPartitionReplica
-from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.administering.topic_descriptions import fetch_topic_descriptions
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.cluster_view import NodeAddress
@@ -19,7 +19,7 @@ async def replicas_of_topics(cluster: Cluster, topics: Iterable[str]) -> Placeme
     placement: Placement = {}
     for topic in dict.fromkeys(topics):
         try:
-            described = await described_topics(cluster, [topic])
+            described = await fetch_topic_descriptions(cluster, [topic])
         except ApiError as error:
             if error.code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
                 raise ApiError(error.code, f"Topic {topic} not found.") from None
@@ -42,7 +42,7 @@ async def replicas_of(cluster: Cluster, partitions: Iterable[TopicPartition]) ->
     return {topic_partition: placement[topic_partition] for topic_partition in wanted}
 
 
-async def living_brokers(cluster: Cluster) -> dict[int, NodeAddress]:
+async def live_brokers(cluster: Cluster) -> dict[int, NodeAddress]:
     return {node.id: node for node in (await cluster.call(describe_cluster())).nodes}
 
 
@@ -50,7 +50,7 @@ async def directories_of(
     cluster: Cluster, placement: Mapping[TopicPartition, Iterable[int]]
 ) -> dict[TopicPartitionReplica, str]:
     """Return the log directory of each replica whose broker is running."""
-    living = await living_brokers(cluster)
+    living = await live_brokers(cluster)
     replicas = [
         TopicPartitionReplica(broker, name)
         for name, brokers in placement.items()

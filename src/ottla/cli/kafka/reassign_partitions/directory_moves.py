@@ -41,7 +41,7 @@ async def find_directories(
     return located
 
 
-def state_text(replica: TopicPartitionReplica, target: str, now: Directories) -> str:
+def describe_move_state(replica: TopicPartitionReplica, target: str, now: Directories) -> str:
     """Describe the progress of a replica's move to the `target` directory."""
     subject = f"Partition {replica.partition} on broker {replica.broker}"
     if now.current is None:

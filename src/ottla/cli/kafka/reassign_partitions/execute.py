@@ -5,10 +5,10 @@ from collections.abc import Iterable
 
 from ottla.cli.java.exceptions import JavaException, TerseFailure
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.kafka.reassign_partitions.current import directories_of, living_brokers, replicas_of
+from ottla.cli.kafka.reassign_partitions.current import directories_of, live_brokers, replicas_of
 from ottla.cli.kafka.reassign_partitions.directory_moves import move
-from ottla.cli.kafka.reassign_partitions.messages import listed, reason_lines
-from ottla.cli.kafka.reassign_partitions.plan_file import check_executable, plan_text, read_plan
+from ottla.cli.kafka.reassign_partitions.messages import format_errors, listed
+from ottla.cli.kafka.reassign_partitions.plan_file import check_executable, format_plan, read_plan
 from ottla.cli.kafka.reassign_partitions.throttles import moves, throttle_directory_moves, throttle_moves
 from ottla.cli.shared.json_values import COMMAND
 from ottla.client.connecting.cluster import Cluster
@@ -36,7 +36,7 @@ async def execute(cluster: Cluster, options: Options) -> None:
     current = await replicas_of(cluster, targets)
     sys.stdout.write(
         "Current partition replica assignment\n\n"
-        f"{plan_text(current, await directories_of(cluster, current))}\n\n"
+        f"{format_plan(current, await directories_of(cluster, current))}\n\n"
         "Save this to use as the --reassignment-json-file option during rollback\n"
     )
 
@@ -56,7 +56,7 @@ async def execute(cluster: Cluster, options: Options) -> None:
     results = await cluster.call(alter_reassignments(targets, allow_factor_change=allowed))
     errors = {name: error for name, error in results.items() if error is not None}
     if errors:
-        raise TerseFailure(f"Error reassigning partition(s):\n{reason_lines(errors)}")
+        raise TerseFailure(f"Error reassigning partition(s):\n{format_errors(errors)}")
     plural = "" if len(targets) == 1 else "s"
     sys.stdout.write(f"Successfully started partition reassignment{plural} for {listed(targets)}\n")
 
@@ -65,7 +65,7 @@ async def execute(cluster: Cluster, options: Options) -> None:
 
 
 async def _check_brokers(cluster: Cluster, wanted: Iterable[int]) -> None:
-    living = await living_brokers(cluster)
+    living = await live_brokers(cluster)
     unknown = [broker for broker in hash_order(wanted, integer_hash) if broker not in living]
     if unknown:
         raise JavaException(f"Unknown broker id {unknown[0]}", COMMAND)

@@ -3,16 +3,16 @@
 import sys
 from collections.abc import Sequence
 
-from ottla.cli.java.exceptions import JavaException, thrown_class
+from ottla.cli.java.exceptions import JavaException, java_class_name
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.number import number
 from ottla.cli.kafka.reassign_partitions.current import (
     Placement,
     directories_of,
-    living_brokers,
+    live_brokers,
     replicas_of_topics,
 )
-from ottla.cli.kafka.reassign_partitions.plan_file import plan_text, read_topics
+from ottla.cli.kafka.reassign_partitions.plan_file import format_plan, read_topics
 from ottla.cli.shared.json_values import COMMAND, OPERATION
 from ottla.client.connecting.cluster import Cluster
 from ottla.host.entropy import SystemEntropy
@@ -33,10 +33,10 @@ async def generate(cluster: Cluster, options: Options) -> None:
     try:
         proposed = _proposal(current, usable)
     except ApiError as refusal:
-        raise JavaException(str(refusal), thrown_class(refusal)) from None
+        raise JavaException(str(refusal), java_class_name(refusal)) from None
 
-    sys.stdout.write(f"Current partition replica assignment\n{plan_text(current, directories)}\n\n")
-    sys.stdout.write(f"Proposed partition reassignment configuration\n{plan_text(proposed, {})}\n")
+    sys.stdout.write(f"Current partition replica assignment\n{format_plan(current, directories)}\n\n")
+    sys.stdout.write(f"Proposed partition reassignment configuration\n{format_plan(proposed, {})}\n")
 
 
 def _check_distinct(what: str, given: Sequence[object]) -> None:
@@ -46,7 +46,7 @@ def _check_distinct(what: str, given: Sequence[object]) -> None:
 
 
 async def _usable_brokers(cluster: Cluster, wanted: list[int], *, racks: bool) -> list[UsableBroker]:
-    living = await living_brokers(cluster)
+    living = await live_brokers(cluster)
     found = [UsableBroker(id_, living[id_].rack if racks else None, False) for id_ in wanted if id_ in living]
     with_rack = sum(broker.rack is not None for broker in found)
     if with_rack not in (0, len(found)):

@@ -8,8 +8,8 @@ from ottla.cli.java.exceptions import (
     TerseFailure,
     ToolExit,
     execution_failure,
+    format_stack_trace,
     message_of,
-    stack_trace,
 )
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.client_properties import read_properties
@@ -49,18 +49,20 @@ def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
         options = usage.parse(arguments)
-        usage.help_or_version(
+        usage.maybe_print_help_or_version(
             options, arguments, "This tool helps to move topic partitions between replicas."
         )
         return _run_action(options, _action(usage, options))
     except ToolExit as ended:
         return ended.code
     except OptionFailure as failure:
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
     except (ConfigException, JavaException) as error:
         terse = isinstance(error, TerseFailure)
-        sys.stdout.write(f"{error}\n" if terse else f"Error: {message_of(error)}\n{stack_trace(error)}\n")
+        sys.stdout.write(
+            f"{error}\n" if terse else f"Error: {message_of(error)}\n{format_stack_trace(error)}\n"
+        )
         return 1
 
 

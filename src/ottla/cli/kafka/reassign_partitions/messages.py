@@ -10,5 +10,5 @@ def listed(partitions: Iterable[TopicPartition]) -> str:
     return ",".join(str(name) for name in sorted(partitions))
 
 
-def reason_lines(errors: Mapping[TopicPartition, Exception]) -> str:
+def format_errors(errors: Mapping[TopicPartition, Exception]) -> str:
     return "\n".join(f"{name}: {message_of(errors[name])}" for name in sorted(errors))

@@ -96,7 +96,7 @@ def check_executable(plan: Plan) -> None:
 
 def read_topics(path: str) -> list[str]:
     """Read the topics for `--generate` from a JSON file, raising JavaException if it is invalid."""
-    top = values.part(dict, values.value_of(values.file_text(path)))
+    top = values.part(dict, values.parse_json_value(values.file_text(path)))
     values.check_version(top)
     return [
         values.text(values.field(values.part(dict, entry), "topic"))
@@ -104,7 +104,7 @@ def read_topics(path: str) -> list[str]:
     ]
 
 
-def plan_text(
+def format_plan(
     partitions: Mapping[TopicPartition, Sequence[int]], directories: Mapping[TopicPartitionReplica, str]
 ) -> str:
     """Format a plan as JSON."""

@@ -4,7 +4,7 @@ import sys
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ottla.cli.kafka.reassign_partitions.current import living_brokers
+from ottla.cli.kafka.reassign_partitions.current import live_brokers
 from ottla.cli.kafka.reassign_partitions.plan_file import TopicPartitionReplica
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import alter_configs
@@ -92,7 +92,7 @@ async def clear_throttles(cluster: Cluster, targets: Sequence[tuple[TopicPartiti
     All brokers are cleared because, once a move has finished, its source brokers are no longer known.
     """
     named = {broker for _, replicas in targets for broker in replicas}
-    brokers = sorted(named | set(await living_brokers(cluster)))
+    brokers = sorted(named | set(await live_brokers(cluster)))
     sys.stdout.write(
         f"Clearing broker-level throttles on broker{'' if len(brokers) == 1 else 's'} "
         f"{','.join(str(broker) for broker in brokers)}\n"

@@ -7,10 +7,10 @@ import sys
 from collections.abc import Sequence
 
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.kafka.reassign_partitions.directory_moves import find_directories, state_text
+from ottla.cli.kafka.reassign_partitions.directory_moves import describe_move_state, find_directories
 from ottla.cli.kafka.reassign_partitions.plan_file import Plan, read_plan
 from ottla.cli.kafka.reassign_partitions.throttles import clear_throttles
-from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.administering.topic_descriptions import fetch_topic_descriptions
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.reassignments import list_reassignments
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -23,7 +23,7 @@ async def verify(cluster: Cluster, options: Options) -> None:
 
     directories = await find_directories(cluster, plan.directories)
     lines = [
-        state_text(replica, plan.directories[replica], directories[replica])
+        describe_move_state(replica, plan.directories[replica], directories[replica])
         for replica in sorted(plan.directories)
     ]
     sys.stdout.write("\n".join(lines) + "\n")
@@ -58,7 +58,7 @@ async def _verify_partitions(cluster: Cluster, plan: Plan) -> bool:
 async def _replicas(cluster: Cluster, topic_partition: TopicPartition) -> Sequence[int]:
     """Return a partition's replicas, or an empty tuple if the partition doesn't exist."""
     try:
-        described = await described_topics(cluster, [topic_partition.topic])
+        described = await fetch_topic_descriptions(cluster, [topic_partition.topic])
     except ApiError as error:
         if error.code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
             return ()

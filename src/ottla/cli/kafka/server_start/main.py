@@ -21,9 +21,9 @@ def run(arguments: list[str]) -> int:
         return 0
 
     require_unix("A node")
-    from ottla.server.node.system.garbage_collection import frozen_objects
+    from ottla.server.node.system.garbage_collection import freeze_new_objects
 
-    with frozen_objects():
+    with freeze_new_objects():
         from ottla.server.node.process import CannotStart
 
     try:
@@ -55,11 +55,11 @@ def _overrides(words: list[str]) -> list[str]:
 
 def _start(path: str, overrides: list[str]) -> None:
     from ottla.net.jaas_file import with_jaas_file
-    from ottla.server.node.configuration.files import file_properties
+    from ottla.server.node.configuration.files import read_properties_file
     from ottla.server.node.configuration.node_config import node_config, with_overrides
     from ottla.server.node.process import run_node
     from ottla.server.node.system.logging import configure_logging
 
     configure_logging()
-    properties = with_jaas_file(file_properties(path), os.environ)
+    properties = with_jaas_file(read_properties_file(path), os.environ)
     run_node(node_config(with_overrides(properties, overrides)), properties_file=path)

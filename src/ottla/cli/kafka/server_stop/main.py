@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from ottla.config.config_exception import ConfigException
 from ottla.ottla_command import with_runnable_commands
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 
 HELP = """\
 Stop the nodes on this machine: all of them, or only those that an option selects.
@@ -92,7 +92,7 @@ def properties_of(node: RunningNode) -> dict[str, str] | None:
     for word in _OVERRIDE.sub("", node.arguments).split():
         if not word.startswith("-"):
             try:
-                return file_properties(word)
+                return read_properties_file(word)
             except ConfigException:
                 continue
     return None

@@ -19,7 +19,7 @@ _HEADER: Final = (
 def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
-        options = usage.parse_or_end(arguments)
+        options = usage.parse_or_exit(arguments)
         _check(usage, options, arguments)
         if not options.has("hide-header"):
             sys.stdout.write(f"{_HEADER}\n")
@@ -34,7 +34,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
-    usage.help_or_version(options, arguments, _ABOUT)
+    usage.maybe_print_help_or_version(options, arguments, _ABOUT)
     usage.require(options, "topic", "bootstrap-server")
     usage.require_one(options, "messages", "num-records")
     usage.exclude(options, "consumer.config", "command-config")

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from ottla.cli.java.date_format import formatted
-from ottla.cli.kafka.consumer_perf_test.reading import MIB, per_s, size_of
+from ottla.cli.kafka.consumer_perf_test.reading import MIB, format_rate, size_of
 from ottla.cli.shared.clients import share_consumer
 from ottla.client.share_consumer import ShareConsumer
 from ottla.server.runtime.loop.clock import Clock
@@ -112,6 +112,6 @@ def _rates(test: Test, read: _Totals, before: _Totals, began: int, ended: int) -
     elapsed_ms = ended - began
     return (
         f"{formatted(test.date_format, began)}, {formatted(test.date_format, ended)}, "
-        f"{read.size / MIB:.4f}, {per_s((read.size - before.size) / MIB, elapsed_ms)}, "
-        f"{per_s(read.records - before.records, elapsed_ms)}, {read.records}, {elapsed_ms}"
+        f"{read.size / MIB:.4f}, {format_rate((read.size - before.size) / MIB, elapsed_ms)}, "
+        f"{format_rate(read.records - before.records, elapsed_ms)}, {read.records}, {elapsed_ms}"
     )

@@ -2,9 +2,9 @@
 
 import sys
 
-from ottla.cli.java.exceptions import JavaException, message_of, thrown_text
+from ottla.cli.java.exceptions import JavaException, format_throwable, message_of
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.shared.group_tools.deletion import delete_all
+from ottla.cli.shared.group_tools.deletion import delete_and_report
 from ottla.cli.shared.group_tools.listing import chosen_groups, groups_of_type
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -29,7 +29,7 @@ async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> 
     groups = await chosen_groups(cluster, GroupType.SHARE, options, timeout_ms)
     refusals = {group: _deletion_error(group, states.get(group)) for group in groups}
     refused = {group: refusal for group, refusal in refusals.items() if refusal is not None}
-    await delete_all(cluster, "share", groups, refused, timeout_ms)
+    await delete_and_report(cluster, "share", groups, refused, timeout_ms)
 
 
 def _deletion_error(group: str, state: GroupState | None) -> JavaException | None:
@@ -49,7 +49,7 @@ async def delete_offsets(cluster: Cluster, options: Options, timeout_ms: int) ->
         errors = await cluster.call(delete_share_offsets(options.text("group") or "", topics), timeout_ms)
     except (ApiError, CallTimedOut) as error:
         is_known = isinstance(error, ApiError) and error.code in _KNOWN_ERRORS
-        text = message_of(error) if is_known else f"Encounter some unknown error: {thrown_text(error)}"
+        text = message_of(error) if is_known else f"Encounter some unknown error: {format_throwable(error)}"
         sys.stdout.write(f"\nError: {text}\n")
         statuses = dict.fromkeys(topics, f"Error: {message_of(error)}")
     else:

@@ -3,7 +3,7 @@
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import ToolExit, stack_trace
+from ottla.cli.java.exceptions import ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.connecting.cluster import Cluster
@@ -34,7 +34,7 @@ def run(arguments: list[str]) -> int:
     except ToolExit as ended:
         return ended.code
     except OptionFailure as failure:
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
     return 0
 
@@ -63,7 +63,7 @@ async def _execute(cluster: Cluster, usage: Usage, options: Options, timeout_ms:
 
 
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
-    usage.help_or_version(options, arguments, _ABOUT)
+    usage.maybe_print_help_or_version(options, arguments, _ABOUT)
     usage.require(options, "bootstrap-server")
 
     if options.has("describe"):

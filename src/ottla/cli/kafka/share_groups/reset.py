@@ -4,9 +4,9 @@ import sys
 
 from ottla.cli.java.exceptions import ToolExit, message_of
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.kafka.consumer_groups.reset import plan_table
-from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
-from ottla.cli.shared.group_tools.partitions import check_partitions, chosen_partitions
+from ottla.cli.kafka.consumer_groups.reset import format_plan_table
+from ottla.cli.shared.group_tools.csv_plan import Plan, format_plan
+from ottla.cli.shared.group_tools.partitions import check_partitions, resolve_partitions
 from ottla.cli.shared.group_tools.reset_scenarios import Offsets, Scenarios
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
@@ -31,7 +31,7 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
     await _check_empty(cluster, group, timeout_ms)
 
     if options.has("topic"):
-        partitions = await chosen_partitions(cluster, options.texts("topic"))
+        partitions = await resolve_partitions(cluster, options.texts("topic"))
     else:
         fetched = await cluster.call(fetch_share_offsets(group), timeout_ms)
         partitions = list(fetched)
@@ -44,9 +44,9 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
     ordered = {name: offsets[name] for name in hash_order(offsets, partition_hash)}
     plan: Plan = {group: ordered} if offsets else {}
     if options.has("export"):
-        sys.stdout.write(plan_text(plan, with_group=False) + "\n")
+        sys.stdout.write(format_plan(plan, with_group=False) + "\n")
     else:
-        sys.stdout.write(plan_table(plan))
+        sys.stdout.write(format_plan_table(plan))
 
 
 async def _check_empty(cluster: Cluster, group: str, timeout_ms: int) -> None:

@@ -15,7 +15,7 @@ def version_mapping(release: str | None) -> Iterator[str]:
     """Yield the `version-mapping` output, raising StorageError if the release is unknown."""
     name = metadata_version.NAMES[metadata_version.LATEST_PRODUCTION] if release is None else release
     try:
-        level = metadata_version.level_of(name)
+        level = metadata_version.parse_level(name)
     except ValueError as error:
         raise StorageError(str(error)) from None
 

@@ -7,8 +7,8 @@ from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.shared.tool_parser import ToolParser, with_full_command
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
-from ottla.protocol.uuid import uuid_text
-from ottla.server.node.configuration.files import file_properties
+from ottla.protocol.uuid import format_uuid
+from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.server.node.first_start.formatting import format_node
 from ottla.server.node.storage.formatter import FormatOptions
@@ -75,7 +75,7 @@ def _add_format_options(command: ToolParser) -> None:
 def _run(given: Namespace) -> int:
     match given.command:
         case "random-uuid":
-            _print_line(uuid_text(SystemEntropy().uuid()))
+            _print_line(format_uuid(SystemEntropy().uuid()))
         case "version-mapping":
             from ottla.cli.kafka.storage.feature_tables import version_mapping
 
@@ -111,7 +111,7 @@ def _format(given: Namespace, config: NodeConfig) -> None:
 
 
 def _config(given: Namespace) -> NodeConfig:
-    return node_config(file_properties(given.config))
+    return node_config(read_properties_file(given.config))
 
 
 def _disk() -> LocalDisk:

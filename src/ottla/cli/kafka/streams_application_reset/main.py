@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace, thrown_text
+from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace, format_throwable
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
@@ -30,15 +30,15 @@ Stop all instances first. This can't be undone, so try it with --dry-run.
 def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
-        options = usage.parse_or_end(arguments)
-        usage.help_or_version(options, arguments, _ABOUT.format(topics=tool_command("topics")))
+        options = usage.parse_or_exit(arguments)
+        usage.maybe_print_help_or_version(options, arguments, _ABOUT.format(topics=tool_command("topics")))
         for scenario in _SCENARIOS:
             usage.exclude(options, scenario, *(other for other in _SCENARIOS if other != scenario))
         return _reset(options)
     except ToolExit as ended:
         return ended.code
     except (CallTimedOut, ConfigException, JavaException, KafkaError, UnsupportedVersion) as error:
-        sys.stderr.write(f"ERROR: {thrown_text(error)}\n{stack_trace(error)}")
+        sys.stderr.write(f"ERROR: {format_throwable(error)}\n{format_stack_trace(error)}")
         return 1
 
 

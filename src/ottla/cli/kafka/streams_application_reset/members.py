@@ -4,7 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.joptsimple import Options
-from ottla.client.administering.groups import described_group
+from ottla.client.administering.groups import fetch_group_description
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import remove_members
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -16,7 +16,7 @@ async def require_no_members(cluster: Cluster, options: Options) -> None:
     """Raise JavaException if the group has members. With `--force`, remove them instead."""
     group = options.text("application-id") or ""
     try:
-        members = (await described_group(cluster, group, _TIMEOUT_MS)).members
+        members = (await fetch_group_description(cluster, group, _TIMEOUT_MS)).members
     except ApiError as error:
         if error.code is not ErrorCode.GROUP_ID_NOT_FOUND:
             raise

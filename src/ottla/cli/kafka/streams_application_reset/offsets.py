@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.java.time import date_time_ms, duration_ms
+from ottla.cli.java.time import duration_ms, parse_date_time_ms
 from ottla.cli.shared.group_tools.csv_plan import read_plan
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.cluster import Cluster
@@ -112,7 +112,7 @@ async def _new_offsets(cluster: Cluster, options: Options, partitions: Sequence[
         current = {name: committed[name].offset if name in committed else ends[name] for name in partitions}
         return await _clamp_to_log(cluster, {name: offset + shift for name, offset in current.items()})
     if options.has("to-datetime"):
-        return await _at_time(cluster, partitions, date_time_ms(options.text("to-datetime") or ""))
+        return await _at_time(cluster, partitions, parse_date_time_ms(options.text("to-datetime") or ""))
     if options.has("by-duration"):
         since_ms = Clock().now().wall_ms - duration_ms(options.text("by-duration") or "")
         return await _at_time(cluster, partitions, since_ms)

@@ -2,10 +2,10 @@
 
 import sys
 
-from ottla.cli.java.exceptions import IllegalArgument, JavaException, thrown_text
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, format_throwable
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_groups.internal_topics import internal_topics
-from ottla.cli.shared.group_tools.deletion import delete_all, quoted
+from ottla.cli.shared.group_tools.deletion import delete_and_report, quoted
 from ottla.cli.shared.group_tools.listing import chosen_groups, groups_of_type
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -31,7 +31,7 @@ async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> 
             except (ApiError, CallTimedOut) as error:
                 refused[group] = error
 
-    deleted = await delete_all(cluster, "streams", groups, refused, timeout_ms)
+    deleted = await delete_and_report(cluster, "streams", groups, refused, timeout_ms)
     with_topics = {group: topics[group] for group in deleted if topics.get(group)}
     if with_topics:
         await _delete_topics(cluster, with_topics, timeout_ms)
@@ -53,7 +53,7 @@ async def _delete_topics(cluster: Cluster, topics: dict[str, list[str]], timeout
         try:
             await cluster.call(delete_topics(names), timeout_ms)
         except (ApiError, CallTimedOut) as error:
-            failed[group] = thrown_text(error)
+            failed[group] = format_throwable(error)
 
     if not failed:
         sys.stdout.write(

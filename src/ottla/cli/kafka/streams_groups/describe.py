@@ -4,7 +4,7 @@ import sys
 from collections.abc import Sequence
 
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.kafka.streams_groups.topology_text import topology_text
+from ottla.cli.kafka.streams_groups.topology_text import format_topology
 from ottla.cli.shared.group_tools.command import print_error
 from ottla.cli.shared.group_tools.listing import chosen_groups
 from ottla.client.administering.offsets import find_offsets
@@ -53,7 +53,7 @@ async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -
 def _print_topology(group: DescribedStreamsGroup) -> int:
     """Print the application's topology, or the reason that it is unavailable. Return the exit code."""
     if group.description is not None:
-        sys.stdout.write(topology_text(group.description) + "\n")
+        sys.stdout.write(format_topology(group.description) + "\n")
         return 0
 
     if group.description_status is DescriptionStatus.ERROR:

@@ -76,7 +76,7 @@ async def _execute(cluster: Cluster, usage: Usage, options: Options, timeout_ms:
 
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     about = "This tool helps to list, describe, delete and manage the offsets of streams groups."
-    usage.help_or_version(options, arguments, about)
+    usage.maybe_print_help_or_version(options, arguments, about)
     usage.require(options, "bootstrap-server")
 
     if options.has("describe"):

@@ -7,9 +7,9 @@ from ottla.cli.kafka.consumer_groups.delete_offsets import delete_offsets_of
 from ottla.cli.kafka.consumer_groups.reset import can_reset, commit_plan, plan_rows
 from ottla.cli.kafka.streams_groups.internal_topics import internal_topics
 from ottla.cli.shared.group_tools.command import print_error
-from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
+from ottla.cli.shared.group_tools.csv_plan import Plan, format_plan
 from ottla.cli.shared.group_tools.listing import chosen_groups
-from ottla.cli.shared.group_tools.partitions import check_partitions, chosen_partitions
+from ottla.cli.shared.group_tools.partitions import check_partitions, resolve_partitions
 from ottla.cli.shared.group_tools.reset_scenarios import Scenarios
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
@@ -38,7 +38,7 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
             await _delete_internal_topics(cluster, group, options, timeout_ms)
 
     if options.has("export"):
-        sys.stdout.write(plan_text(plan, with_group=len(options.texts("group")) != 1) + "\n")
+        sys.stdout.write(format_plan(plan, with_group=len(options.texts("group")) != 1) + "\n")
     else:
         sys.stdout.write(_table(plan))
 
@@ -71,7 +71,7 @@ async def _partitions(
         return await _input_partitions(cluster, group, timeout_ms)
 
     if options.has("input-topic"):
-        partitions = await chosen_partitions(cluster, options.texts("input-topic"))
+        partitions = await resolve_partitions(cluster, options.texts("input-topic"))
         await check_partitions(cluster, partitions)
         committed = await cluster.call(fetch_offsets(group, None), timeout_ms)
         if all(name in committed for name in partitions):

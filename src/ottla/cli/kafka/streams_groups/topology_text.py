@@ -10,7 +10,7 @@ from ottla.protocol.wire.messages.streams_group_describe_response import (
 )
 
 
-def topology_text(topology: TopologyDescription) -> str:
+def format_topology(topology: TopologyDescription) -> str:
     """Format each subtopology and its nodes, showing each global store as a separate subtopology."""
     text = "Topologies:\n"
     for subtopology in topology.subtopologies:

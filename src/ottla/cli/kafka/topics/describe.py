@@ -8,7 +8,7 @@ from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.uuid import uuid_argument
 from ottla.cli.kafka.topics.matching import ensure_topic_exists, matching_topics
-from ottla.client.administering.topic_descriptions import PARTITIONS_PER_RESPONSE, described_topics
+from ottla.client.administering.topic_descriptions import PARTITIONS_PER_RESPONSE, fetch_topic_descriptions
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import topics as admin
 from ottla.client.core.admin.cluster import describe_cluster
@@ -19,7 +19,7 @@ from ottla.java.hash_order import hash_order
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.uuid import ZERO, uuid_text
+from ottla.protocol.uuid import ZERO, format_uuid
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
@@ -45,14 +45,14 @@ async def _selected_topics(cluster: Cluster, options: Options) -> list[Described
             if topic.id == wanted and not (options.has("exclude-internal") and topic.internal)
         ]
         if not ids and not options.has("if-exists"):
-            raise IllegalArgument(f"TopicId '{uuid_text(wanted)}' does not exist as expected")
+            raise IllegalArgument(f"TopicId '{format_uuid(wanted)}' does not exist as expected")
         return await cluster.call(admin.describe_topic_ids(ids)) if ids else []
 
     names = await matching_topics(cluster, options)
     ensure_topic_exists(names, options)
     names = hash_order(names, capacity=len(names))
     limit = options.number("partition-size-limit-per-response")
-    return await described_topics(cluster, names, PARTITIONS_PER_RESPONSE if limit is None else limit)
+    return await fetch_topic_descriptions(cluster, names, PARTITIONS_PER_RESPONSE if limit is None else limit)
 
 
 async def _configs(cluster: Cluster, topics: list[str]) -> dict[str, list[ConfigEntry]]:
@@ -137,7 +137,7 @@ class _Report:
             for name in hash_order(values)
             if not values[name].is_default
         )
-        id_ = "" if topic.id == ZERO else f"\tTopicId: {uuid_text(topic.id)}"
+        id_ = "" if topic.id == ZERO else f"\tTopicId: {format_uuid(topic.id)}"
         return (
             f"Topic: {topic.name}{id_}\tPartitionCount: {len(topic.partitions)}"
             f"\tReplicationFactor: {self._replication_factor(topic.name, first)}\tConfigs: {overridden}\n"

@@ -80,7 +80,7 @@ async def _execute(cluster: Cluster, options: Options) -> None:
 def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
     if not arguments:
         usage.end("Create, delete, describe, or change a topic.")
-    usage.help_or_version(
+    usage.maybe_print_help_or_version(
         options, arguments, "This tool helps to create, delete, describe, or change a topic."
     )
 

@@ -8,7 +8,7 @@ from typing import Final
 from ottla.cli.java.exceptions import message_of
 from ottla.cli.kafka.transactions.hanging import find_hanging_transactions
 from ottla.cli.shared.pretty_table import pretty_table
-from ottla.client.administering.transactions import all_transactions, producers_of
+from ottla.client.administering.transactions import fetch_active_producers, list_all_transactions
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.transactions import (
@@ -39,7 +39,7 @@ _Errors = (ApiError, CallTimedOut, UnsupportedVersion)
 async def _list(cluster: Cluster, given: Namespace) -> Iterable[str]:
     duration = given.duration_filter
     try:
-        listed = await all_transactions(
+        listed = await list_all_transactions(
             cluster,
             running_longer_than_ms=-1 if duration is None else duration,
             id_pattern=given.transactional_id_pattern,
@@ -59,7 +59,7 @@ async def _describe(cluster: Cluster, given: Namespace) -> Iterable[str]:
     try:
         described = await cluster.call(describe_transaction(transactional_id))
         coordinators = {
-            listing.transactional_id: listing.coordinator for listing in await all_transactions(cluster)
+            listing.transactional_id: listing.coordinator for listing in await list_all_transactions(cluster)
         }
     except _Errors as error:
         what = f"Failed to describe transaction state of transactional-id `{transactional_id}`"
@@ -94,7 +94,7 @@ async def _describe_producers(cluster: Cluster, given: Namespace) -> Iterable[st
     partition = _partition(given)
     broker = given.broker_id
     try:
-        producers = (await producers_of(cluster, [partition], broker))[partition]
+        producers = (await fetch_active_producers(cluster, [partition], broker))[partition]
     except _Errors as error:
         replica = "leader" if broker is None else f"broker {broker}"
         what = f"Failed to describe producers for partition {partition} on {replica}"
@@ -164,7 +164,7 @@ def _given_producer(given: Namespace) -> tuple[ProducerIdAndEpoch, int]:
 async def _open(cluster: Cluster, partition: TopicPartition, start: int) -> tuple[ProducerIdAndEpoch, int]:
     """Return the producer whose open transaction starts at offset `start`, and its coordinator epoch."""
     try:
-        producers = (await producers_of(cluster, [partition]))[partition]
+        producers = (await fetch_active_producers(cluster, [partition]))[partition]
     except _Errors as error:
         raise failed(f"Failed to validate producer state for partition {partition}", error) from error
 

@@ -1,6 +1,6 @@
 """Finds hanging transactions, which are open in a partition but unknown to any coordinator."""
 
-from ottla.client.administering.transactions import all_transactions, producers_of
+from ottla.client.administering.transactions import fetch_active_producers, list_all_transactions
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.transactions import ActiveProducer, describe_transaction
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -20,7 +20,9 @@ async def find_hanging_transactions(
     partitions = await _partitions(cluster, topic, partition, broker)
     candidates: list[tuple[TopicPartition, ActiveProducer]] = []
     for start in range(0, len(partitions), _PARTITIONS_PER_REQUEST):
-        producers = await producers_of(cluster, partitions[start : start + _PARTITIONS_PER_REQUEST], broker)
+        producers = await fetch_active_producers(
+            cluster, partitions[start : start + _PARTITIONS_PER_REQUEST], broker
+        )
         candidates += [
             (name, producer)
             for name, active in producers.items()
@@ -55,7 +57,7 @@ async def _known_partitions(
 ) -> dict[int, tuple[TopicPartition, ...]]:
     """Return the partitions in each transaction that a coordinator knows about, by producer id."""
     known: dict[int, tuple[TopicPartition, ...]] = {}
-    for listed in await all_transactions(cluster, producer_ids=producer_ids):
+    for listed in await list_all_transactions(cluster, producer_ids=producer_ids):
         try:
             described = await cluster.call(describe_transaction(listed.transactional_id))
         except ApiError as error:

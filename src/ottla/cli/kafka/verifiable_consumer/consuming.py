@@ -9,7 +9,7 @@ from typing import NamedTuple
 from ottla.cli.java.exceptions import message_of
 from ottla.cli.shared.clients import consumer
 from ottla.cli.shared.log_line import log
-from ottla.cli.shared.verifiable_clients import emit, named, stop_event, text, until_stopped
+from ottla.cli.shared.verifiable_clients import emit, named, stop_event, text, wait_unless_stopped
 from ottla.client import RebalanceListener
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.consumer import Consumer
@@ -70,7 +70,7 @@ async def consume(task: ConsumerParameters, properties: dict[str, str]) -> None:
 async def _read(client: Consumer, task: ConsumerParameters, stop: asyncio.Event) -> None:
     remaining = task.records
     while remaining and not stop.is_set():
-        polled = await until_stopped(client.poll(), stop)
+        polled = await wait_unless_stopped(client.poll(), stop)
         if polled:
             remaining -= await _print_and_commit(client, task, polled, remaining)
 

@@ -5,7 +5,7 @@ import sys
 from argparse import Namespace
 from typing import Final
 
-from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.shared.tool_parser import ToolParser, int32
 from ottla.cli.shared.verifiable_clients import client_parser, command_config
 from ottla.config.config_exception import ConfigException
@@ -35,7 +35,7 @@ def run(arguments: list[str]) -> int:
     except ToolExit as ended:
         return ended.code
     except (ConfigException, JavaException) as failure:
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
     return 0
 

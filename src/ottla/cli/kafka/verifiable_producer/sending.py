@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import NamedTuple
 
-from ottla.cli.java.exceptions import message_of, thrown_class
+from ottla.cli.java.exceptions import java_class_name, message_of
 from ottla.cli.shared.clients import producer
 from ottla.cli.shared.throttle import Throttle
 from ottla.cli.shared.verifiable_clients import emit, stop_event
@@ -93,7 +93,7 @@ def _report(
     key: str | None, value: str, topic: str, tally: _Tally, result: RecordMetadata | ApiError
 ) -> None:
     if isinstance(result, ApiError):
-        exception = f"class {thrown_class(result)}"
+        exception = f"class {java_class_name(result)}"
         message = message_of(result)
         emit("producer_send_error", topic=topic, key=key, value=value, exception=exception, message=message)
     else:

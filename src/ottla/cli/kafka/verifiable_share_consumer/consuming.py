@@ -9,7 +9,7 @@ from typing import NamedTuple
 from ottla.cli.java.exceptions import message_of
 from ottla.cli.shared.clients import administrator, share_consumer
 from ottla.cli.shared.log_line import log
-from ottla.cli.shared.verifiable_clients import emit, stop_event, text, until_stopped
+from ottla.cli.shared.verifiable_clients import emit, stop_event, text, wait_unless_stopped
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.consumer.record import RawRecord
@@ -51,7 +51,7 @@ async def consume(task: ShareConsumerParameters, properties: dict[str, str]) -> 
                 await _set_offset_reset(task.offset_reset, properties)
             acknowledger = _Acknowledger(client, task)
             while (task.records < 0 or acknowledger.acknowledged < task.records) and not stop.is_set():
-                records = await until_stopped(client.poll(timeout_ms=_POLL_MS), stop)
+                records = await wait_unless_stopped(client.poll(timeout_ms=_POLL_MS), stop)
                 if records:
                     await acknowledger.process(records)
         except (ApiError, CallTimedOut, UnsupportedVersion) as error:

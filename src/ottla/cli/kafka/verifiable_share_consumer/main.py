@@ -4,7 +4,7 @@ import asyncio
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, stack_trace
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, format_stack_trace
 from ottla.cli.shared.tool_parser import ToolParser
 from ottla.cli.shared.verifiable_clients import client_parser, command_config
 from ottla.client.core.consumer.share_session import Acknowledgement
@@ -44,7 +44,7 @@ def run(arguments: list[str]) -> int:
     except ToolExit as ended:
         return ended.code
     except (ConfigException, JavaException) as failure:
-        sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
+        sys.stderr.write(f'Exception in thread "main" {format_stack_trace(failure)}')
         return 1
     return 0
 

@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.record_json.coordinator_record import UnknownType, Unreadable, read_record, value_json
-from ottla.cli.shared.record_json.message_json import json_text, message_json
+from ottla.cli.shared.record_json.message_json import format_json, message_json
 from ottla.client.core.consumer.record import RawRecord
 
 _OFFSET_COMMITS = (0, 1)
@@ -43,7 +43,7 @@ class CoordinatorFormatter:
         shown = {"key": {"type": key.KEY, "data": message_json(key, 0)}, "value": None}
         if value is not None:
             shown["value"] = {"version": version, "data": value_json(value, version)}
-        return json_text(shown).encode()
+        return format_json(shown).encode()
 
 
 _BY_NAME: Final = {

@@ -40,23 +40,23 @@ def _boolean(data: bytes) -> str:
 
 
 def _double(data: bytes) -> str:
-    from ottla.java.double import double_text
+    from ottla.java.double import format_double
 
     _check_size("DoubleDeserializer", data, 8)
-    return double_text(_DOUBLE.unpack(data)[0])
+    return format_double(_DOUBLE.unpack(data)[0])
 
 
 def _float(data: bytes) -> str:
     """Return the shortest decimal string that round-trips to this 32-bit float."""
-    from ottla.java.double import double_text
+    from ottla.java.double import format_double
 
     _check_size("FloatDeserializer", data, 4)
     (value,) = _FLOAT.unpack(data)
     for digits in range(1, 10):
         short = float(f"{value:.{digits}g}")
         if _FLOAT.pack(short) == data:
-            return double_text(short)
-    return double_text(value)
+            return format_double(short)
+    return format_double(value)
 
 
 def _uuid(data: bytes) -> str:

@@ -7,7 +7,7 @@ from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.console_consumers.deserializers import Deserializer, deserializer
 from ottla.cli.shared.log_line import log
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers, split_id
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, move_ids_from_headers, split_id
 from ottla.protocol.records.batch import LOG_APPEND_TIME
 from ottla.protocol.records.records import Header
 
@@ -45,7 +45,7 @@ def _registered(properties: Mapping[str, str], decode: Deserializer) -> Formatte
     inner = DefaultFormatter(
         properties, decode_key, lambda data: null if data == null.encode() else decode(data)
     )
-    return lambda record: inner(ids_from_headers(record, (KEY_HEADER, VALUE_HEADER)))
+    return lambda record: inner(move_ids_from_headers(record, (KEY_HEADER, VALUE_HEADER)))
 
 
 class DefaultFormatter:

@@ -15,8 +15,8 @@ class ConsoleConsumerOptions:
 
     def __init__(self, usage: Usage, arguments: list[str], about: str) -> None:
         self._usage = usage
-        self._options = usage.parse_or_end(arguments)
-        usage.help_or_version(self._options, arguments, about)
+        self._options = usage.parse_or_exit(arguments)
+        usage.maybe_print_help_or_version(self._options, arguments, about)
 
     @property
     def topic(self) -> str | None:

@@ -4,7 +4,13 @@ import sys
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
-from ottla.cli.java.exceptions import IllegalArgument, JavaException, message_of, runtime_failure, stack_trace
+from ottla.cli.java.exceptions import (
+    IllegalArgument,
+    JavaException,
+    format_stack_trace,
+    message_of,
+    runtime_failure,
+)
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.files import UnreadableFile
@@ -52,7 +58,7 @@ def run_group_command(
     ) as error:
         sys.stdout.write(f"\nError: Executing {kind} group command failed due to {message_of(error)}\n")
         sys.stdout.flush()
-        sys.stderr.write(stack_trace(error))
+        sys.stderr.write(format_stack_trace(error))
         return None
 
 

@@ -4,7 +4,7 @@ import csv
 import io
 from collections.abc import Mapping
 
-from ottla.cli.java.exceptions import JavaException, thrown_text
+from ottla.cli.java.exceptions import JavaException, format_throwable
 from ottla.cli.java.number import LONG, number
 from ottla.cli.shared.files import UnreadableFile, read_text
 from ottla.protocol.ids import TopicPartition
@@ -13,7 +13,7 @@ Plan = dict[str, dict[TopicPartition, int]]
 """The new offset for each partition, by group."""
 
 
-def plan_text(plan: Mapping[str, Mapping[TopicPartition, int]], *, with_group: bool) -> str:
+def format_plan(plan: Mapping[str, Mapping[TopicPartition, int]], *, with_group: bool) -> str:
     out = io.StringIO()
     writer = csv.writer(out, lineterminator="\n")
     for group, offsets in plan.items():
@@ -32,7 +32,7 @@ def read_plan(path: str, group: str | None) -> Plan:
         text = read_text(path)
     except UnreadableFile as error:
         advice = "--from-file needs a plan created by --reset-offsets with --export."
-        raise JavaException(f"{thrown_text(error)}. {error.sentence} {advice}") from error
+        raise JavaException(f"{format_throwable(error)}. {error.sentence} {advice}") from error
 
     plan: Plan = {}
     for row in filter(None, csv.reader(io.StringIO(text, newline=""))):

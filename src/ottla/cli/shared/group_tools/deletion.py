@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Iterable, Mapping
 
-from ottla.cli.java.exceptions import thrown_text
+from ottla.cli.java.exceptions import format_throwable
 from ottla.cli.shared.group_tools.command import print_error
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -12,7 +12,7 @@ from ottla.java.hash_order import hash_order
 from ottla.protocol.errors import ApiError
 
 
-async def delete_all(
+async def delete_and_report(
     cluster: Cluster, kind: str, groups: Iterable[str], refused: Mapping[str, Exception], timeout_ms: int
 ) -> list[str]:
     """Delete groups, print the outcome, and return the groups that were deleted.
@@ -38,7 +38,9 @@ async def delete_all(
 
     print_error(f"Deletion of some {kind} groups failed:")
     for group in hash_order(failed):
-        sys.stdout.write(f"* Group '{group}' could not be deleted due to: {thrown_text(failed[group])}\n")
+        sys.stdout.write(
+            f"* Group '{group}' could not be deleted due to: {format_throwable(failed[group])}\n"
+        )
     if deleted:
         end = "." if kind == "streams" else ""
         sys.stdout.write(f"\nThese {kind} groups were deleted successfully: {quoted(deleted)}{end}\n")

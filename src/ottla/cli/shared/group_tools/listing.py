@@ -5,7 +5,7 @@ from typing import Final
 
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
-from ottla.client.administering.groups import all_groups
+from ottla.client.administering.groups import list_all_groups
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.java.hash_order import hash_order
@@ -40,7 +40,7 @@ async def groups_of_type(
     cluster: Cluster, type_: GroupType, timeout_ms: int, states: tuple[GroupState, ...] = ()
 ) -> list[GroupListing]:
     """Return the groups of the given type that are in one of `states`, or in any state if it is empty."""
-    groups = {group.id: group for group in await all_groups(cluster, states, (type_,), timeout_ms)}
+    groups = {group.id: group for group in await list_all_groups(cluster, states, (type_,), timeout_ms)}
     return [groups[id_] for id_ in hash_order(groups)]
 
 

@@ -12,7 +12,7 @@ from ottla.protocol.ids import TopicPartition
 _NUMBER = re.compile(r"[+-]?[0-9]+")
 
 
-def named_partitions(text: str) -> list[TopicPartition]:
+def parse_topic_partitions(text: str) -> list[TopicPartition]:
     """Parse `topic:0,1`, raising IllegalArgument if it is malformed."""
     parts = text.rstrip(":").split(":")
     if len(parts) != 2:
@@ -25,13 +25,13 @@ def named_partitions(text: str) -> list[TopicPartition]:
     return [TopicPartition(topic, int(index)) for index in indexes.split(",")]
 
 
-async def chosen_partitions(cluster: Cluster, texts: Iterable[str]) -> list[TopicPartition]:
+async def resolve_partitions(cluster: Cluster, texts: Iterable[str]) -> list[TopicPartition]:
     """Return the named partitions, expanding a bare topic name to all of its partitions.
 
     Raises ApiError if a topic's metadata can't be fetched.
     """
     texts = list(texts)
-    partitions = [name for text in texts if ":" in text for name in named_partitions(text)]
+    partitions = [name for text in texts if ":" in text for name in parse_topic_partitions(text)]
     whole_topics = [text for text in texts if ":" not in text]
 
     await _refresh_topics(cluster, whole_topics)

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, execution_failure, runtime_failure
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.java.time import date_time_ms, duration_ms
+from ottla.cli.java.time import duration_ms, parse_date_time_ms
 from ottla.cli.shared.group_tools.command import print_error
 from ottla.cli.shared.group_tools.csv_plan import Plan, read_plan
 from ottla.cli.shared.log_line import log
@@ -71,7 +71,7 @@ class Scenarios:
 
     def _date_time(self) -> int:
         try:
-            return date_time_ms(self._options.text("to-datetime") or "")
+            return parse_date_time_ms(self._options.text("to-datetime") or "")
         except JavaException as failure:
             raise runtime_failure(failure) from failure
 

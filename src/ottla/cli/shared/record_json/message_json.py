@@ -5,7 +5,7 @@ from base64 import b64encode
 from typing import Any
 
 from ottla.cli.shared.record_json.fields import FIELDS
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.message import Message
 
 
@@ -26,7 +26,7 @@ def message_json(message: Message, version: int) -> dict[str, Any]:
     return fields
 
 
-def json_text(value: Any) -> str:
+def format_json(value: Any) -> str:
     """Encode a value as compact JSON, as Kafka's tools do."""
     return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
 
@@ -37,7 +37,7 @@ def _json(value: Any, version: int, *, is_uuid: bool) -> Any:
     if isinstance(value, list):
         return [_json(item, version, is_uuid=is_uuid) for item in value]
     if isinstance(value, bytes | bytearray | memoryview):
-        return uuid_text(bytes(value)) if is_uuid else b64encode(value).decode()
+        return format_uuid(bytes(value)) if is_uuid else b64encode(value).decode()
     return value
 
 

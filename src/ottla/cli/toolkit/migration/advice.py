@@ -12,8 +12,8 @@ from typing import Final
 from ottla.cli.toolkit.migration.data import (
     IMAGE_VOLUME,
     cluster_id_in,
-    data_left_behind,
     default_log_dir,
+    find_orphaned_data,
     has_volume,
     is_read_only,
     new_volume_advice,
@@ -190,7 +190,7 @@ def unused_data_advice(log_dir: str | None, settings: Mapping[str, str]) -> str 
     `log_dir` is the default log directory, or None if none of the usual directories holds data or is on a
     volume.
     """
-    for directory in data_left_behind([log_dir]) if log_dir else sorted(glob(f"{_WURSTMEISTER_LOG_DIR}*")):
+    for directory in find_orphaned_data([log_dir]) if log_dir else sorted(glob(f"{_WURSTMEISTER_LOG_DIR}*")):
         if cluster_id := cluster_id_in(_with_metadata_dir([directory], settings)):
             cause = (
                 f"{directory} contains a cluster's data, but without KAFKA_LOG_DIRS the node would start "

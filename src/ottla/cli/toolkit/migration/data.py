@@ -54,7 +54,7 @@ def cluster_id_in(directories: Collection[str]) -> str | None:
     return next((meta.cluster_id for meta in map(_meta_properties, directories) if meta), None)
 
 
-def data_left_behind(log_dirs: Iterable[str], near: Iterable[str] = _USUAL_DIRECTORIES) -> list[str]:
+def find_orphaned_data(log_dirs: Iterable[str], near: Iterable[str] = _USUAL_DIRECTORIES) -> list[str]:
     """If a node would start empty in `log_dirs`, return the formatted directories on `near`'s volumes.
 
     The search goes two levels deep, which is where the data ends up if the user moves a volume from /bitnami
@@ -74,7 +74,7 @@ def new_volume_advice(directories: Collection[str]) -> list[str]:
         f"{directory} contains data from a ZooKeeper-based broker: no log directory has "
         f"{METADATA_PARTITION_DIRECTORY}. Keep that volume for the old image, and mount a new volume at "
         f"{_volume_of(directory) or directory}."
-        for directory in _zookeeper_data([*directories, *data_left_behind(directories, near=directories)])
+        for directory in _zookeeper_data([*directories, *find_orphaned_data(directories, near=directories)])
     ]
 
 

@@ -20,7 +20,7 @@ _BY_NAME_MAX = 12
 """The last version of Fetch that identifies topics by name rather than by id."""
 
 
-def record_at(
+def fetch_record_at(
     node: int, partition: TopicPartition, offset: int, *, read_committed: bool = False
 ) -> Call[tuple[RawRecord | None, int]]:
     """Return the first record at or after `offset`, and the offset that the read reached.

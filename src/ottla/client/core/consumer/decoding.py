@@ -9,7 +9,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import LOG_APPEND_TIME, BatchHeader
 from ottla.protocol.records.invalid_record import InvalidRecord
 from ottla.protocol.records.record_spans import RecordSpan, count_headers, read_headers, read_spans
-from ottla.protocol.records.records import in_lists
+from ottla.protocol.records.records import read_in_chunks
 
 _RECORD: Final[Any] = ConsumerRecord
 """A faster alias. Compiled code looks up an imported name on every use, but not a `Final` one."""
@@ -26,7 +26,7 @@ def decoded(
     64 bytes in memory.
     """
     read = partial(_records, data, header, partition, headers_max)
-    return in_lists(read, header.record_count, len(data))
+    return read_in_chunks(read, header.record_count, len(data))
 
 
 def _records(

@@ -128,7 +128,7 @@ class Fetcher:
             return f"Node {self._view.leader(partition)} is not serving {partition} yet."
         return ""
 
-    def held_up(self) -> list[tuple[TopicPartition, int]]:
+    def blocked_by_transactions(self) -> list[tuple[TopicPartition, int]]:
         """Return each partition that is blocked by an open transaction, with that transaction's offset."""
         return [
             (partition, end)
@@ -256,7 +256,7 @@ class Fetcher:
                     timestamps[partition] = timestamp
         return timestamps
 
-    def is_looking_for(self, partition: TopicPartition, timestamp: int) -> bool:
+    def needs_lookup(self, partition: TopicPartition, timestamp: int) -> bool:
         """Return whether the lookup for `timestamp` is still needed, which it isn't after a seek."""
         position = self._positions.get(partition)
         return position is not None and position.offset is None and position.reset_to in (None, timestamp)
@@ -265,7 +265,7 @@ class Fetcher:
         """Return the invalid offset that this partition's lookup is replacing, if any."""
         return self._positions[partition].reset_from
 
-    def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
+    def apply_offset_lookup(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
         """Apply the result of an offset lookup. If `offset` is None, retry after a back-off.
 
         Returns False if the partition has been revoked or given another offset in the meantime.
@@ -362,7 +362,7 @@ class Fetcher:
             position.unread = None
             position.leader_epoch = fetched.leader_epoch
 
-    def last_fetches(self) -> list[Fetch]:
+    def close_session_requests(self) -> list[Fetch]:
         """Return the requests that close the session on each node."""
         ended = [(node, session) for node, session in self._sessions.items() if session.close()]
         return [Fetch(node, self._request(session, {}), {}) for node, session in ended]

@@ -209,7 +209,7 @@ class ShareSession:
             self._gaps[id_] = gaps
         return acquired_records
 
-    def take_sent(self) -> Acknowledgements:
+    def pop_sent(self) -> Acknowledgements:
         """Remove and return the last request's acknowledgements, once it has succeeded or failed."""
         sent = self._sent
         self._sent = {}

@@ -32,12 +32,12 @@ class Deletions:
         self.warning: str | None = None
         """Why the last pass could not read the history."""
 
-    def note_search(self, horizon_s: float) -> None:
+    def extend_horizon(self, horizon_s: float) -> None:
         """Extend the next pass up to a search's horizon. Deletions before the first search are ignored."""
         self._until = datetime.fromtimestamp(max(horizon_s, 0), UTC).isoformat(timespec="seconds")
         self.since = self.since or self._until
 
-    def begin_pass(self) -> None:
+    def start_pass(self) -> None:
         if parse_instant(self.since) < parse_instant(self._until):
             self.next_page = self._first_page()
 

@@ -56,7 +56,7 @@ def child(parent: object, name: str) -> dict[str, Any]:
     return next(iter(objects(parent, name)), {})
 
 
-def issue_codes(outcome: object) -> str:
+def format_issue_codes(outcome: object) -> str:
     """Format an OperationOutcome's issue codes for an error message, as in ` (invalid)`.
 
     The messages are omitted, because they may quote the resource.

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError, Retry
-from ottla.connect.connectors.fhir.resources import Resource, issue_codes
+from ottla.connect.connectors.fhir.resources import Resource, format_issue_codes
 from ottla.connect.connectors.http.client import Client, server_time_s
 from ottla.connect.connectors.http.client_config import ClientConfig
 from ottla.connect.connectors.http.urls import Url, parse_url
@@ -46,7 +46,7 @@ class FhirResponse(NamedTuple):
     """When the response was sent, according to the server's clock."""
 
     def describe(self) -> str:
-        return f"The FHIR server returned {self.status}{issue_codes(self.resource)}."
+        return f"The FHIR server returned {self.status}{format_issue_codes(self.resource)}."
 
 
 class Server:

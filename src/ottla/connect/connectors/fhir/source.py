@@ -8,7 +8,7 @@ from typing import Final
 from urllib.parse import parse_qsl
 
 from ottla import __version__
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import SelfReconnecting, Source
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import Position, SourceRecord
@@ -42,7 +42,7 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
     ignored_keys = JAVA_TLS_KEYS
     refused_keys = SPLIT_KEYS
 
-    topic: str = setting(check=not_empty, importance="HIGH")
+    topic: str = setting(check=check_not_empty, importance="HIGH")
     """The topic to write resources to. `${type}` is replaced by the resource type, as in `fhir.${type}`."""
     resource_types: list[str] = setting(check=_check_types, importance="HIGH")
     """The types to read, such as `Patient,Observation`. The types are divided among the tasks."""
@@ -123,12 +123,12 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
         searched_s = response.time_s - (_now_s() - started_s)
         horizon_s = searched_s - self.timestamp_delay_interval_ms / 1000
         changes = cursor.read(response.resource, horizon_s)
-        self._deletions[cursor].note_search(horizon_s)
+        self._deletions[cursor].extend_horizon(horizon_s)
 
         if not cursor.has_more:
             self._due_s[cursor] = _now_s() + self.search_interval_ms / 1000
             if self.read_deletions and cursor.offset["last_updated"]:  # else nothing was read yet
-                self._deletions[cursor].begin_pass()
+                self._deletions[cursor].start_pass()
         return changes
 
     async def _read_tombstones(self, cursor: Cursor) -> list[SourceRecord]:

@@ -5,7 +5,7 @@ from typing import Final
 from urllib.parse import quote, urlencode
 from uuid import NAMESPACE_URL, uuid4, uuid5  # noqa: TID251  # connectors do not run in the simulator
 
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.connectors.fhir.interactions import SPLIT_KEYS, check_write, to_record
@@ -30,7 +30,7 @@ _CAPABILITIES: Final = {
 
 
 def _check_topic(topic: str) -> None:
-    not_empty(topic)
+    check_not_empty(topic)
     if "${" in topic:
         raise ValueError(
             "Specify a single topic, without ${type}. Requests spread over several topics would lose their "

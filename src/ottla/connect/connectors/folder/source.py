@@ -12,7 +12,7 @@ from typing import Final, Literal
 from ottla import __version__
 from ottla.client.runtime.ports import current_ports
 from ottla.config.config_exception import ConfigException
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
@@ -62,7 +62,7 @@ class FolderSource(Source, PatientKey):
 
     folder: Path = setting(importance="HIGH")
     """The directory to watch."""
-    topic: str = setting(check=not_empty, importance="HIGH")
+    topic: str = setting(check=check_not_empty, importance="HIGH")
     """The topic to write the records to."""
     pattern: str = "*"
     """A glob pattern for the files to read, such as `*.csv`. A file that gets renamed is still read to the
@@ -133,7 +133,7 @@ class FolderSource(Source, PatientKey):
         now_s = current_ports().wall_s()
         if not self._unread:
             await asyncio.to_thread(self._scan, now_s)
-            for partition, offset in self._tracker.take_changes(now_s):
+            for partition, offset in self._tracker.pop_changes(now_s):
                 await self.task.advance(partition, offset)
         return await asyncio.to_thread(self._next_records, now_s) if self._unread else []
 

@@ -93,9 +93,9 @@ class Tracker:
             if "checksum" in offset
         ]
         self._changed: set[TrackedFile] = set()
-        """The files that were renamed, disappeared or reappeared since `take_changes` was last called."""
+        """The files that were renamed, disappeared or reappeared since `pop_changes` was last called."""
         self._forgotten: list[TrackedFile] = []
-        """The files whose offsets the next `take_changes` call will delete."""
+        """The files whose offsets the next `pop_changes` call will delete."""
         self._uploading_since_s: dict[str, float] = {}
 
     def scan(self, is_wanted: Callable[[str], bool], now_s: float) -> list[TrackedFile]:
@@ -124,7 +124,7 @@ class Tracker:
         unread.sort(key=lambda name: (listed[name].st_mtime_ns, name))
         return [files_by_name[name] for name in unread]
 
-    def take_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
+    def pop_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
         """Return the offsets that changed without any data being read. An offset of None means delete it."""
         cutoff_s = now_s - _FORGET_AFTER_S
         self._forget({file for file in self._files if (file.missing_since_s or now_s) < cutoff_s})

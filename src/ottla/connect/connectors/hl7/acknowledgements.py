@@ -48,7 +48,7 @@ class Acknowledgement(NamedTuple):
         return self.code in ("AA", "CA")
 
 
-def header_of(data: bytes) -> Message:
+def parse_partial_header(data: bytes) -> Message:
     """Parse as much of an MSH segment as possible. Its fields encode back to the original bytes."""
     line = _FIRST_LINE.search(data, 0, 4096)
     if line is None:
@@ -100,7 +100,7 @@ def acknowledge(message: Message, code: str, error: Hl7Error | None, *, time: st
 
 def read_acknowledgement(data: bytes) -> Acknowledgement | None:
     """Parse an acknowledgement, or return None if the data is not one. Tolerates encoding errors."""
-    header = header_of(data)
+    header = parse_partial_header(data)
     separator = re.escape(header.delimiters.field.encode())
     lines = re.findall(rb"(?<![^\r\n])(?:MSA|ERR)%b[^\r\n]*" % separator, data)
     message = Message.parse(

@@ -4,7 +4,7 @@ import asyncio
 from contextlib import suppress
 
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
-from ottla.host.system_calls import keep_alive
+from ottla.host.system_calls import enable_keepalive
 
 _READ_BYTES = 2**16
 _KEEPALIVE_S = 60
@@ -24,7 +24,7 @@ class Connection:
         # Keep-alives stop firewalls from dropping a connection that is idle for hours.
         if not writer.is_closing() and (sock := writer.get_extra_info("socket")):
             writer.transport.set_write_buffer_limits(1, 0)  # so `close` can't drop data after a `send`
-            keep_alive(sock, _KEEPALIVE_S)
+            enable_keepalive(sock, _KEEPALIVE_S)
 
     @property
     def is_closed(self) -> bool:

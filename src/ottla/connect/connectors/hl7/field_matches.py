@@ -5,7 +5,7 @@ from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Predicate
 from ottla.connect.connectors.hl7.data_errors import as_data_error
-from ottla.connect.transforms.shared.checks import is_regex
+from ottla.connect.transforms.shared.checks import check_regex
 from ottla.java.regex import compile_java
 from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import parse_path
@@ -19,7 +19,7 @@ class Hl7FieldMatches(Predicate):
 
     field: str = setting(check=parse_path, importance="HIGH")
     """The path of the value to test, such as `MSH-9.2`. A missing value counts as empty."""
-    pattern: str = setting(check=is_regex, importance="HIGH")
+    pattern: str = setting(check=check_regex, importance="HIGH")
     """A Java regular expression that must match the whole value, such as `A01|A03`."""
 
     def __post_init__(self) -> None:

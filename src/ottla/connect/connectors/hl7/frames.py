@@ -30,7 +30,7 @@ class Frame(NamedTuple):
     acknowledgement."""
 
 
-def framed(data: bytes) -> bytes:
+def encode_frame(data: bytes) -> bytes:
     """Wrap a message in a frame. Raises Hl7Error if the message contains a framing byte."""
     if _START in data or _MARK.search(data):
         raise Hl7Error("The message contains a byte that starts or ends an MLLP frame.")

@@ -10,7 +10,7 @@ from typing import Final, Literal
 
 from ottla import __version__
 from ottla.config.config_exception import ConfigException
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import SelfReconnecting, Sink
 from ottla.connect.api.errors import DataError, Retry, RetryAfterRefusal
 from ottla.connect.api.records import SinkRecord
@@ -18,7 +18,7 @@ from ottla.connect.connectors.hl7.acknowledgements import Acknowledgement, codes
 from ottla.connect.connectors.hl7.connection import Connection
 from ottla.connect.connectors.hl7.data_errors import as_data_error
 from ottla.connect.connectors.hl7.dead_letters import with_dead_letters
-from ottla.connect.connectors.hl7.frames import FrameDecoder, framed
+from ottla.connect.connectors.hl7.frames import FrameDecoder, encode_frame
 from ottla.connect.connectors.hl7.session import Outbound, Session
 from ottla.connect.connectors.tls_config import JAVA_TLS_KEYS, TlsClientConfig
 from ottla.protocol.ids import TopicPartition
@@ -54,7 +54,7 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
     keeps_partition_order = True
     ignored_keys = JAVA_TLS_KEYS
 
-    host: str = setting(check=not_empty, importance="HIGH")
+    host: str = setting(check=check_not_empty, importance="HIGH")
     """The receiver's host name or IP address."""
     port: int = setting(default=2575, at_least=1, at_most=65_535, type="INT", importance="HIGH")
     """The receiver's port."""
@@ -115,7 +115,7 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
 
         with as_data_error():
             message = self._prepare(as_message(record.value))
-            frame = framed(message.to_bytes())
+            frame = encode_frame(message.to_bytes())
         control_id = message.get("MSH-10").strip() if self.ack_mode == "matching" else ""
 
         ack = await self._deliver(Outbound(frame, control_id, self.task.late_rejection(record)))

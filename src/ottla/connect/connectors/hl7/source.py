@@ -13,11 +13,11 @@ from ottla import __version__
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.ports import wall_ms
 from ottla.config.key_rules import refused
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError, DataError, TaskStopped
 from ottla.connect.api.records import Position, SourceRecord
-from ottla.connect.connectors.hl7.acknowledgements import Mode, acknowledge, codes_for, header_of
+from ottla.connect.connectors.hl7.acknowledgements import Mode, acknowledge, codes_for, parse_partial_header
 from ottla.connect.connectors.hl7.dead_letters import with_dead_letters
 from ottla.connect.connectors.hl7.duplicates import DuplicateDetector, digest_of, is_offset, position_of
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
@@ -57,7 +57,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     ignored_keys = JAVA_TLS_KEYS
     refused_keys = refused("To limit the senders, use ssl.client.auth or a firewall.", *ACCESS_KEYS)
 
-    topic: str = setting(check=not_empty, importance="HIGH")
+    topic: str = setting(check=check_not_empty, importance="HIGH")
     """The topic to write the messages to."""
     host: str = setting(default="localhost", importance="HIGH")
     """The address to listen on. Use `0.0.0.0` to accept connections from other machines."""
@@ -279,7 +279,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 await self.task.offer(
                     SourceRecord(topic=self.topic, value=data, original=data, rejection=str(error))
                 )
-            return header_of(data), error
+            return parse_partial_header(data), error
 
         try:
             if len(data) < _LARGE_BYTES:

@@ -4,7 +4,7 @@ import re
 from typing import Final, Literal
 
 from ottla.config.config_exception import ConfigException, invalid
-from ottla.config.settings import HIDDEN, Secret, not_empty, setting
+from ottla.config.settings import HIDDEN, Secret, check_not_empty, setting
 from ottla.connect.connectors.http.assertions import Signer
 from ottla.connect.connectors.http.urls import parse_url
 from ottla.connect.connectors.proxies import proxy_url
@@ -83,7 +83,7 @@ class ClientConfig(TlsClientConfig):
     sensitive_headers: Secret | None = setting(default=None, syntax="HEADERS")
     """More headers, in the same form as `headers`. This setting exists for compatibility with Confluent's
     connector."""
-    header_separator: str = setting(default="|", check=not_empty)
+    header_separator: str = setting(default="|", check=check_not_empty)
     """The string that separates one header from the next."""
     http_proxy_host: str | None = setting(default=None, syntax="URL")
     """The host of an HTTP proxy to use for all requests, including token requests."""

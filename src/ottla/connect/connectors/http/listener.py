@@ -12,7 +12,7 @@ from ottla import __version__
 from ottla.client.runtime.ports import wall_ms
 from ottla.config.config_exception import ConfigException
 from ottla.config.key_rules import refused
-from ottla.config.settings import Secret, not_empty, setting
+from ottla.config.settings import Secret, check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import DataError, TaskStopped
 from ottla.connect.api.records import SourceRecord
@@ -24,7 +24,7 @@ from ottla.web.errors import HttpError, unavailable
 from ottla.web.listeners import Listener
 from ottla.web.messages import Request, Response
 from ottla.web.routes import Route
-from ottla.web.server import serving
+from ottla.web.server import serve_http
 from ottla.web.service import Service
 from ottla.web.users import Credentials
 
@@ -48,7 +48,7 @@ def _check_path(path: str) -> None:
 
 
 def _check_secret(secret: Secret) -> None:
-    not_empty(secret.value)
+    check_not_empty(secret.value)
 
 
 def _check_unguessable(secret: Secret) -> None:
@@ -84,7 +84,7 @@ class ListeningSource(Source, TlsServerConfig):
     behind_proxy: bool = False
     """Whether a listener on localhost accepts requests for other host names. Enable this behind a reverse
     proxy."""
-    connection_user: str | None = setting(default=None, check=not_empty)
+    connection_user: str | None = setting(default=None, check=check_not_empty)
     """The user name that senders must provide for Basic authentication."""
     connection_password: Secret | None = setting(default=None, check=_check_unguessable)
     """The password for Basic authentication. It must be at least 16 characters long."""
@@ -128,7 +128,7 @@ class ListeningSource(Source, TlsServerConfig):
         self._writes: set[asyncio.Future[list[BaseException | bool]]] = set()
         self._waiting_bytes = self._logged_ms = self._refused_count = 0
         self._serving = AsyncExitStack()
-        await self._serving.enter_async_context(serving(self._service(), self.routes()))
+        await self._serving.enter_async_context(serve_http(self._service(), self.routes()))
 
     async def run(self) -> None:
         await asyncio.Event().wait()

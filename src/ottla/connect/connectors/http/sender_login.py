@@ -5,7 +5,7 @@ from base64 import b64encode
 from http import HTTPStatus
 
 from ottla.web.errors import HttpError
-from ottla.web.users import ANYONE, Credentials, User, unauthenticated
+from ottla.web.users import ANYONE, Credentials, User, unauthenticated_error
 
 
 class SenderLogin:
@@ -20,7 +20,7 @@ class SenderLogin:
     async def verify(self, credentials: Credentials) -> User:
         if self._expected is None or _is_equal(credentials.authorization or "", self._expected):
             return ANYONE
-        raise unauthenticated("Send this webhook's credentials in the Authorization header.")
+        raise unauthenticated_error("Send this webhook's credentials in the Authorization header.")
 
 
 def check_signature(secret: str, body: bytes, signature: str) -> None:

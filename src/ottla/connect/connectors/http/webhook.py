@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Any, Final, Literal
 
 from ottla.config.config_exception import ConfigException
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Header, SourceRecord
 from ottla.connect.api.schema import Schema, Type
@@ -25,7 +25,7 @@ class WebhookSource(ListeningSource):
 
     class_name = "ottla.connect.WebhookSource"
 
-    topic: str = setting(check=not_empty, importance="HIGH")
+    topic: str = setting(check=check_not_empty, importance="HIGH")
     """The topic to write the records to."""
     format: Literal["json", "text", "bytes"] = "json"
     """The format of the request body. `text` is decoded with the request's `charset`, or else as UTF-8."""

@@ -148,7 +148,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
         for partition, _ in self.task.offsets():
             if "client.id" in partition and partition["client.id"] not in current:
                 subscriber = await self._subscribe(partition["client.id"], [])
-                while messages := await subscriber.take_rest(_QUIET_S):
+                while messages := await subscriber.receive_remaining(_QUIET_S):
                     await self._enqueue_all(subscriber, messages)
                 subscriber.connection.close()
                 await self.task.advance(partition, None)

@@ -60,7 +60,7 @@ class Subscriber:
         self.connection.set_reading(self.connection.error is None)
         return messages
 
-    async def take_rest(self, quiet_s: float) -> list[MQTTMessage]:
+    async def receive_remaining(self, quiet_s: float) -> list[MQTTMessage]:
         """Like `take`, but return an empty list after `quiet_s` of silence with everything acknowledged."""
         while True:
             was_settled = not self._unacknowledged_count

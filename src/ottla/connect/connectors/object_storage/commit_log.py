@@ -98,10 +98,10 @@ class CommitLog:
 
     async def prepare(self, objects: Mapping[str, bytes], offset: StoredOffset | None) -> None:
         """Stage objects, keyed by final path (step 1). `complete` must succeed before the next call."""
-        await finish_all(self._check_is_free(path) for path in objects)
+        await gather_all(self._check_is_free(path) for path in objects)
         commit = Commit(f"{current_ports().entropy.below(2**128):032x}", offset, list(objects), self.lost_end)
         staged = zip(_staged_names(self._number + 1, commit), objects.values(), strict=True)
-        await finish_all(self._store.put(self._path(name), content) for name, content in staged)
+        await gather_all(self._store.put(self._path(name), content) for name, content in staged)
         self._prepared = commit
 
     async def complete(self) -> None:
@@ -161,7 +161,7 @@ class CommitLog:
         If an object is no longer staged, it has already been copied.
         """
         present = set(names)
-        await finish_all(
+        await gather_all(
             self._store.copy(self._path(name), path)
             for name, path in zip(_staged_names(number, commit), commit.paths, strict=True)
             if name in present
@@ -171,7 +171,7 @@ class CommitLog:
         return f"{self.folder}/{name}"
 
 
-async def finish_all(calls: Iterable[Awaitable[Result]]) -> list[Result]:
+async def gather_all(calls: Iterable[Awaitable[Result]]) -> list[Result]:
     """Run calls concurrently until all have finished, and return their results.
 
     If any failed, raise one error, preferring errors other than Retry.

@@ -9,7 +9,7 @@ from typing import Any, Final, Literal, Protocol
 from ottla.connect import DataError, Schema
 from ottla.connect.converters.json.converter import JsonConverter
 from ottla.connect.converters.json.syntax import write_json_lines
-from ottla.connect.converters.json.writing import are_trees
+from ottla.connect.converters.json.writing import are_json_ready
 
 _GZIP_LEVEL: Final = 6
 
@@ -63,7 +63,7 @@ class JsonLines(ByteLines):
         )
 
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
-        if schema is None and are_trees(values):
+        if schema is None and are_json_ready(values):
             with suppress(ValueError):  # fall back to the converter, which can handle such values
                 return None, write_json_lines(values)
         return None, [self._converter.serialize("", schema, value) for value in values]

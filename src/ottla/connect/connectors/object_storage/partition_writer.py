@@ -89,7 +89,7 @@ class PartitionWriter:
             await self._log.complete()
         self.is_due = False
 
-    def objects_of(self, runs: Sequence[Run], suffix: str = "") -> dict[str, bytes]:
+    def build_objects(self, runs: Sequence[Run], suffix: str = "") -> dict[str, bytes]:
         """Build one object per view, keyed by path, from runs that share a folder and layout."""
         first = runs[0]
         if first.offsets[0] < self._log.lost_end:  # the plain name may have been used before the restore
@@ -122,5 +122,5 @@ class PartitionWriter:
             for run in batch:
                 groups.setdefault((run.folder, run.layout), []).append(run)
             for runs in groups.values():
-                objects |= self.objects_of(runs)
+                objects |= self.build_objects(runs)
         return objects

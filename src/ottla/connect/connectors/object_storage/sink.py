@@ -19,7 +19,7 @@ from ottla.connect import DataError, Retry, Sink, SinkRecord
 from ottla.connect.api.confirmation import Confirmation
 from ottla.connect.api.connector import SelfReconnecting
 from ottla.connect.connectors.object_storage import foreign_settings
-from ottla.connect.connectors.object_storage.commit_log import CommitLog, finish_all
+from ottla.connect.connectors.object_storage.commit_log import CommitLog, gather_all
 from ottla.connect.connectors.object_storage.config import StorageConfig
 from ottla.connect.connectors.object_storage.field_folders import field_folder
 from ottla.connect.connectors.object_storage.partition_writer import Limits, PartitionWriter, Run
@@ -68,13 +68,13 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         self, partitions: Sequence[TopicPartition]
     ) -> Mapping[TopicPartition, StoredOffset]:
         writers = {partition: self._new_writer(partition) for partition in partitions}
-        stored = await finish_all(writer.take_over() for writer in writers.values())
+        stored = await gather_all(writer.take_over() for writer in writers.values())
         self._writers.update(writers.items())
         return {partition: offset for partition, offset in zip(writers, stored, strict=True) if offset}
 
     async def confirm_offsets(self, confirmation: Confirmation) -> None:
         self.open()
-        await finish_all(
+        await gather_all(
             self._commit_log(partition).replace_offset(partial(confirmation.confirm, partition))
             for partition in confirmation.ends
         )
@@ -86,7 +86,7 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
     async def write(self, records: Sequence[SinkRecord]) -> None:
         if records and records[0].is_replay:
             for partition, run in self._runs(records):
-                for path, content in self._writers[partition].objects_of([run], "+replay").items():
+                for path, content in self._writers[partition].build_objects([run], "+replay").items():
                     if not await self._store.create(path, content):
                         raise DataError(
                             "An earlier replay of this offset wrote an object with different content, "
@@ -103,10 +103,10 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
             await self._upload_due()
 
     async def flush(self) -> None:
-        await finish_all(writer.upload(is_flush=True) for writer in self._writers.values())
+        await gather_all(writer.upload(is_flush=True) for writer in self._writers.values())
 
     async def _upload_due(self) -> None:
-        await finish_all(writer.upload(is_flush=False) for writer in self._writers.values() if writer.is_due)
+        await gather_all(writer.upload(is_flush=False) for writer in self._writers.values() if writer.is_due)
 
     def _commit_log(self, partition: TopicPartition) -> CommitLog:
         topic, number = partition

@@ -5,7 +5,7 @@ from typing import Any, Final, Literal
 
 from ottla.connect import DataError, Schema, SinkRecord, Type
 from ottla.connect.connectors.object_storage.formats import Format
-from ottla.connect.converters.simple_header_converter import header_text
+from ottla.connect.converters.simple_header_converter import format_header_value
 from ottla.connect.converters.values.schema_cache import SchemaCache
 
 Part = Literal["value", "key", "headers"]
@@ -45,6 +45,6 @@ class View:
 
 def _headers(record: SinkRecord) -> list[dict[str, str | None]]:
     return [
-        {"key": key, "value": None if value is None else header_text(schema, value)}
+        {"key": key, "value": None if value is None else format_header_value(schema, value)}
         for key, value, schema in record.headers
     ]

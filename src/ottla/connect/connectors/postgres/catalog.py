@@ -110,7 +110,7 @@ class Catalog:
             field = structs.replace(field_of(index, column, codec), name=self._config.field_name(column.name))
             if (mask := self._config.mask_of(*names)) is None:
                 return field
-            return mask.in_key(field, column.type) if is_key else mask.in_value(field, column.type)
+            return mask.mask_key_field(field, column.type) if is_key else mask.in_value(field, column.type)
 
         problem = f"The column {names[0]} has the unknown type {column.type.name}"
         if is_key:

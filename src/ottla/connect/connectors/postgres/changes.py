@@ -22,7 +22,7 @@ from ottla.connect.connectors.postgres.batch_session import BatchSession
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events, Place, completed
 from ottla.connect.connectors.postgres.large_values import lacks_values, with_current_values
-from ottla.connect.connectors.postgres.later_snapshots import after_signal
+from ottla.connect.connectors.postgres.later_snapshots import apply_signal
 from ottla.connect.connectors.postgres.pgoutput import TableChange
 from ottla.connect.connectors.postgres.progress import CaptureProgress
 from ottla.connect.connectors.postgres.relations import StreamedTable
@@ -51,10 +51,10 @@ class ChangeHandler:
         """Return the records for a change, and the progress updated with any warning or snapshot request."""
         name = streamed.name
         if streamed.is_signal_table and change.op == "c":
-            progress = after_signal(change.new or [], progress)
+            progress = apply_signal(change.new or [], progress)
         if (table := streamed.table) is None:
             if streamed.refusal:
-                self._config.check_may_leave_out(name, streamed.refusal)
+                self._config.check_can_skip_table(name, streamed.refusal)
                 progress = progress.with_gap(name, f"its changes were left out: {streamed.refusal}")
             return [], progress
 
@@ -62,7 +62,7 @@ class ChangeHandler:
             progress = progress.with_gap(name, "it was truncated, and skipped.operations has t")
 
         change = completed(change)
-        if streamed.has_deferrable_key and table.gets_new_key(change):
+        if streamed.has_deferrable_key and table.changes_key(change):
             progress = progress.with_gap(name, "its deferrable key was updated, so a copy may lack rows")
         if lacks_values(table, change):
             change = await with_current_values(await self._queries.get(), table, change, place.xid)

@@ -15,7 +15,7 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.postgres.tables import EventField
 from ottla.connect.connectors.postgres.types import PgType
-from ottla.connect.transforms.shared.checks import is_regex
+from ottla.connect.transforms.shared.checks import check_regex
 
 MASK_PREFIXES: Final = ("column.mask.", "column.truncate.")
 _ALGORITHMS: Final = {
@@ -39,7 +39,7 @@ class ColumnMask(ABC):
     def in_value(self, field: EventField, type_: PgType) -> EventField:
         """Return the field as it appears in an event's rows."""
 
-    def in_key(self, field: EventField, type_: PgType) -> EventField:
+    def mask_key_field(self, field: EventField, type_: PgType) -> EventField:
         """Return the field as it appears in keys. Raises ConnectError if keys would not be unique."""
         del type_
         raise ConnectError(
@@ -68,9 +68,9 @@ class _Hash(ColumnMask):
         length = _length_max(type_)
         return _masked(field, lambda text: None if text is None else self._digest(text)[:length])
 
-    def in_key(self, field: EventField, type_: PgType) -> EventField:
+    def mask_key_field(self, field: EventField, type_: PgType) -> EventField:
         is_unique = (_length_max(type_) or _KEY_DIGITS_MIN) >= _KEY_DIGITS_MIN
-        return self.in_value(field, type_) if is_unique else super().in_key(field, type_)
+        return self.in_value(field, type_) if is_unique else super().mask_key_field(field, type_)
 
     def _digest(self, text: str) -> str:
         return hashlib.new(self.algorithm, self.salt + self.encode(text)).hexdigest()
@@ -88,7 +88,7 @@ class _Truncation(ColumnMask):
         schema = replace(field.schema, parameters={"truncateLength": str(self.length)})
         return structs.replace(field, schema=schema, mask=lambda text: text and text[:end])
 
-    def in_key(self, field: EventField, type_: PgType) -> EventField:
+    def mask_key_field(self, field: EventField, type_: PgType) -> EventField:
         del type_
         return field
 
@@ -107,7 +107,7 @@ def parse_column_masks(properties: Mapping[str, str]) -> list[ColumnMask]:
 
 def _parse(key: str, columns: list[str]) -> ColumnMask:
     for pattern in columns:
-        is_regex(pattern)
+        check_regex(pattern)
 
     if match := re.fullmatch(r"column\.mask\.with\.([0-9]{1,5})\.chars", key):
         return _Asterisks(columns, int(match[1]))

@@ -7,13 +7,13 @@ from pathlib import Path
 from typing import Final, Literal, Self
 
 from ottla.config.config_exception import ConfigException
-from ottla.config.settings import Configurable, Secret, not_empty, setting
+from ottla.config.settings import Configurable, Secret, check_not_empty, setting
 from ottla.connect.api.errors import ConnectError
-from ottla.connect.api.snapshot_source import stop_text
+from ottla.connect.api.snapshot_source import describe_capture_stop
 from ottla.connect.connectors.postgres.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.types import Codecs
 from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
-from ottla.connect.transforms.shared.checks import are_regexes
+from ottla.connect.transforms.shared.checks import check_regexes
 from ottla.java.regex import compile_java
 
 _REPACK_SCHEMA: Final = "repack"
@@ -54,7 +54,7 @@ def _key_columns(text: str) -> list[tuple[str, list[str]]]:
     for table, _, columns in entries:
         if not table or not columns:
             raise ValueError("Use SCHEMA.TABLE:COLUMN,COLUMN;SCHEMA.TABLE:COLUMN")
-        are_regexes([table, *columns.split(",")])
+        check_regexes([table, *columns.split(",")])
     return [(table, [column.strip() for column in columns.split(",")]) for table, _, columns in entries]
 
 
@@ -78,11 +78,11 @@ class CaptureConfig(Configurable):
     """The host name of the PostgreSQL server, which must be running with `wal_level=logical`."""
     database_port: int = setting(default=5432, type="INT", at_least=1, at_most=65_535)
     """The server's port."""
-    database_user: str = setting(check=not_empty, importance="HIGH")
+    database_user: str = setting(check=check_not_empty, importance="HIGH")
     """The user to connect as. It needs the `REPLICATION` attribute and permission to read the tables."""
     database_password: Secret | None = setting(default=None, importance="HIGH")
     """The password for `database.user`."""
-    database_dbname: str = setting(check=not_empty, importance="HIGH")
+    database_dbname: str = setting(check=check_not_empty, importance="HIGH")
     """The database to capture changes from."""
     database_sslmode: Literal["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] = "prefer"
     """How to use TLS. Only `verify-full` checks the server's host name."""
@@ -101,7 +101,7 @@ class CaptureConfig(Configurable):
     needs its own slot."""
     slot_failover: bool = False
     """Whether standbys may synchronize the slot, so that it survives a failover. Requires PostgreSQL 17."""
-    publication_name: str = setting(default="dbz_publication", check=not_empty)
+    publication_name: str = setting(default="dbz_publication", check=check_not_empty)
     """The name of the publication, which determines the tables that the server sends changes for."""
     publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] | None = None
     """How to create and maintain the publication.
@@ -121,23 +121,23 @@ class CaptureConfig(Configurable):
     signal_data_collection: str = ""
     """The signal table, as `SCHEMA.TABLE`. Inserting a row requests a snapshot. The table needs the columns
     `id`, `type` and `data`."""
-    schema_include_list: list[str] = setting(default=[], other_key="schema.whitelist", check=are_regexes)
+    schema_include_list: list[str] = setting(default=[], other_key="schema.whitelist", check=check_regexes)
     """Regular expressions for the schemas to capture. By default, all are captured except pg_repack's
     `repack` schema."""
-    schema_exclude_list: list[str] = setting(default=[], other_key="schema.blacklist", check=are_regexes)
+    schema_exclude_list: list[str] = setting(default=[], other_key="schema.blacklist", check=check_regexes)
     """Regular expressions for the schemas to exclude."""
     table_include_list: list[str] = setting(
-        default=[], other_key="table.whitelist", check=are_regexes, importance="HIGH"
+        default=[], other_key="table.whitelist", check=check_regexes, importance="HIGH"
     )
     """Regular expressions for the tables (`SCHEMA.TABLE`) to capture. By default, all are captured."""
-    table_exclude_list: list[str] = setting(default=[], other_key="table.blacklist", check=are_regexes)
+    table_exclude_list: list[str] = setting(default=[], other_key="table.blacklist", check=check_regexes)
     """Regular expressions for the tables (`SCHEMA.TABLE`) to exclude."""
-    column_include_list: list[str] = setting(default=[], other_key="column.whitelist", check=are_regexes)
+    column_include_list: list[str] = setting(default=[], other_key="column.whitelist", check=check_regexes)
     """Regular expressions for the columns (`SCHEMA.TABLE.COLUMN`) to include in record values.
 
     By default, all columns are included.
     """
-    column_exclude_list: list[str] = setting(default=[], other_key="column.blacklist", check=are_regexes)
+    column_exclude_list: list[str] = setting(default=[], other_key="column.blacklist", check=check_regexes)
     """Regular expressions for the columns (`SCHEMA.TABLE.COLUMN`) to exclude from record values. Record keys
     aren't affected."""
     message_key_columns: str = setting(default="", check=_key_columns)
@@ -167,7 +167,7 @@ class CaptureConfig(Configurable):
     include_unknown_datatypes: bool = False
     """Whether to include columns of unsupported types, as the bytes of their text representation."""
     unavailable_value_placeholder: str = setting(
-        default=PLACEHOLDER, other_key="toasted.value.placeholder", check=not_empty, importance="LOW"
+        default=PLACEHOLDER, other_key="toasted.value.placeholder", check=check_not_empty, importance="LOW"
     )
     """The placeholder for a large (TOAST) value that an update left unchanged."""
     extended_headers_enabled: bool = setting(default=True, importance="LOW")
@@ -230,11 +230,11 @@ class CaptureConfig(Configurable):
             self.table_include_list, self.table_exclude_list, f"{schema}.{table}"
         )
 
-    def check_may_leave_out(self, table: str, reason: str) -> None:
+    def check_can_skip_table(self, table: str, reason: str) -> None:
         """Raise ConnectError unless `errors.tolerance` allows an unreadable table to be skipped."""
         if not self.is_tolerant:
             advice = "To skip what can't be read, set errors.tolerance=all."
-            raise ConnectError(stop_text(table, f"{reason} {advice}"))
+            raise ConnectError(describe_capture_stop(table, f"{reason} {advice}"))
 
     def is_signal_table(self, schema: str, table: str) -> bool:
         return self.signal_data_collection == f"{schema}.{table}"

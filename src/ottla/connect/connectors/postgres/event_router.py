@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Final, Literal
 
 from ottla import __version__
 from ottla.config.key_rules import refused
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.java_worker import USE_JAVA
 from ottla.connect.api.records import Header, Record
@@ -19,7 +19,7 @@ from ottla.connect.api.transformation import Transformation
 from ottla.connect.connectors.typed_fields.debezium import is_event
 from ottla.connect.converters.values.times import to_ms
 from ottla.connect.transforms.regex_router import RegexRouter
-from ottla.connect.transforms.shared.checks import is_regex
+from ottla.connect.transforms.shared.checks import check_regex
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 _log: Final = logging.getLogger("ottla.connect")
@@ -55,13 +55,13 @@ class EventRouter(Transformation):
         ),
     }
 
-    table_field_event_id: str = setting(default="id", check=not_empty)
+    table_field_event_id: str = setting(default="id", check=check_not_empty)
     """The column that holds the event id, which becomes the `id` header."""
     table_field_event_key: str = setting(
-        default="aggregateid", other_key="table.field.event.payload.id", check=not_empty
+        default="aggregateid", other_key="table.field.event.payload.id", check=check_not_empty
     )
     """The column to use as the record key."""
-    table_field_event_payload: str = setting(default="payload", check=not_empty)
+    table_field_event_payload: str = setting(default="payload", check=check_not_empty)
     """The column to use as the record value."""
     table_field_event_timestamp: str = ""
     """The column to use as the record timestamp. Defaults to the time at which the row was captured."""
@@ -80,9 +80,9 @@ class EventRouter(Transformation):
 
     `fatal` fails the task. Otherwise the update is logged and dropped.
     """
-    route_by_field: str = setting(default="aggregatetype", check=not_empty)
+    route_by_field: str = setting(default="aggregatetype", check=check_not_empty)
     """The column whose value determines the topic."""
-    route_topic_regex: str = setting(default="(?<routedByValue>.*)", check=is_regex)
+    route_topic_regex: str = setting(default="(?<routedByValue>.*)", check=check_regex)
     """A regular expression to match against the value of the `route.by.field` column."""
     route_topic_replacement: str = "outbox.event.${routedByValue}"
     """The topic name, which can refer to the capture groups in `route.topic.regex`."""

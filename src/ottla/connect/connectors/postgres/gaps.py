@@ -28,7 +28,7 @@ def with_gaps(gaps: Sequence[Gap], new: Sequence[Gap]) -> tuple[Gap, ...]:
     return tuple({(gap.table, gap.reason): gap for gap in (*gaps, *new)}.values())
 
 
-def warning_of(connector: str, gaps: Sequence[Gap], problems: Sequence[str] = ()) -> str | None:
+def format_gap_warning(connector: str, gaps: Sequence[Gap], problems: Sequence[str] = ()) -> str | None:
     """Build the warning for the task's status. Unlike gaps, `problems` clear once their cause is gone."""
     sentences = list(problems[:_SHOWN_MAX])
     if len(problems) > _SHOWN_MAX:

@@ -289,7 +289,9 @@ def has_hidden_column(table: TableState | None, config: CaptureConfig) -> bool:
     return table is not None and any(config.hides_column(*table.names_of(number)) for number in table.columns)
 
 
-def exposing_rename(old: TableState | None, table: TableState | None, config: CaptureConfig) -> str | None:
+def describe_unsafe_rename(
+    old: TableState | None, table: TableState | None, config: CaptureConfig
+) -> str | None:
     """Describe any renamed column that the settings hide under only one of its two names."""
     if table is None or old is None or old == table:
         return None

@@ -25,7 +25,7 @@ async def check_visible(session: Session, xid: int) -> None:
 def lacks_values(table: Table, change: TableChange) -> bool:
     """Return whether a change gives a row a new key while omitting a captured value."""
     new = change.new or []
-    return table.gets_new_key(change) and any(new[field.at] is UNCHANGED for field in table.fields)
+    return table.changes_key(change) and any(new[field.at] is UNCHANGED for field in table.fields)
 
 
 async def with_current_values(session: Session, table: Table, change: TableChange, xid: int) -> TableChange:

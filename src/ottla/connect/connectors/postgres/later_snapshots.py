@@ -84,7 +84,7 @@ def with_request(progress: CaptureProgress, is_wanted: Callable[[str], bool]) ->
     return progress._replace(requested=tuple({*progress.requested, *oids}))
 
 
-def after_signal(signal: Row, progress: CaptureProgress) -> CaptureProgress:
+def apply_signal(signal: Row, progress: CaptureProgress) -> CaptureProgress:
     """Handle a row in Debezium's signal table: request a snapshot of its tables and clear their warnings."""
     with suppress(ValueError, TypeError, msgspec.DecodeError):
         _, kind, data = signal[:3]

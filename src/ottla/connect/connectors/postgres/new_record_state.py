@@ -12,7 +12,7 @@ from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.typed_fields.debezium import is_event
 from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.transforms.shared.checks import has_no_empty_names
+from ottla.connect.transforms.shared.checks import check_no_empty_names
 from ottla.connect.transforms.shared.structs import ReadsFields
 
 _ENVELOPE_FIELDS: Final = ("op", "ts_ms", "ts_us", "ts_ns")
@@ -69,11 +69,11 @@ class ExtractNewRecordState(ReadsFields):
     """The legacy setting for handling deletes. With `none`, the record value becomes null."""
     drop_tombstones: bool | None = setting(default=None, importance="LOW")
     """The legacy setting that controls whether tombstones are dropped."""
-    add_fields: list[str] = setting(default=[], check=has_no_empty_names)
+    add_fields: list[str] = setting(default=[], check=check_no_empty_names)
     """Fields of the event to add to the row, such as `op,table,source.ts_ms:changed`."""
     add_fields_prefix: str = "__"
     """The prefix for the names of added fields."""
-    add_headers: list[str] = setting(default=[], check=has_no_empty_names)
+    add_headers: list[str] = setting(default=[], check=check_no_empty_names)
     """Fields of the event to add as headers."""
     add_headers_prefix: str = "__"
     """The prefix for the names of added headers."""

@@ -108,7 +108,7 @@ def parse_copy_row(line: bytes) -> Row:
     return [None if value == r"\N" else _ESCAPE.sub(_unescape, value) for value in text.split("\t")]
 
 
-def printable(text: Any) -> Any:
+def escape_invalid_utf8(text: Any) -> Any:
     """Escape any bytes in a value that aren't valid UTF-8. Only SQL_ASCII databases allow such bytes."""
     if not isinstance(text, str) or text.isascii():
         return text
@@ -120,7 +120,7 @@ def parse_lsn(text: str) -> int:
     return int(high, 16) << 32 | int(low, 16)
 
 
-def lsn_text(lsn: int) -> str:
+def format_lsn(lsn: int) -> str:
     return f"{lsn >> 32:X}/{lsn & 0xFFFF_FFFF:X}"
 
 

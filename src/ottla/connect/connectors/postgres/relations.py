@@ -24,7 +24,7 @@ from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.large_values import check_visible
 from ottla.connect.connectors.postgres.pgoutput import Relation
 from ottla.connect.connectors.postgres.progress import CaptureProgress
-from ottla.connect.connectors.postgres.review import GONE, Review, review
+from ottla.connect.connectors.postgres.review import GONE, Review, review_tables
 from ottla.connect.connectors.postgres.tables import Table
 
 _IS_DEFERRABLE: Final = "SELECT 1 FROM pg_index WHERE indrelid = %s AND indisprimary AND NOT indimmediate"
@@ -107,7 +107,7 @@ class Relations:
         session = await self._queries.get()
         await check_visible(session, xid)
         if self._review is None:
-            self._review = await review(session, self._config, progress)
+            self._review = await review_tables(session, self._config, progress)
             progress = self._review.progress
 
         state = inventory.decode(progress.inventory).get(oid)

@@ -22,7 +22,7 @@ from typing import Final
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.pgoutput import Keepalive, Message, lsn_text, parse
+from ottla.connect.connectors.postgres.pgoutput import Keepalive, Message, format_lsn, parse
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 
 Messages = list[tuple[int, Message | Keepalive]]
@@ -72,7 +72,7 @@ class Replication:
             await self._session.query(f"ALTER_REPLICATION_SLOT {slot} (FAILOVER)")
 
         await self._session.start_copy(
-            f"START_REPLICATION SLOT {slot} LOGICAL {lsn_text(start_lsn)} "
+            f"START_REPLICATION SLOT {slot} LOGICAL {format_lsn(start_lsn)} "
             f"(proto_version '1', publication_names {publication})"
         )
         confirming = asyncio.create_task(self._confirm_regularly())

@@ -27,7 +27,7 @@ class Review(NamedTuple):
     """The reason why each table's changes must be skipped, keyed by oid."""
 
 
-async def review(session: Session, config: CaptureConfig, progress: CaptureProgress) -> Review:
+async def review_tables(session: Session, config: CaptureConfig, progress: CaptureProgress) -> Review:
     earlier = inventory.decode(progress.inventory)
     await session.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
     ((oldest_xid,),) = await session.query(_OLDEST_XID)
@@ -36,7 +36,7 @@ async def review(session: Session, config: CaptureConfig, progress: CaptureProgr
 
     refusals = {}
     for oid, old in earlier.items():
-        if refusal := inventory.exposing_rename(old, tables.get(oid), config):
+        if refusal := inventory.describe_unsafe_rename(old, tables.get(oid), config):
             refusals[oid] = refusal
             tables[oid] = old  # so that the next review finds the rename again
 

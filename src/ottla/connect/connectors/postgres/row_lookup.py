@@ -6,7 +6,7 @@ example after the key was migrated, we assume that the row is gone: a duplicate 
 
 from ottla.connect.api.errors import Retry
 from ottla.connect.connectors.postgres.large_values import check_visible
-from ottla.connect.connectors.postgres.pgoutput import Row, printable
+from ottla.connect.connectors.postgres.pgoutput import Row, escape_invalid_utf8
 from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier, literal
 from ottla.connect.connectors.postgres.tables import Table
 
@@ -19,7 +19,7 @@ def lookup_query(rows: str, table: Table, row: Row) -> str:
 
 
 def _equals(column: str, text: str | None) -> str:
-    return "false" if text is None else f"{identifier(column)} = {literal(printable(text))}"
+    return "false" if text is None else f"{identifier(column)} = {literal(escape_invalid_utf8(text))}"
 
 
 async def is_in_table(session: Session, table: Table, row: Row, xid: int) -> bool:

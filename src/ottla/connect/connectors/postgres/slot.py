@@ -7,7 +7,7 @@ from typing import Final
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.history import KEEP_SLOT
-from ottla.connect.connectors.postgres.pgoutput import lsn_text, parse_lsn
+from ottla.connect.connectors.postgres.pgoutput import format_lsn, parse_lsn
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 
 _SLOT: Final = """
@@ -100,8 +100,9 @@ def check_no_gap(name: str, confirmed: int | None, position: int) -> None:
         raise ConnectError(f"The slot {name} is gone, along with the changes since the offset. {START_ANEW}")
     if confirmed > position:
         raise ConnectError(
-            f"The slot {name} is at {lsn_text(confirmed)}, after the offset {lsn_text(position)}. Either it "
-            "was recreated, another consumer read changes from it, or Kafka was restored from a backup. "
+            f"The slot {name} is at {format_lsn(confirmed)}, after the offset {format_lsn(position)}. "
+            "Either it was recreated, another consumer read changes from it, or Kafka was restored from a "
+            "backup. "
             f"{KEEP_SLOT}"
         )
 

@@ -38,8 +38,8 @@ from ottla.connect.connectors.postgres.pgoutput import (
     RelationColumn,
     Row,
     TableChange,
+    escape_invalid_utf8,
     parse_copy_row,
-    printable,
 )
 from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart
 from ottla.connect.connectors.postgres.publication import Published, published_tables, row_filter
@@ -124,7 +124,7 @@ class Snapshot:
 
             await session.query("SAVEPOINT part")
             try:
-                if refusal := inventory.exposing_rename(known.get(oid), current[oid], config):
+                if refusal := inventory.describe_unsafe_rename(known.get(oid), current[oid], config):
                     raise ConnectError(refusal)
                 part = await self._part(catalog, published)
                 if await session.query(f"SELECT 1 FROM ({part.query}) part LIMIT 1"):  # noqa: S608
@@ -136,7 +136,7 @@ class Snapshot:
                 name = f"{published.schema}.{published.name}"
                 if (await self._newest_inventory(known)).get(oid) != current[oid]:
                     raise Retry(f"The table {name} was migrated before the snapshot could lock it.") from None
-                config.check_may_leave_out(name, str(error))
+                config.check_can_skip_table(name, str(error))
                 self.progress = self.progress.with_gap(name, f"the snapshot has left it out: {error}")
             await session.query("RELEASE part")
 
@@ -230,7 +230,7 @@ class Snapshot:
 
     def _after(self, part: _Part, row: Row) -> CaptureProgress:
         key = tuple(KeyPart(order, name, row[index]) for order, name, index in part.key)
-        if any(printable(key_part.text) != key_part.text for key_part in key):
+        if any(escape_invalid_utf8(key_part.text) != key_part.text for key_part in key):
             key = ()  # a query couldn't resume from this key
         return CaptureProgress(self.position, 0, part.table.relation.oid, key, *self.progress[4:])
 

@@ -16,7 +16,7 @@ from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.column_masks import MASK_PREFIXES
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events
-from ottla.connect.connectors.postgres.gaps import Gap, warning_of
+from ottla.connect.connectors.postgres.gaps import Gap, format_gap_warning
 from ottla.connect.connectors.postgres.history import DIFFERENT_HISTORY
 from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot, with_request
 from ottla.connect.connectors.postgres.progress import CaptureProgress, from_debezium
@@ -27,7 +27,7 @@ from ottla.connect.connectors.postgres.publication import (
     log_unmatched_exclusions,
     published_tables,
 )
-from ottla.connect.connectors.postgres.review import review
+from ottla.connect.connectors.postgres.review import review_tables
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import (
     Retention,
@@ -153,7 +153,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
 
     def _warn(self, waits: Sequence[str] = ()) -> None:
         problems = [*waits, *self._standby_wait.warnings, *self._delay, *self._repeats, *self._problems]
-        self.task.warn(warning_of(self.task.connector, self._gaps, problems))
+        self.task.warn(format_gap_warning(self.task.connector, self._gaps, problems))
 
     def _with_incomplete(self, progress: CaptureProgress) -> CaptureProgress:
         while self._incomplete:
@@ -228,7 +228,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
 
         If there is no progress yet, the initial snapshot satisfies every request.
         """
-        requests = SnapshotRequest.all_in(self.task.offsets())
+        requests = SnapshotRequest.from_offsets(self.task.offsets())
         if progress is not None:
             if self._owes_snapshot and not requests and progress.table_oid is None:
                 progress = with_request(progress, lambda _: True)
@@ -282,7 +282,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             self._retention.is_near_limit = await is_near_wal_limit(session, self.slot_name)
             problems = [STANDBY_WARNING] if self._retention.keeps_all else []
             problems += await complete_publication(session, self)
-            progress, refusals = await review(session, self, progress)
+            progress, refusals = await review_tables(session, self, progress)
             progress, waits = await plan_snapshot(session, self, progress, is_first=is_first)
 
         problems += [*refusals.values(), *waits]

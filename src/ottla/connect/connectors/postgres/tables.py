@@ -12,7 +12,13 @@ from msgspec import Struct
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Relation, Row, TableChange, printable
+from ottla.connect.connectors.postgres.pgoutput import (
+    UNCHANGED,
+    Relation,
+    Row,
+    TableChange,
+    escape_invalid_utf8,
+)
 from ottla.connect.connectors.postgres.types import Codec, PgType, named
 
 _STRING = Schema(Type.STRING)
@@ -72,7 +78,7 @@ class EventField(Struct, frozen=True):
     """Transforms the column's text before it is decoded."""
 
     def text_in(self, row: Row) -> Any:
-        text = printable(row[self.at])
+        text = escape_invalid_utf8(row[self.at])
         return text if self.mask is None or text is UNCHANGED else self.mask(text)
 
 
@@ -137,7 +143,7 @@ class Table:
         self.key_schema = Schema(Type.STRUCT, name=f"{self.topic}.Key", fields=key_fields) if key else None
         self._strict_envelope = self._envelope({field.name: field.schema for field in fields})
 
-    def gets_new_key(self, change: TableChange) -> bool:
+    def changes_key(self, change: TableChange) -> bool:
         """Return whether a change updates any of the columns that identify its row."""
         old, new = change.old, change.new
         return old is not None and new is not None and any(old[at] != new[at] for at in self.identity)
@@ -167,7 +173,7 @@ class Table:
                     values[name] = field.missing if is_partial else None
                 elif text is UNCHANGED:
                     values[name] = self._unavailable(name, field.schema)
-                elif not text.isascii() and printable(text) != text:
+                elif not text.isascii() and escape_invalid_utf8(text) != text:
                     raise DataError(
                         f"The column {name} of {self.topic} contains bytes that are not valid UTF-8. "
                         "Correct the value, and skip this record with errors.tolerance=all."

@@ -32,20 +32,20 @@ def days(text: str) -> int:
     return (date(year + 400, month, day) - EPOCH.date()).days + (cycles - 1) * _DAYS_OF_400_YEARS
 
 
-def time_us(text: str) -> int:
+def parse_time_us(text: str) -> int:
     clock, _, fraction = text.partition(".")
     hours, minutes, seconds = (*map(int, clock.split(":")), 0, 0)[:3]
     return ((hours * 60 + minutes) * 60 + seconds) * 1_000_000 + int(fraction.ljust(6, "0"))
 
 
-def timestamp_us(text: str) -> int:
+def parse_timestamp_us(text: str) -> int:
     if text[4] == "-" and text[-1] != "C":
         return (datetime.fromisoformat(text) - EPOCH) // timedelta.resolution
     day, clock, *era = text.split(" ")
-    return days(" ".join((day, *era))) * DAY_US + time_us(clock)
+    return days(" ".join((day, *era))) * DAY_US + parse_time_us(clock)
 
 
-def zoned_timestamp(text: str, digits: int) -> str:
+def to_iso_zoned_timestamp(text: str, digits: int) -> str:
     """Convert a timestamp to ISO 8601, with a fixed number of fractional digits."""
     if text.endswith("infinity"):
         return text
@@ -60,33 +60,33 @@ def zoned_timestamp(text: str, digits: int) -> str:
     return f"{whole}.{fraction.ljust(digits, '0')}Z" if digits else f"{whole}Z"
 
 
-def zoned_time(text: str) -> str:
+def to_iso_zoned_time(text: str) -> str:
     clock, sign, offset = _match(_ZONED_TIME, text).groups()
-    in_utc = (time_us(clock) - int(f"{sign}1") * time_us(offset)) % DAY_US
+    in_utc = (parse_time_us(clock) - int(f"{sign}1") * parse_time_us(offset)) % DAY_US
     shown = (EPOCH + timedelta(microseconds=in_utc)).time().isoformat("microseconds")
     return f"{shown.rstrip('0').removesuffix('.')}Z"
 
 
-def interval_us(text: str) -> int:
+def parse_interval_us(text: str) -> int:
     *whole, seconds = _match(_INTERVAL, text).groups("0")
     years, months, day_count, hours, minutes = map(int, whole)
     clock_us = (hours * 60 + minutes) * 60_000_000 + int(Decimal(seconds) * 1_000_000)
     return (years * 12 + months) * _MONTH_US + day_count * DAY_US + clock_us
 
 
-def interval_text(text: str) -> str:
+def to_iso_duration(text: str) -> str:
     """Convert an interval to an ISO 8601 duration, including the parts that are zero."""
     return "P{}Y{}M{}DT{}H{}M{}S".format(*_match(_INTERVAL, text).groups("0"))
 
 
-def finite_decimal(text: str) -> Decimal:
+def parse_finite_decimal(text: str) -> Decimal:
     number = Decimal(text)
     if not number.is_finite():
         raise ValueError
     return number
 
 
-def variable_decimal(text: str) -> dict[str, Any]:
+def parse_variable_decimal(text: str) -> dict[str, Any]:
     whole, _, fraction = text.partition(".")
     unscaled = int(whole + fraction)
     size = (unscaled if unscaled >= 0 else ~unscaled).bit_length() // 8 + 1

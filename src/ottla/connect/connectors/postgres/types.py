@@ -91,7 +91,7 @@ _FIXED: Final = {
     "ltree": Codec(named(Type.STRING, "data.Ltree")),
     "tsvector": Codec(named(Type.STRING, "data.Tsvector")),
     "uuid": Codec(named(Type.STRING, "data.Uuid"), str, "00000000-0000-0000-0000-000000000000"),
-    "timetz": Codec(named(Type.STRING, "time.ZonedTime"), text_format.zoned_time, "00:00:00+00"),
+    "timetz": Codec(named(Type.STRING, "time.ZonedTime"), text_format.to_iso_zoned_time, "00:00:00+00"),
     "point": Codec(
         named(Type.STRUCT, "data.geometry.Point", doc="Geometry (POINT)", fields=_POINT_FIELDS),
         _point,
@@ -153,12 +153,14 @@ class Codecs:
         if self.decimals == "double":
             return Codec(_DOUBLE, float, "0")
         if modifier < 0:
-            return Codec(_VARIABLE_DECIMAL, text_format.variable_decimal, "0")
+            return Codec(_VARIABLE_DECIMAL, text_format.parse_variable_decimal, "0")
 
         precision = modifier - 4 >> 16
         scale = ((modifier - 4 & 0x7FF) ^ 0x400) - 0x400
         parameters = {"scale": str(scale), "connect.decimal.precision": str(precision)}
-        return Codec(replace(decimal_schema(scale), parameters=parameters), text_format.finite_decimal, "0")
+        return Codec(
+            replace(decimal_schema(scale), parameters=parameters), text_format.parse_finite_decimal, "0"
+        )
 
     def _money(self) -> Codec:
         schema, decode, _ = (
@@ -182,16 +184,20 @@ class Codecs:
     def _time(self, digits: int) -> Codec:
         if self.times == "connect":
             return Codec(
-                TIME_SCHEMA, lambda text: time_of_day(timedelta.resolution * text_format.time_us(text)), "0"
+                TIME_SCHEMA,
+                lambda text: time_of_day(timedelta.resolution * text_format.parse_time_us(text)),
+                "0",
             )
         if self.times == "adaptive" and digits <= 3:
-            return Codec(named(Type.INT32, "time.Time"), lambda text: text_format.time_us(text) // 1000, "0")
-        return Codec(named(Type.INT64, "time.MicroTime"), text_format.time_us, "0")
+            return Codec(
+                named(Type.INT32, "time.Time"), lambda text: text_format.parse_time_us(text) // 1000, "0"
+            )
+        return Codec(named(Type.INT64, "time.MicroTime"), text_format.parse_time_us, "0")
 
     def _timestamp(self, digits: int) -> Codec:
         epoch = EPOCH.replace(tzinfo=UTC)
         zero = str(EPOCH)
-        micros = text_format.timestamp_us
+        micros = text_format.parse_timestamp_us
         if self.times == "connect":
             return Codec(TIMESTAMP_SCHEMA, lambda text: epoch + timedelta.resolution * micros(text), zero)
         if digits <= 3:
@@ -205,8 +211,8 @@ class Codecs:
 
     def _interval(self) -> Codec:
         if self.intervals == "string":
-            return Codec(named(Type.STRING, "time.Interval"), text_format.interval_text, "PT0S")
-        return Codec(named(Type.INT64, "time.MicroDuration"), text_format.interval_us, "PT0S")
+            return Codec(named(Type.STRING, "time.Interval"), text_format.to_iso_duration, "PT0S")
+        return Codec(named(Type.INT64, "time.MicroDuration"), text_format.parse_interval_us, "PT0S")
 
     def _hstore(self) -> Codec:
         if self.hstores == "map":
@@ -218,7 +224,7 @@ class Codecs:
 
 def _zoned_timestamp(digits: int) -> Codec:
     schema = named(Type.STRING, "time.ZonedTimestamp")
-    return Codec(schema, lambda text: text_format.zoned_timestamp(text, digits), f"{EPOCH}+00")
+    return Codec(schema, lambda text: text_format.to_iso_zoned_timestamp(text, digits), f"{EPOCH}+00")
 
 
 def _bits(length: int) -> Codec:

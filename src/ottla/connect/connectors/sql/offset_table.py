@@ -85,7 +85,7 @@ class OffsetTable:
             partition: end for partition, end in ends.items() if end >= written.get(partition, -1)
         }
 
-    def replace_foreign(self, confirmation: Confirmation) -> None:
+    def replace_foreign_offsets(self, confirmation: Confirmation) -> None:
         """Replace the offsets that belong to another cluster.
 
         A row that has been given this cluster's id in the meantime is left alone.

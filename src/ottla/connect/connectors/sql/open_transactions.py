@@ -30,7 +30,7 @@ later."""
 _PREPARED: Final = "SELECT transaction::text FROM pg_prepared_xacts WHERE database = current_database()"
 
 
-def shows_open_transactions(connection: sa.Connection) -> bool:
+def can_list_transactions(connection: sa.Connection) -> bool:
     """Return whether the database can list its open transactions, which a PostgreSQL standby can't."""
     if connection.dialect.name == "postgresql":
         return not connection.scalar(sa.text("SELECT pg_is_in_recovery()"))

@@ -22,7 +22,7 @@ from ottla.connect.connectors.typed_fields.debezium import EPOCH, NOT_FINITE
 from ottla.connect.connectors.typed_fields.logical_types import Bits, Convert, Point, decoders, from_base64
 from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.numbers import DIGITS_MAX, fits, scale_of
-from ottla.java.double import double_text, short_float32
+from ottla.java.double import format_double, short_float32
 from ottla.schemas.iso_times import parse_iso_time, parse_iso_timestamp
 
 INVALID_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError, RecursionError, msgspec.DecodeError)
@@ -77,7 +77,7 @@ class Binding:
             f"{type(self.sql_type).__name__}. {reason}"
         )
 
-    def refuse_rounding(self, is_rounded: object) -> None:
+    def reject_rounding(self, is_rounded: object) -> None:
         """Raise InvalidValue if the column would round a typed field.
 
         Plain JSON is exempt, because it doesn't have a declared precision to preserve.
@@ -170,11 +170,11 @@ def _float(value: Any, binding: Binding) -> float:
         raise OverflowError
 
     if binding.kind == "float64":
-        binding.refuse_rounding(exact not in (_number(number), number))
+        binding.reject_rounding(exact not in (_number(number), number))
         return number
 
     stored: float = struct.unpack("<f", struct.pack("<f", number))[0]
-    binding.refuse_rounding(exact not in (_number(short_float32(stored)), _number(stored)))
+    binding.reject_rounding(exact not in (_number(short_float32(stored)), _number(stored)))
     return stored
 
 
@@ -186,7 +186,7 @@ def _decimal_with_scale(value: Any, binding: Binding) -> Decimal:
         if binding.dialect != "postgresql":
             raise InvalidValue("Only PostgreSQL stores NaN and infinity as numbers. Use a text column.")
     elif scale is not None and (excess := scale_of(number) - scale) > 0:
-        binding.refuse_rounding(any(number.as_tuple().digits[-excess:]))
+        binding.reject_rounding(any(number.as_tuple().digits[-excess:]))
     return number
 
 
@@ -254,14 +254,14 @@ def _timestamp(value: Any, binding: Binding) -> str:
 
 def _in_column(moment: datetime, binding: Binding) -> datetime:
     """Add or remove the time zone to suit the column, using `db.timezone` where one is missing."""
-    binding.refuse_rounding(moment.microsecond % binding.resolution_us)
+    binding.reject_rounding(moment.microsecond % binding.resolution_us)
     if binding.sql_type.timezone:
         return moment if moment.tzinfo else moment.replace(tzinfo=binding.zone)
     return moment.astimezone(binding.zone).replace(tzinfo=None) if moment.tzinfo else moment
 
 
 def _interval(value: Any, binding: Binding) -> Any:
-    binding.refuse_rounding(isinstance(value, timedelta) and value.microseconds % binding.resolution_us)
+    binding.reject_rounding(isinstance(value, timedelta) and value.microseconds % binding.resolution_us)
     return value
 
 
@@ -296,7 +296,7 @@ def _for_json(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: _for_json(item) for key, item in value.items()}
     if isinstance(value, float) and not math.isfinite(value):
-        return double_text(value)
+        return format_double(value)
     return bytes(value) if isinstance(value, Bits) else value
 
 

@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from ottla import __version__
 from ottla.client.core.stored_offset import StoredOffset
 from ottla.config.config_exception import invalid
-from ottla.config.settings import not_empty, setting
+from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.confirmation import Confirmation
 from ottla.connect.api.connector import SelfReconnecting, Sink
 from ottla.connect.api.errors import ConnectError, DataError, Retry
@@ -50,7 +50,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     ignored_keys = unsupported_settings.SINK_IGNORED
     refused_keys = unsupported_settings.SINK_REFUSED
 
-    table_name_format: str = setting(default="${topic}", check=not_empty)
+    table_name_format: str = setting(default="${topic}", check=check_not_empty)
     """The table to write to, as `TABLE` or `SCHEMA.TABLE`.
 
     `${topic}` is replaced by the topic name. Any dots in the topic name become part of the table name, rather
@@ -94,11 +94,11 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     lowercased."""
     batch_size: int = setting(default=3000, type="INT", at_least=1)
     """The maximum number of rows per batch. `consumer.override.max.poll.records` also limits a batch."""
-    offsets_table: str | None = setting(default=None, check=not_empty)
+    offsets_table: str | None = setting(default=None, check=check_not_empty)
     """A table in which to store offsets, so that each record is written exactly once. The sink creates the
     table."""
     unavailable_value_placeholder: str = setting(
-        default=debezium.PLACEHOLDER, check=not_empty, importance="LOW"
+        default=debezium.PLACEHOLDER, check=check_not_empty, importance="LOW"
     )
     """The placeholder that CDC sends for an unchanged large value. A column with this value is left as it
     is."""
@@ -167,7 +167,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     def confirm_offsets(self, confirmation: Confirmation) -> None:
         if self.offsets_table:
             with closing(Database(self.address(), self.task, is_source=False)) as database:
-                OffsetTable(database, self._table(self.offsets_table), self.task).replace_foreign(
+                OffsetTable(database, self._table(self.offsets_table), self.task).replace_foreign_offsets(
                     confirmation
                 )
 

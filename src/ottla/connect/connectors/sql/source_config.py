@@ -5,7 +5,7 @@ from typing import Literal
 from ottla.config.settings import setting
 from ottla.connect.connectors.sql.database import DatabaseConfig
 from ottla.connect.connectors.sql.tables import TableName
-from ottla.connect.transforms.shared.checks import are_regexes, is_regex
+from ottla.connect.transforms.shared.checks import check_regex, check_regexes
 from ottla.java.regex import compile_java
 
 
@@ -25,7 +25,7 @@ def _parse_mapping(entries: list[str]) -> dict[str, list[str]]:
         names = [name.strip() for name in columns.strip(" []").split("|")]
         if not pattern or not all(names):
             raise ValueError("Use REGEX:COLUMN, or REGEX:[COLUMN|COLUMN] for several timestamps")
-        is_regex(pattern)
+        check_regex(pattern)
         mapping[pattern] = names
     return mapping
 
@@ -43,12 +43,12 @@ class SourceConfig(DatabaseConfig):
     """The tables to read, as `TABLE` or `SCHEMA.TABLE`. By default, all tables in the schema are read."""
     table_blacklist: list[str] = setting(default=[])
     """The tables to exclude."""
-    table_include_list: list[str] = setting(default=[], check=are_regexes)
+    table_include_list: list[str] = setting(default=[], check=check_regexes)
     """Regular expressions for the tables (`SCHEMA.TABLE`) to read, as an alternative to `table.whitelist`.
 
     In PostgreSQL, they are matched against all schemas unless you set `schema.pattern`.
     """
-    table_exclude_list: list[str] = setting(default=[], check=are_regexes)
+    table_exclude_list: list[str] = setting(default=[], check=check_regexes)
     """Regular expressions for the tables (`SCHEMA.TABLE`) to exclude."""
     table_types: list[str] = setting(default=["TABLE"], check=_check_types, importance="LOW")
     """The kinds of table to read: `TABLE`, `VIEW`, or both. This doesn't apply to the tables in

@@ -21,7 +21,7 @@ from ottla.connect.connectors.sql import bulk
 from ottla.connect.connectors.sql.barrier import Barrier
 from ottla.connect.connectors.sql.bulk import Rows
 from ottla.connect.connectors.sql.fields import Fields
-from ottla.connect.connectors.sql.open_transactions import open_transactions, shows_open_transactions
+from ottla.connect.connectors.sql.open_transactions import can_list_transactions, open_transactions
 from ottla.connect.connectors.sql.parameters import INVALID_VALUE
 from ottla.connect.connectors.sql.positions import Condition, Order
 from ottla.connect.connectors.sql.source_config import SourceConfig
@@ -164,7 +164,7 @@ class TableReader:
     ) -> Barrier | None:
         delay_ms = self._config.timestamp_delay_interval_ms
         if delay_ms is None:
-            delay_ms = 0 if shows_open_transactions(connection) else _BLIND_DELAY_MS
+            delay_ms = 0 if can_list_transactions(connection) else _BLIND_DELAY_MS
 
         conditions = order.after(offset)
         if order.timestamp_names:

@@ -7,7 +7,7 @@ from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.json.reading import Rules, reader_of
 from ottla.connect.converters.json.writing import Writers
-from ottla.connect.converters.values.numbers import wrapped
+from ottla.connect.converters.values.numbers import truncate_to_bits
 
 _NAMES: Final = {kind: kind.lower() for kind in Type} | {Type.FLOAT32: "float", Type.FLOAT64: "double"}
 _TYPES: Final = {name: kind for kind, name in _NAMES.items()}
@@ -61,7 +61,7 @@ def _read(node: Any, rules: Rules) -> Schema:
         _TYPES[type_name],
         optional=node.get("optional") is True,
         name=_member(node, "name", str),
-        version=None if version is None else wrapped(version, 32),
+        version=None if version is None else truncate_to_bits(version, 32),
         doc=_member(node, "doc", str),
         parameters=parameters or None,
         **_read_parts(_TYPES[type_name], node, rules),

@@ -15,19 +15,19 @@ from ottla.connect.converters.values.invalid_value import (
     REQUIRED_NULL,
     UNKNOWN_FIELD,
     InvalidValue,
-    invalid_type,
+    invalid_type_error,
 )
 from ottla.connect.converters.values.numbers import (
     BITS,
     FLOATS,
-    decimal_text,
     decimal_to_bytes,
-    integer_text,
+    format_decimal,
+    format_integer,
     to_float,
 )
-from ottla.connect.converters.values.python_types import as_dict, simplified
+from ottla.connect.converters.values.python_types import as_dict, simplify_value
 from ottla.connect.converters.values.times import DAY_MS, to_ms
-from ottla.java.double import double_text, short_float32
+from ottla.java.double import format_double, short_float32
 
 Writer = Callable[[Any], Any]
 _UNCHANGED: Final = frozenset({str, bool, bytes, type(None)})
@@ -45,7 +45,7 @@ _PLAIN: Final = _UNCHANGED | {int, *_INSPECTED}
 _PLAIN_DEPTH_MAX: Final = 32
 
 
-def are_trees(values: Sequence[Any]) -> bool:
+def are_json_ready(values: Sequence[Any]) -> bool:
     """Return whether the values can be serialized as they are, without `write_schemaless`.
 
     For speed, all values at one nesting level are tested together.
@@ -73,14 +73,16 @@ def write_schemaless(value: Any) -> Any:
     if kind in _UNCHANGED:
         return value
     if kind is int:
-        return value if -_LONG <= value < _LONG else Raw(integer_text(value))
+        return value if -_LONG <= value < _LONG else Raw(format_integer(value))
     if kind is float:
         return _write_float(value)
     if kind is list:
         return [item if item.__class__ in _UNCHANGED else write_schemaless(item) for item in value]
     if isinstance(value, date | time):
         return value.isoformat().replace("+00:00", "Z")
-    return Raw(decimal_text(value)) if isinstance(value, Decimal) else write_schemaless(simplified(value))
+    return (
+        Raw(format_decimal(value)) if isinstance(value, Decimal) else write_schemaless(simplify_value(value))
+    )
 
 
 def _write_dict(value: dict[Any, Any]) -> Any:
@@ -105,7 +107,7 @@ def _write_pairs(value: dict[Any, Any]) -> Any:
 def _write_float(value: float) -> Any:
     if 1e-3 <= abs(value) < 1e7 or value == 0:
         return value
-    return Raw(double_text(value)) if math.isfinite(value) else double_text(value)
+    return Raw(format_double(value)) if math.isfinite(value) else format_double(value)
 
 
 @dataclass(frozen=True)
@@ -203,8 +205,8 @@ class Writers:
 
     def _write_decimal(self, schema: Schema, value: Any) -> Any:
         if not isinstance(value, Decimal):
-            raise invalid_type("Decimal", value)
-        return Raw(decimal_text(value)) if self.has_numeric_decimals else decimal_to_bytes(value, schema)
+            raise invalid_type_error("Decimal", value)
+        return Raw(format_decimal(value)) if self.has_numeric_decimals else decimal_to_bytes(value, schema)
 
 
 def as_builtin(expected: type, kind: Type, value: Any) -> Any:
@@ -213,12 +215,12 @@ def as_builtin(expected: type, kind: Type, value: Any) -> Any:
         return value
     if value.__class__ is not bool:
         try:
-            simple = as_dict(value) if expected is dict else simplified(value)
+            simple = as_dict(value) if expected is dict else simplify_value(value)
         except InvalidValue:
             simple = None
         if simple.__class__ is expected:
             return simple
-    raise invalid_type(kind, value)
+    raise invalid_type_error(kind, value)
 
 
 def _integer_writer(kind: Type) -> Writer:
@@ -242,7 +244,7 @@ def _write_number(kind: Type, value: Any) -> Any:
 
 def _write_temporal(schema: Schema, value: Any) -> int:
     if not isinstance(value, date | time):
-        raise invalid_type(str(schema.name).rpartition(".")[2], value)
+        raise invalid_type_error(str(schema.name).rpartition(".")[2], value)
 
     wall_ms = to_ms(value)
     if schema.name == DATE_SCHEMA.name:

@@ -18,12 +18,12 @@ from ottla.connect.converters.values.invalid_value import InvalidValue, type_nam
 from ottla.connect.converters.values.numbers import (
     BITS,
     decimal_from_bytes,
-    decimal_text,
     decimal_to_bytes,
+    format_decimal,
     parse_decimal,
     scale_of,
 )
-from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.python_types import simplify_value
 from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
 from ottla.schemas.avro.types import Type
 from ottla.schemas.avro.values import is_scalar_of
@@ -49,7 +49,7 @@ _BIG_DECIMAL: Final[Any] = {
 """The record that is encoded inside a `big-decimal`'s bytes."""
 
 
-def misfit(value: Any, type_: Type) -> InvalidValue:
+def type_mismatch_error(value: Any, type_: Type) -> InvalidValue:
     """Return the error for a value that an Avro type cannot hold."""
     return InvalidValue(
         f"The type {type_name(value)}, or this particular value, does not fit Avro's {type_}."
@@ -58,7 +58,9 @@ def misfit(value: Any, type_: Type) -> InvalidValue:
 
 def as_plain(value: Any) -> Any:
     """Convert a value such as an enum member or a dataclass to the built-in type that represents it."""
-    return value if value.__class__ in _PLAIN or isinstance(value, _LOGICAL_CLASSES) else simplified(value)
+    return (
+        value if value.__class__ in _PLAIN or isinstance(value, _LOGICAL_CLASSES) else simplify_value(value)
+    )
 
 
 def scalar_writer(type_: Type, origin: Schema | None = None) -> Convert:
@@ -77,14 +79,14 @@ def scalar_writer(type_: Type, origin: Schema | None = None) -> Convert:
         if isinstance(value, _LOGICAL_CLASSES) or (kind == "bytes" and isinstance(value, str)):
             value = _logical_datum(value, type_, logical)
         elif value.__class__ not in _PLAIN:
-            value = simplified(value)
+            value = simplify_value(value)
 
         if kind in ("bytes", "fixed"):
             if isinstance(value, bytes) and len(value) == type_.attributes.get("size", len(value)):
                 return value
         elif is_scalar_of(value, type_):
             return _float_datum(value, type_) if kind in ("float", "double") else value
-        raise misfit(value, type_)
+        raise type_mismatch_error(value, type_)
 
     return write_scalar
 
@@ -110,7 +112,7 @@ def _big_decimal_value(datum: bytes) -> str:
         parts: Any = schemaless_reader(BytesIO(datum), _BIG_DECIMAL, None)
     except (EOFError, IndexError, ValueError, OverflowError):
         raise InvalidValue("Invalid bytes for big-decimal field") from None
-    return decimal_text(decimal_from_bytes(parts["unscaled"], decimal_schema(parts["scale"])))
+    return format_decimal(decimal_from_bytes(parts["unscaled"], decimal_schema(parts["scale"])))
 
 
 def _big_decimal_datum(digits: str) -> bytes:

@@ -17,7 +17,7 @@ from ottla.connect.api.schema import (
     decimal_schema,
 )
 from ottla.connect.converters.registered.base import NotInConnect
-from ottla.connect.converters.registered.names import valid_name, valid_names
+from ottla.connect.converters.registered.names import sanitize_name, sanitize_names
 from ottla.schemas.avro import types as avro
 
 UNION_NAME: Final = "io.confluent.connect.avro.Union"
@@ -139,7 +139,7 @@ class AvroWriter:
         return json if len(json) > 1 else json["type"]
 
     def _record(self, schema: Schema, more: dict[str, Any] | None = None) -> Any:
-        wanted = ".".join(map(valid_name, (schema.name or f"{_NAMESPACE}.ConnectDefault").split(".")))
+        wanted = ".".join(map(sanitize_name, (schema.name or f"{_NAMESPACE}.ConnectDefault").split(".")))
         name = wanted
         number = 1
         while namesakes := [record for taken, record in self._records if taken == name]:
@@ -150,7 +150,7 @@ class AvroWriter:
 
         self._records.append((name, schema))
         namespace, _, simple_name = name.rpartition(".")
-        fields = [self._field(key, name, schema.fields[key]) for key, name in valid_names(schema.fields)]
+        fields = [self._field(key, name, schema.fields[key]) for key, name in sanitize_names(schema.fields)]
         head = {"type": "record", "name": simple_name, "namespace": namespace, "fields": fields}
         return head | _given(more or _attributes(schema))
 

@@ -13,7 +13,12 @@ from ottla.connect.api.schema import Schema
 from ottla.connect.api.schema import Type as ConnectType
 from ottla.connect.converters.json.writing import as_builtin
 from ottla.connect.converters.registered.avro_reading import DatumReaders
-from ottla.connect.converters.registered.avro_scalars import Convert, as_plain, misfit, scalar_writer
+from ottla.connect.converters.registered.avro_scalars import (
+    Convert,
+    as_plain,
+    scalar_writer,
+    type_mismatch_error,
+)
 from ottla.connect.converters.registered.avro_schemas import (
     field_name,
     is_map_of_entries,
@@ -154,7 +159,7 @@ class DatumWriters:
         def write_map(value: Any) -> dict[str, Any]:
             value = _as_collection(value, map_, origin)
             if not all(isinstance(key, str) for key in value):
-                raise misfit(value, map_)
+                raise type_mismatch_error(value, map_)
             return {key: write(item) for key, item in value.items()}
 
         return write_map
@@ -181,7 +186,7 @@ def _as_collection(value: Any, type_: Type, origin: Schema | None) -> Any:
     expected = list if type_.kind == "array" else dict
     if isinstance(value, expected) or (isinstance(value, dict) and is_map_of_entries(type_)):
         return value
-    raise misfit(value, type_)
+    raise type_mismatch_error(value, type_)
 
 
 def _unknown_field(value: Mapping[str, Any], record: Type, origin: Schema | None) -> InvalidValue:
@@ -205,4 +210,4 @@ def _to_branch(value: Any, writers: Mapping[str, Convert], union: Type) -> Any:
             return write(value)
         except InvalidValue:
             continue
-    raise misfit(value, union)
+    raise type_mismatch_error(value, union)

@@ -6,13 +6,13 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, ClassVar, Final, Literal, TypeVar
 
-from ottla.client.schemas.registered import SubjectStrategy, subject_for, written_with
+from ottla.client.schemas.registered import SubjectStrategy, split_writer_schema, subject_for
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.schema_ids import id_prefix
 from ottla.client.serdes.serde import RegistryError
-from ottla.config.config_exception import ConfigException, java_text
+from ottla.config.config_exception import ConfigException, format_java_value
 from ottla.config.settings import Secret, definitions, setting
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import ConnectError, DataError, Retry, SchemaRefused
@@ -110,7 +110,9 @@ class RegisteredConverter(Converter):
             definition.key: getattr(self, definition.attribute) for definition in definitions(type(self))
         }
         texts = {
-            k: v.value if isinstance(v, Secret) else java_text(v) for k, v in values.items() if v is not None
+            k: v.value if isinstance(v, Secret) else format_java_value(v)
+            for k, v in values.items()
+            if v is not None
         }
 
         if self.basic_auth_credentials_source == "USER_INFO" and self.basic_auth_user_info is None:
@@ -155,7 +157,7 @@ class RegisteredConverter(Converter):
         if data is None:
             return None, None
         try:
-            registered, content = written_with(self._registry, data)
+            registered, content = split_writer_schema(self._registry, data)
             return self._decoder_of(self._of_this_kind(registered, DataError))(content)
         except (RegistryError, InvalidData, RecursionError) as error:
             raise _as_connect_error(error) from None

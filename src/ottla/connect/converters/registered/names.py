@@ -5,7 +5,7 @@ from collections.abc import Callable, Collection
 from zlib import crc32
 
 
-def valid_name(name: str) -> str:
+def sanitize_name(name: str) -> str:
     """Replace the characters that aren't allowed in a name.
 
     For example, `mg/dl` becomes `mg_dl`, and `año` becomes `a_u00f1o`, as with Debezium's `avro_unicode`.
@@ -14,9 +14,9 @@ def valid_name(name: str) -> str:
     return re.sub(r"[^A-Za-z0-9_]|^(?=\d)|^$", "_", escaped)
 
 
-def valid_names(keys: Collection[str], fold: Callable[[str], str] = str) -> list[tuple[str, str]]:
+def sanitize_names(keys: Collection[str], fold: Callable[[str], str] = str) -> list[tuple[str, str]]:
     """Map each key to a unique valid name. Names are compared after applying `fold`."""
-    names = {key: valid_name(key) for key in keys}
+    names = {key: sanitize_name(key) for key in keys}
     taken = set[str]()
     for key in sorted(keys, key=lambda key: names[key] != key):  # valid keys go first, to keep their names
         if fold(names[key]) in taken:

@@ -31,12 +31,12 @@ from ottla.connect.converters.registered.protobuf_schemas import (
 from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.numbers import (
     decimal_from_bytes,
-    decimal_text,
     decimal_to_bytes,
+    format_decimal,
     parse_decimal,
     scale_of,
 )
-from ottla.connect.converters.values.python_types import as_dict, simplified
+from ottla.connect.converters.values.python_types import as_dict, simplify_value
 from ottla.connect.converters.values.times import timestamp_at, to_ms
 from ottla.schemas.errors import Code
 
@@ -164,7 +164,7 @@ def _value(raw: Any, field: Any, map_field: Any = None) -> Any:
             return time(raw.hours, raw.minutes, raw.seconds, raw.nanos // 1_000_000 * 1000)
         case name if name == DECIMAL:
             number = decimal_from_bytes(raw.value or b"\0", decimal_schema(raw.scale))
-            return decimal_text(number) if _declared_scale(map_field or field) is None else number
+            return format_decimal(number) if _declared_scale(map_field or field) is None else number
         case name if name in JSON_MESSAGES:
             return json_format.MessageToJson(raw, indent=None, sort_keys=True, ensure_ascii=False)
     return _value(raw.value, field.message_type.fields[0]) if is_wrapper(field.message_type) else _struct(raw)
@@ -209,7 +209,7 @@ def _argument(value: Any, field: Any) -> Any:
     if value is None:
         return None
     if is_map(field) or field.is_repeated:
-        items = simplified(value)
+        items = simplify_value(value)
         entry = field.message_type
         if not isinstance(items, dict if is_map(field) else list):
             raise InvalidValue(f"The field {field.name} needs {'a map' if is_map(field) else 'an array'}.")
@@ -226,7 +226,7 @@ def _item(value: Any, field: Any) -> Any:
         )
     message = field.message_type
     if message is None:
-        return value if isinstance(value, bool) else simplified(value)
+        return value if isinstance(value, bool) else simplify_value(value)
     if isinstance(value, str) and message.full_name in JSON_MESSAGES:
         return json_format.Parse(value, GetMessageClass(message)())
     is_digits = isinstance(value, str) and message.full_name == DECIMAL

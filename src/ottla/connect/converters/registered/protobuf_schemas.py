@@ -12,7 +12,7 @@ from google.protobuf.message_factory import GetMessageClass
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.converters.registered.base import NotInConnect
-from ottla.connect.converters.registered.names import valid_name, valid_names
+from ottla.connect.converters.registered.names import sanitize_name, sanitize_names
 
 DECIMAL: Final = "confluent.type.Decimal"
 LOGICAL: Final = {
@@ -133,7 +133,7 @@ class ProtobufWriter:
         """Return the `.proto` source of a schema. `previous` describes the subject's latest version."""
         if schema.type is not Type.STRUCT:
             raise DataError("Protobuf needs a struct. Use HoistField, or StringConverter for keys.")
-        *package, name = map(valid_name, (schema.name or "ConnectDefault1").split("."))
+        *package, name = map(sanitize_name, (schema.name or "ConnectDefault1").split("."))
         body = list(self._message(name, schema, previous and previous.message_types_by_name.get(name)))
         head = ['syntax = "proto3";', *[f"package {'.'.join(package)};"] * bool(package)]
         return "\n".join([*head, *(f'import "{path}";' for path in sorted(self._imports)), "", *body, ""])
@@ -143,7 +143,7 @@ class ProtobufWriter:
         numbers, reserved = _numbers(struct, previous)
         yield from (f"  reserved {number};" for number in reserved)
         # The fields' JSON names must be unique too.
-        for key, field in valid_names(struct.fields, lambda name: name.replace("_", "").lower()):
+        for key, field in sanitize_names(struct.fields, lambda name: name.replace("_", "").lower()):
             lines = self._field(key, field, struct.fields[key], number=numbers[key], previous=previous)
             yield from (f"  {line}" for line in lines)
         yield "}"

@@ -14,7 +14,7 @@ from msgspec import Struct, structs
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
-from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.python_types import simplify_value
 
 PRIMITIVES: Final = {
     str: Schema(Type.STRING),
@@ -42,7 +42,7 @@ def as_connect_value(value: Any) -> Any:
     """Replace all objects in a value with dictionaries, lists and scalars. Raises DataError."""
     if value is None or isinstance(value, bool | Decimal | date | time):
         return value
-    value = simplified(value)
+    value = simplify_value(value)
     if isinstance(value, dict):
         return {as_connect_value(key): as_connect_value(item) for key, item in value.items()}
     return list(map(as_connect_value, value)) if isinstance(value, list) else value

@@ -36,7 +36,7 @@ def hash_map(entries: dict[Any, Any], capacity: int = 16) -> dict[Any, Any]:
     return order | entries
 
 
-def changed_copy(original: Mapping[Any, Any], changes: Mapping[Any, Any]) -> dict[Any, Any]:
+def hash_map_with_changes(original: Mapping[Any, Any], changes: Mapping[Any, Any]) -> dict[Any, Any]:
     """Return the equivalent of `new HashMap<>(original)` followed by `putAll(changes)`."""
     return hash_map({**original, **changes}, copy_capacity(original))
 

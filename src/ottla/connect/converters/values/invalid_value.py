@@ -36,6 +36,6 @@ def type_name(value: object) -> str:
     return "null" if value is None else type(value).__name__
 
 
-def invalid_type(expected: str, value: object) -> InvalidValue:
+def invalid_type_error(expected: str, value: object) -> InvalidValue:
     """Return the error for a value whose type doesn't match its schema."""
     return InvalidValue(f"Invalid type for {expected}: {type_name(value)}")

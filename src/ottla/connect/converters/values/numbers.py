@@ -21,7 +21,7 @@ def fits(number: int | Decimal, bits: int) -> bool:
     return -(1 << bits - 1) <= number < 1 << bits - 1
 
 
-def wrapped(number: int | Decimal, bits: int) -> int:
+def truncate_to_bits(number: int | Decimal, bits: int) -> int:
     """Truncate a number to a signed integer of the given width, like a cast in Java."""
     if isinstance(number, Decimal):
         if scale_of(number) <= -bits:  # a multiple of 10**bits, and so of 2**bits
@@ -55,13 +55,13 @@ def scale_of(number: Decimal) -> int:
     return -exponent
 
 
-def decimal_text(number: Decimal) -> str:
+def format_decimal(number: Decimal) -> str:
     """Format a number the same way as `BigDecimal.toString`. Raises DataError."""
     scale_of(number)
     return _EXACT.to_sci_string(number or number.copy_abs())
 
 
-def integer_text(number: int) -> str:
+def format_integer(number: int) -> str:
     """Format an integer in decimal. Raises DataError if it has too many digits."""
     if number.bit_length() > DIGITS_MAX * 10 // 3:
         raise InvalidValue(_TOO_LONG)

@@ -25,7 +25,7 @@ def as_dict(value: object) -> dict[Any, Any] | None:
     return None
 
 
-def simplified(value: object) -> Any:
+def simplify_value(value: object) -> Any:
     """Convert a value to its closest built-in equivalent. Raises DataError if there isn't one."""
     match value:
         case Enum():

@@ -7,10 +7,10 @@ from typing import Any
 
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.values.invalid_value import TOO_DEEP, InvalidValue
-from ottla.connect.converters.values.numbers import decimal_text, integer_text
-from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.numbers import format_decimal, format_integer
+from ottla.connect.converters.values.python_types import simplify_value
 from ottla.connect.converters.values.times import timestamp_at, to_ms
-from ottla.java.double import double_text, short_float32
+from ottla.java.double import format_double, short_float32
 
 
 def to_string(schema: Schema | None, value: Any) -> str:
@@ -42,17 +42,17 @@ def _scalar_text(schema: Schema | None, value: Any) -> str:
     if value is None or type(value) is bool:
         return "null" if value is None else str(value).lower()
     if type(value) is int:
-        return integer_text(value)
+        return format_integer(value)
     if type(value) is float:
-        return double_text(short_float32(value) if schema and schema.type is Type.FLOAT32 else value)
+        return format_double(short_float32(value) if schema and schema.type is Type.FLOAT32 else value)
 
     match value:
         case Decimal():
-            return decimal_text(value)
+            return format_decimal(value)
         case bytes():
             return b64encode(value).decode()
         case date() | time():
             moment = timestamp_at(to_ms(value))
             # `ctime` always uses English names.
             return f"{moment.ctime()[:7]} {moment.day:02} {moment:%H:%M:%S} UTC {moment.year}"
-    return _text(schema, simplified(value))
+    return _text(schema, simplify_value(value))

@@ -4,27 +4,27 @@ from ottla.connect.converters.values.parse_string import BLANKS
 from ottla.java.regex import compile_java
 
 
-def has_no_empty_names(names: list[str]) -> None:
+def check_no_empty_names(names: list[str]) -> None:
     if not all(names):
         raise ValueError("values must not be empty")
 
 
-def has_entries(entries: list[str]) -> None:
+def check_has_entries(entries: list[str]) -> None:
     if not entries:
         raise ValueError("Empty list")
 
 
-def has_names(names: list[str]) -> None:
-    has_entries(names)
-    has_no_empty_names(names)
+def check_names(names: list[str]) -> None:
+    check_has_entries(names)
+    check_no_empty_names(names)
 
 
-def is_not_empty(text: str) -> None:
+def check_not_blank(text: str) -> None:
     if not text.strip(BLANKS):
         raise ValueError("String must be non-empty")
 
 
-def is_regex(text: str) -> None:
+def check_regex(text: str) -> None:
     try:
         compile_java(text)
     except ValueError as error:
@@ -36,6 +36,6 @@ def split_pair(text: str) -> list[str]:
     return text.rstrip(":").split(":")
 
 
-def are_regexes(patterns: list[str]) -> None:
+def check_regexes(patterns: list[str]) -> None:
     for pattern in patterns:
-        is_regex(pattern)
+        check_regex(pattern)

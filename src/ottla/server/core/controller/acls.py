@@ -25,7 +25,12 @@ from ottla.protocol.wire.messages.delete_acls_response import (
     DeleteAclsResponse,
 )
 from ottla.protocol.wire.messages.remove_access_control_entry_record import RemoveAccessControlEntryRecord
-from ottla.server.core.controller.context import RECORDS_MAX, ControllerContext, bounded, message_of
+from ottla.server.core.controller.context import (
+    RECORDS_MAX,
+    ControllerContext,
+    check_record_limit,
+    message_of,
+)
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.ip_ranges import parse_ip_range
 from ottla.server.core.metadata.record import MetadataRecord
@@ -58,7 +63,7 @@ class CreateAcls(NamedTuple):
                 records.append(MetadataRecord(record, 0))
             results.append(AclCreationResult())
 
-        context.write(*bounded(records))
+        context.write(*check_record_limit(records))
         return CreateAclsResponse(results=results)
 
     def refused(self, error: ApiError) -> CreateAclsResponse:

@@ -8,7 +8,7 @@ from ottla.protocol.wire.messages.begin_transaction_record import BeginTransacti
 from ottla.protocol.wire.messages.end_transaction_record import EndTransactionRecord
 from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.eligible_replicas import agree_on_min_insync_replicas
+from ottla.server.core.controller.eligible_replicas import uniform_min_isr_records
 from ottla.server.core.controller.failover import resume_failover
 from ottla.server.core.controller.heartbeats import start_session_timer
 from ottla.server.core.controller.periodic import start_periodic_timers
@@ -60,7 +60,7 @@ class Activate(NamedTuple):
 
         records = list(self.bootstrap)
         if levels.get(ELR_VERSION, 0) > 0:
-            records += agree_on_min_insync_replicas(context)
+            records += uniform_min_isr_records(context)
 
         if levels[metadata_version.FEATURE] < metadata_version.TRANSACTIONS:
             assert context.state.transaction is None, "this metadata.version has no transactions"

@@ -28,7 +28,7 @@ class Alteration(NamedTuple):
     value: str | None
 
 
-def altered_configs(
+def alter_config_records(
     context: ControllerContext,
     resource: ConfigResource,
     alterations: Sequence[Alteration],
@@ -51,7 +51,7 @@ def altered_configs(
     return _validate_changes(context, resource, changes, (), exists=exists, forwarded=forwarded)
 
 
-def replaced_configs(
+def replace_config_records(
     context: ControllerContext, resource: ConfigResource, configs: dict[str, str | None], *, forwarded: bool
 ) -> list[MetadataRecord]:
     """Return the records that make `configs` the only overrides of `resource`, as AlterConfigs does."""

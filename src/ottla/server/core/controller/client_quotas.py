@@ -11,7 +11,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages import alter_client_quotas_response as response
 from ottla.protocol.wire.messages import client_quota_record as record
 from ottla.protocol.wire.messages.alter_client_quotas_request import AlterClientQuotasRequest, OpData
-from ottla.server.core.controller.context import ControllerContext, bounded
+from ottla.server.core.controller.context import ControllerContext, check_record_limit
 from ottla.server.core.metadata.client_quotas import NO_QUOTAS, QuotaEntity
 from ottla.server.core.metadata.record import MetadataRecord
 
@@ -37,7 +37,7 @@ class AlterClientQuotas(NamedTuple):
                 results[entity] = error.code, error.message
 
         if not self.request.validate_only:
-            context.write(*bounded(records))
+            context.write(*check_record_limit(records))
         return response.AlterClientQuotasResponse(
             entries=[_result(entity, *outcome) for entity, outcome in results.items()]
         )

@@ -11,8 +11,12 @@ from ottla.protocol.wire.messages import alter_configs_request as legacy_request
 from ottla.protocol.wire.messages import alter_configs_response as legacy_response
 from ottla.protocol.wire.messages import incremental_alter_configs_request as incremental_request
 from ottla.protocol.wire.messages import incremental_alter_configs_response as incremental_response
-from ottla.server.core.controller.alter_configs import Alteration, altered_configs, replaced_configs
-from ottla.server.core.controller.context import ControllerContext, bounded, message_of
+from ottla.server.core.controller.alter_configs import (
+    Alteration,
+    alter_config_records,
+    replace_config_records,
+)
+from ottla.server.core.controller.context import ControllerContext, check_record_limit, message_of
 from ottla.server.core.metadata.configs import AlterConfigOp, permission_error
 from ottla.server.core.metadata.record import MetadataRecord
 
@@ -32,7 +36,7 @@ class AlterConfigs(NamedTuple):
             resource: ConfigResource, requested: legacy_request.AlterConfigsResource
         ) -> list[MetadataRecord]:
             configs = {config.name: config.value for config in requested.configs}
-            return replaced_configs(context, resource, configs, forwarded=self.forwarded)
+            return replace_config_records(context, resource, configs, forwarded=self.forwarded)
 
         records, results = _alter_resources(self.request.resources, alter, self.authorize)
         if not self.request.validate_only:
@@ -56,7 +60,7 @@ class IncrementalAlterConfigs(NamedTuple):
             resource: ConfigResource, requested: incremental_request.AlterConfigsResource
         ) -> list[MetadataRecord]:
             alterations = [_parse_alteration(config) for config in requested.configs]
-            return altered_configs(context, resource, alterations, exists=True, forwarded=self.forwarded)
+            return alter_config_records(context, resource, alterations, exists=True, forwarded=self.forwarded)
 
         records, results = _alter_resources(self.request.resources, alter, self.authorize)
         if not self.request.validate_only:
@@ -112,7 +116,7 @@ def _alter_resources(
         else:
             results[key] = _Result(error, error.text if error else None, *key)
 
-    return bounded(records), list(results.values())
+    return check_record_limit(records), list(results.values())
 
 
 def _parse_resource(requested: Wanted) -> ConfigResource:

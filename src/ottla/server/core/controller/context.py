@@ -46,14 +46,14 @@ class ControllerContext(Context[MetadataRecord, SoftState]):
         return self.state.image.metadata_version
 
 
-def bounded(records: list[MetadataRecord]) -> list[MetadataRecord]:
+def check_record_limit(records: list[MetadataRecord]) -> list[MetadataRecord]:
     """Return `records`, or raise ApiError if they exceed the limit for a single client request."""
     if len(records) > RECORDS_MAX:
-        raise excessive()
+        raise too_many_records_error()
     return records
 
 
-def excessive() -> ApiError:
+def too_many_records_error() -> ApiError:
     """Return the error for a client request that would generate too many records."""
     return ApiError(ErrorCode.POLICY_VIOLATION, "Unable to perform excessively large batch operation.")
 

@@ -16,9 +16,9 @@ from ottla.protocol.wire.messages.create_topics_response import (
     CreateTopicsResponse,
 )
 from ottla.protocol.wire.messages.topic_record import TopicRecord
-from ottla.server.core.controller.alter_configs import Alteration, altered_configs
+from ottla.server.core.controller.alter_configs import Alteration, alter_config_records
 from ottla.server.core.controller.assignment import manual_partition, placed_partitions
-from ottla.server.core.controller.context import ControllerContext, bounded, message_of
+from ottla.server.core.controller.context import ControllerContext, check_record_limit, message_of
 from ottla.server.core.controller.mutation_quota import MutationCounter, no_quota
 from ottla.server.core.controller.topic_configs import broker_overrides, cluster_overrides
 from ottla.server.core.metadata.configs import AlterConfigOp
@@ -60,7 +60,7 @@ class CreateTopics(NamedTuple):
                 records += created.records
                 results[topic.name] = created.result
 
-        bounded(records)
+        check_record_limit(records)
         if not self.request.validate_only:
             context.write(*records)
         return CreateTopicsResponse(topics=list(results.values()))
@@ -74,7 +74,7 @@ class CreateTopics(NamedTuple):
         _check_name(context, topic.name)
         alterations = _alterations(topic)
         resource = ConfigResource(ConfigResourceType.TOPIC, topic.name)
-        configs = altered_configs(context, resource, alterations, exists=False, forwarded=self.forwarded)
+        configs = alter_config_records(context, resource, alterations, exists=False, forwarded=self.forwarded)
 
         partitions = _assign_manually(context, topic) if topic.assignments else _place(context, topic)
         self.charge(len(partitions))

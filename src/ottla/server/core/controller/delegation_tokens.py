@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from ottla.protocol.authorization import ANONYMOUS, Principal
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.messages.create_delegation_token_request import CreateDelegationTokenRequest
 from ottla.protocol.wire.messages.create_delegation_token_response import CreateDelegationTokenResponse
 from ottla.protocol.wire.messages.expire_delegation_token_request import ExpireDelegationTokenRequest
@@ -47,7 +47,7 @@ class CreateDelegationToken(NamedTuple):
         config = context.config
         lifetime_ms = _cap_duration(self.request.max_lifetime_ms, config.delegation_token_max_lifetime_ms)
         token = DelegationToken(
-            token_id=uuid_text(context.entropy.uuid()),
+            token_id=format_uuid(context.entropy.uuid()),
             owner=str(self.owner),
             requester=str(self.requester),
             renewers=tuple(
@@ -58,7 +58,7 @@ class CreateDelegationToken(NamedTuple):
             expiry_ms=now_ms + min(lifetime_ms, config.delegation_token_expiry_time_ms),
         )
         if _exceeds_limits(token, context):
-            return no_token(ErrorCode.POLICY_VIOLATION, self.owner, self.requester, self.version)
+            return token_error_response(ErrorCode.POLICY_VIOLATION, self.owner, self.requester, self.version)
 
         context.write(MetadataRecord(record_of(token), 0))
         response = _create_response(ErrorCode.NONE, self.owner, self.requester, self.version)
@@ -70,7 +70,7 @@ class CreateDelegationToken(NamedTuple):
         return response
 
     def refused(self, error: ApiError) -> CreateDelegationTokenResponse:
-        return no_token(error.code, ANONYMOUS, ANONYMOUS, self.version)
+        return token_error_response(error.code, ANONYMOUS, ANONYMOUS, self.version)
 
 
 class RenewDelegationToken(NamedTuple):
@@ -119,7 +119,7 @@ class ExpireDelegationToken(NamedTuple):
         return ExpireDelegationTokenResponse(error_code=error.code)
 
 
-def no_token(
+def token_error_response(
     code: ErrorCode, owner: Principal, requester: Principal, version: int
 ) -> CreateDelegationTokenResponse:
     """Return the response for a token request that was rejected."""

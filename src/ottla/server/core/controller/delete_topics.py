@@ -11,7 +11,7 @@ from ottla.protocol.uuid import ZERO, Uuid
 from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest
 from ottla.protocol.wire.messages.delete_topics_response import DeletableTopicResult, DeleteTopicsResponse
 from ottla.protocol.wire.messages.remove_topic_record import RemoveTopicRecord
-from ottla.server.core.controller.context import ControllerContext, bounded
+from ottla.server.core.controller.context import ControllerContext, check_record_limit
 from ottla.server.core.controller.mutation_quota import MutationCounter, no_quota
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.metadata.topics import Topic
@@ -52,7 +52,7 @@ class DeleteTopics(NamedTuple):
                 records.append(MetadataRecord(RemoveTopicRecord(topic_id=topic.id), 0))
                 results.append(DeletableTopicResult(name=topic.name, topic_id=topic.id))
 
-        context.write(*bounded(records))
+        context.write(*check_record_limit(records))
         return DeleteTopicsResponse(responses=results)
 
     def refused(self, error: ApiError) -> DeleteTopicsResponse:

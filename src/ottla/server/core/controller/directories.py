@@ -9,7 +9,7 @@ from ottla.protocol.wire.messages.assign_replicas_to_dirs_request import AssignR
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.controller.failover import schedule_pass
 from ottla.server.core.controller.heartbeats import registered
-from ottla.server.core.controller.leadership import change_of, leader_and_isr_updates
+from ottla.server.core.controller.leadership import leader_and_isr_updates, partition_change_builder
 from ottla.server.core.controller.partition_search import PartitionKey
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.partitions import NO_LEADER
@@ -62,7 +62,7 @@ class AssignReplicasToDirs(NamedTuple):
         if broker_id not in partition.replicas:
             return ErrorCode.NOT_LEADER_OR_FOLLOWER
 
-        change = change_of(context, topic, key.partition_id)
+        change = partition_change_builder(context, topic, key.partition_id)
         change.directories[broker_id] = directory
         broker = context.image.brokers.get(broker_id)
         old = partition.directory(broker_id)

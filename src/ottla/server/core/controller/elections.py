@@ -10,8 +10,8 @@ from ottla.protocol.wire.messages.elect_leaders_response import (
     PartitionResult,
     ReplicaElectionResult,
 )
-from ottla.server.core.controller.context import ControllerContext, bounded, message_of
-from ottla.server.core.controller.leadership import change_of
+from ottla.server.core.controller.context import ControllerContext, check_record_limit, message_of
+from ottla.server.core.controller.leadership import partition_change_builder
 from ottla.server.core.controller.partition_change import Election
 from ottla.server.core.metadata.partitions import NO_LEADER
 from ottla.server.core.metadata.record import MetadataRecord
@@ -44,7 +44,7 @@ class ElectLeaders(NamedTuple):
                 ]
             results.append(ReplicaElectionResult(topic=name, partition_result=outcomes))
 
-        context.write(*bounded(records))
+        context.write(*check_record_limit(records))
         return ElectLeadersResponse(replica_election_results=results)
 
     def refused(self, error: ApiError) -> ElectLeadersResponse:
@@ -99,7 +99,7 @@ def _elect(context: ControllerContext, name: str, partition_id: int, type_: Elec
     if (partition.leader == partition.preferred_leader) if preferred else (partition.leader != NO_LEADER):
         raise ApiError(ErrorCode.ELECTION_NOT_NEEDED)
 
-    change = change_of(context, topic, partition_id)
+    change = partition_change_builder(context, topic, partition_id)
     change.election = Election.PREFERRED if preferred else Election.UNCLEAN
     record = change.build()
     if record is None:

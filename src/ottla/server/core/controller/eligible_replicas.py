@@ -12,7 +12,7 @@ from ottla.server.core.metadata.configs import ALL_BROKERS
 from ottla.server.core.metadata.record import MetadataRecord
 
 
-def agree_on_min_insync_replicas(context: ControllerContext) -> list[MetadataRecord]:
+def uniform_min_isr_records(context: ControllerContext) -> list[MetadataRecord]:
     """Return the records needed to make all nodes use the same `min.insync.replicas`."""
     configs = context.image.configs
     records = list[MetadataRecord]()

@@ -8,8 +8,8 @@ from ottla.protocol.wire.messages.broker_heartbeat_response import BrokerHeartbe
 from ottla.server.core.controller.broker_state import BrokerState, transition_log_lines
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.controller.failover import elections, moves_from
-from ottla.server.core.controller.log_dirs import cordoned_directories, offline_directories
-from ottla.server.core.controller.partition_search import is_any, led_by
+from ottla.server.core.controller.log_dirs import cordoned_directories, offline_directory_records
+from ottla.server.core.controller.partition_search import has_partition_where, led_by
 from ottla.server.core.controller.registration_change import registration_change
 from ottla.server.core.controller.sessions import NOT_SHUTTING_DOWN, BrokerSession
 from ottla.server.core.metadata.brokers import BrokerRegistration
@@ -29,7 +29,7 @@ class BrokerHeartbeat(NamedTuple):
         session = context.soft.session(broker.id, broker.epoch)
         current = _state_of(broker, session)
 
-        failure_records = offline_directories(context, broker, request.offline_log_dirs)
+        failure_records = offline_directory_records(context, broker, request.offline_log_dirs)
         # Don't unfence the broker yet if a directory has just failed: it would be elected right away, based
         # on an image that doesn't reflect the failure.
         may_lead = not failure_records and not broker.in_controlled_shutdown
@@ -94,7 +94,7 @@ class BrokerHeartbeat(NamedTuple):
                 return BrokerState.SHUTDOWN_NOW if may_shut_down else BrokerState.CONTROLLED_SHUTDOWN
 
     def _leads(self, context: ControllerContext) -> bool:
-        return is_any(context.image, led_by(self.request.broker_id))
+        return has_partition_where(context.image, led_by(self.request.broker_id))
 
     def _has_read_its_registration(self, context: ControllerContext) -> bool:
         return self.request.current_metadata_offset >= context.state.registered_at[self.request.broker_id]

@@ -13,7 +13,7 @@ from ottla.protocol.wire.messages.alter_partition_request import (
 from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.controller.heartbeats import registered
-from ottla.server.core.controller.leadership import change_of
+from ottla.server.core.controller.leadership import partition_change_builder
 from ottla.server.core.controller.partition_change import Election
 from ottla.server.core.controller.topic_configs import unclean_election_enabled
 from ottla.server.core.metadata.partitions import (
@@ -102,7 +102,7 @@ class AlterPartition(NamedTuple):
 def _change(
     context: ControllerContext, topic: Topic, proposal: PartitionData, isr: Sequence[BrokerState]
 ) -> MetadataRecord | None:
-    change = change_of(context, topic, proposal.partition_index)
+    change = partition_change_builder(context, topic, proposal.partition_index)
     if unclean_election_enabled(context, topic.name):
         change.election = Election.UNCLEAN
     change.isr = tuple(member.broker_id for member in isr)

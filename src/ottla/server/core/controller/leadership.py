@@ -16,7 +16,9 @@ from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.metadata.topics import Topic
 
 
-def change_of(context: ControllerContext, topic: Topic, partition_id: int) -> PartitionChangeBuilder:
+def partition_change_builder(
+    context: ControllerContext, topic: Topic, partition_id: int
+) -> PartitionChangeBuilder:
     """Return a change builder for a partition."""
     return _change_of(context, topic, partition_id, context.image.brokers.is_active, _min_isr(context, topic))
 

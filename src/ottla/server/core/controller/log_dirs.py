@@ -10,7 +10,7 @@ from ottla.server.core.metadata.brokers import BrokerRegistration
 from ottla.server.core.metadata.record import MetadataRecord
 
 
-def offline_directories(
+def offline_directory_records(
     context: ControllerContext, broker: BrokerRegistration, offline: Sequence[bytes]
 ) -> list[MetadataRecord]:
     """Return the records for failed directories: one pass of partition moves, then the broker update."""

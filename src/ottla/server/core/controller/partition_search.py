@@ -38,7 +38,7 @@ def partitions_where(
             yield PartitionKey(topic_id, partition_id)
 
 
-def is_any(image: MetadataImage, condition: Condition) -> bool:
+def has_partition_where(image: MetadataImage, condition: Condition) -> bool:
     return next(partitions_where(image, condition), None) is not None
 
 
@@ -61,7 +61,7 @@ def has_no_leader(partition: PartitionRegistration) -> bool:
     return partition.leader == NO_LEADER
 
 
-def is_led_by_another(partition: PartitionRegistration) -> bool:
+def lacks_preferred_leader(partition: PartitionRegistration) -> bool:
     """Return whether the partition is leaderless or led by a replica other than the preferred one."""
     return partition.leader != partition.preferred_leader
 

@@ -5,9 +5,13 @@ from typing import Final, NamedTuple
 from ottla.protocol.wire.messages.no_op_record import NoOpRecord
 from ottla.protocol.wire.messages.remove_delegation_token_record import RemoveDelegationTokenRecord
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.leadership import change_of
+from ottla.server.core.controller.leadership import partition_change_builder
 from ottla.server.core.controller.partition_change import Election
-from ottla.server.core.controller.partition_search import has_no_leader, is_led_by_another, partitions_where
+from ottla.server.core.controller.partition_search import (
+    has_no_leader,
+    lacks_preferred_leader,
+    partitions_where,
+)
 from ottla.server.core.controller.topic_configs import unclean_election_enabled
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.state_machine.decision import Event
@@ -29,12 +33,12 @@ class BalanceLeaders(NamedTuple):
 
     def decide(self, context: ControllerContext) -> None:
         records: list[MetadataRecord] = []
-        for key in partitions_where(context.image, is_led_by_another):
+        for key in partitions_where(context.image, lacks_preferred_leader):
             if len(records) == RECORDS_PER_PASS_MAX:
                 break
 
             topic = context.image.topics.topics[key.topic_id]
-            change = change_of(context, topic, key.partition_id)
+            change = partition_change_builder(context, topic, key.partition_id)
             change.election = Election.PREFERRED
             record = change.build()
             if record is not None:
@@ -56,7 +60,7 @@ class ElectUncleanLeaders(NamedTuple):
 
             awaits_first_leader = topic.partitions[key.partition_id].awaits_first_leader
             if unclean_election_enabled(context, topic.name) and not awaits_first_leader:
-                change = change_of(context, topic, key.partition_id)
+                change = partition_change_builder(context, topic, key.partition_id)
                 change.election = Election.UNCLEAN
                 record = change.build()
                 if record is not None:

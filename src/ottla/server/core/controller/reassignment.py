@@ -51,7 +51,7 @@ def reassign(current: Replicas, target: Replicas) -> Reassignment:
     return Reassignment((*target, *removing), removing, adding)
 
 
-def revert(partition: PartitionRegistration) -> Revert:
+def revert_reassignment(partition: PartitionRegistration) -> Revert:
     """Cancel a reassignment: keep the replicas that were to be removed, and remove the added ones."""
     replicas = without(partition.replicas, partition.adding_replicas)
     isr = without(partition.isr, partition.adding_replicas)

@@ -21,11 +21,11 @@ from ottla.protocol.wire.messages.list_partition_reassignments_response import (
     OngoingTopicReassignment,
 )
 from ottla.server.core.controller.assignment import check_manual_assignment
-from ottla.server.core.controller.context import ControllerContext, bounded, message_of
-from ottla.server.core.controller.leadership import change_of
+from ottla.server.core.controller.context import ControllerContext, check_record_limit, message_of
+from ottla.server.core.controller.leadership import partition_change_builder
 from ottla.server.core.controller.partition_change import Election, PartitionChangeBuilder
 from ottla.server.core.controller.partition_search import is_reassigning, partitions_where
-from ottla.server.core.controller.reassignment import reassign, revert, without
+from ottla.server.core.controller.reassignment import reassign, revert_reassignment, without
 from ottla.server.core.controller.topic_configs import unclean_election_enabled
 from ottla.server.core.metadata.partitions import PartitionRegistration
 from ottla.server.core.metadata.record import MetadataRecord
@@ -51,7 +51,7 @@ class AlterPartitionReassignments(NamedTuple):
             )
             for topic in self.request.topics
         ]
-        context.write(*bounded(records))
+        context.write(*check_record_limit(records))
         return AlterPartitionReassignmentsResponse(
             allow_replication_factor_change=self.request.allow_replication_factor_change,
             error_message=None,
@@ -108,7 +108,7 @@ class AlterPartitionReassignments(NamedTuple):
             _check_replication_factor(partition, requested.replicas)
 
         move = reassign(partition.replicas, tuple(requested.replicas))
-        change = change_of(context, topic, requested.partition_index)
+        change = partition_change_builder(context, topic, requested.partition_index)
         change.replicas = move.replicas
         # If the new target adds or removes nothing, Kafka keeps the corresponding list from the ongoing
         # reassignment. We do the same, but drop entries that contradict the new target, because they would
@@ -164,7 +164,7 @@ def _cancel(
 ) -> PartitionChangeBuilder:
     if not partition.is_reassigning:
         raise ApiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
-    reverted = revert(partition)
+    reverted = revert_reassignment(partition)
     unclean = unclean_election_enabled(context, topic.name)
     if reverted.unclean and not unclean:
         raise ApiError(
@@ -173,7 +173,7 @@ def _cancel(
             "an unclean leader election.",
         )
 
-    change = change_of(context, topic, partition_id)
+    change = partition_change_builder(context, topic, partition_id)
     if unclean:
         change.election = Election.UNCLEAN
     change.isr = reverted.isr

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Ticket
-from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid, is_reserved
 from ottla.protocol.wire.messages.broker_registration_request import BrokerRegistrationRequest
 from ottla.protocol.wire.messages.broker_registration_response import BrokerRegistrationResponse
 from ottla.protocol.wire.messages.register_broker_record import (
@@ -176,7 +176,7 @@ def _log_line(
 ) -> str:
     """Return the line that Kafka logs for this registration."""
     broker = f"broker {record.broker_id}"
-    new = uuid_text(Uuid(record.incarnation_id))
+    new = format_uuid(Uuid(record.incarnation_id))
     epoch = record.broker_epoch
     cleaned = f"Generated {cleaning} record(s) to clean up previous incarnations."
 
@@ -185,7 +185,9 @@ def _log_line(
         return f"{known}  {cleaned} New broker epoch is {epoch}."
     if amended:
         return f"Amending registration of {broker}, incarnation ID {new}. Broker epoch remains {epoch}."
-    before = f"Previous incarnation ID was {uuid_text(existing.incarnation_id)}; new incarnation ID is {new}."
+    before = (
+        f"Previous incarnation ID was {format_uuid(existing.incarnation_id)}; new incarnation ID is {new}."
+    )
     return f"Registering a new incarnation of {broker}. {before} {cleaned} Broker epoch will become {epoch}."
 
 
@@ -226,7 +228,7 @@ def _check_directories(context: ControllerContext, request: BrokerRegistrationRe
             if broker.id != request.broker_id and directory in broker.directories:
                 raise ApiError(
                     ErrorCode.INVALID_REGISTRATION,
-                    f"Broker {broker.id} is already registered with directory {uuid_text(directory)}",
+                    f"Broker {broker.id} is already registered with directory {format_uuid(directory)}",
                 )
 
 

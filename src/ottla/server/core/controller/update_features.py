@@ -12,7 +12,7 @@ from ottla.protocol.wire.messages.update_features_response import (
     UpdateFeaturesResponse,
 )
 from ottla.server.core.controller.context import ControllerContext, message_of
-from ottla.server.core.controller.eligible_replicas import agree_on_min_insync_replicas
+from ottla.server.core.controller.eligible_replicas import uniform_min_isr_records
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.features import (
     DISABLED,
@@ -133,7 +133,7 @@ def _update(
             raise _invalid(name, level, reason)
         return []  # the Raft layer writes this level, see `upgrades_quorum`
 
-    prerequisites = agree_on_min_insync_replicas(context) if name == ELR_VERSION and level > 0 else []
+    prerequisites = uniform_min_isr_records(context) if name == ELR_VERSION and level > 0 else []
     return [*prerequisites, MetadataRecord(FeatureLevelRecord(name=name, feature_level=level), 0)]
 
 

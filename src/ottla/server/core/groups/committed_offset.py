@@ -22,6 +22,6 @@ class CommittedOffset(NamedTuple):
     record_offset: int
     """The commit record's own offset in the log, which determines the later of two commits."""
 
-    def is_of(self, topic_id: bytes) -> bool:
+    def matches_topic_id(self, topic_id: bytes) -> bool:
         """Return whether the offset belongs to the topic with this id. An unknown id matches every topic."""
         return ZERO in (self.topic_id, topic_id) or self.topic_id == topic_id

@@ -28,7 +28,7 @@ def next_rebalance(last: LastRebalance | None, now_ms: int, reason: str) -> Last
     return LastRebalance(now_ms, reason[:_REASON_CHARACTERS_MAX], earlier[:_EARLIER_MAX])
 
 
-def new_topics(member_id: str, topics: Collection[str]) -> str:
+def describe_new_subscription(member_id: str, topics: Collection[str]) -> str:
     """Return the log line for a subscription change, truncating a long list of topics."""
     names = sorted(topics)[:_SHOWN_TOPICS]
     if len(topics) > len(names):

@@ -29,7 +29,7 @@ from ottla.protocol.records.compression import codec_of, compress
 from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.record_encoding import with_timestamp_delta
 from ottla.protocol.records.record_spans import RecordSpan
-from ottla.protocol.records.records import record_bytes, span_lists, spans
+from ottla.protocol.records.records import find_spans, iter_span_chunks, record_bytes
 from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
 from ottla.server.core.log.config import FOREVER
@@ -146,7 +146,7 @@ class BatchFilter:
             return self._without_records(header)
         if starts_horizon and header.delete_horizon is None:
             data = record_bytes(batch, 0, header)
-            if with_horizon := self._with_horizon(data, header, list(spans(data, header.record_count))):
+            if with_horizon := self._with_horizon(data, header, list(find_spans(data, header.record_count))):
                 return with_horizon
         return FilteredBatch(batch, header.record_count)
 
@@ -169,7 +169,7 @@ class BatchFilter:
         keeps_tombstones = not self._has_expired(header)
 
         retained = []
-        for record_spans in span_lists(data, header.record_count):
+        for record_spans in iter_span_chunks(data, header.record_count):
             kept, keyless = self._offsets.without_obsolete(
                 data, record_spans, header.base_offset, keeps_tombstones=keeps_tombstones
             )

@@ -14,11 +14,11 @@ class CheckpointDamaged(Exception):
         super().__init__(f"Malformed line in checkpoint file [{path}]: {line[:_SHOWN_CHARACTERS_MAX]!r}")
 
 
-def checkpoint_text(lines: Sequence[str]) -> bytes:
+def encode_checkpoint(lines: Sequence[str]) -> bytes:
     return "\n".join((str(_VERSION), str(len(lines)), *lines, "")).encode()
 
 
-def checkpoint_lines(path: str, data: bytes, fields: int) -> Iterator[list[str]]:
+def parse_checkpoint(path: str, data: bytes, fields: int) -> Iterator[list[str]]:
     """Yield the fields of each entry, or nothing for an empty file. Raises CheckpointDamaged."""
     lines = data.decode(errors="replace").splitlines()
     if not lines:

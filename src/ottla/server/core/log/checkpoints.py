@@ -11,8 +11,8 @@ from collections.abc import Mapping
 
 from ottla.host.ports import Disk
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.uuid import ZERO, Uuid, parse_uuid, uuid_text
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged, checkpoint_lines, checkpoint_text
+from ottla.protocol.uuid import ZERO, Uuid, format_uuid, parse_uuid
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged, encode_checkpoint, parse_checkpoint
 
 RECOVERY_POINTS = "recovery-point-offset-checkpoint"
 LOG_STARTS = "log-start-offset-checkpoint"
@@ -27,7 +27,7 @@ def read_offsets(disk: Disk, path: str) -> dict[TopicPartition, int]:
     """Return each partition's offset, or an empty dict if there is no file. Raises CheckpointDamaged."""
     offsets: dict[TopicPartition, int] = {}
     if disk.exists(path):
-        for topic, partition, offset in checkpoint_lines(path, disk.read_all(path), 3):
+        for topic, partition, offset in parse_checkpoint(path, disk.read_all(path), 3):
             try:
                 offsets[TopicPartition(topic, int(partition))] = int(offset)
             except ValueError:
@@ -35,9 +35,9 @@ def read_offsets(disk: Disk, path: str) -> dict[TopicPartition, int]:
     return offsets
 
 
-def offsets_text(offsets: Mapping[TopicPartition, int]) -> bytes:
+def encode_offsets(offsets: Mapping[TopicPartition, int]) -> bytes:
     """Serialize offsets in the format that `read_offsets` parses. As in Kafka, lines aren't sorted."""
-    return checkpoint_text([f"{topic} {index} {offset}" for (topic, index), offset in offsets.items()])
+    return encode_checkpoint([f"{topic} {index} {offset}" for (topic, index), offset in offsets.items()])
 
 
 def write_clean_shutdown(disk: Disk, directory: str, broker_epoch: int) -> None:
@@ -79,7 +79,7 @@ def _broker_epoch(data: bytes) -> int | None:
 
 def partition_metadata(topic_id: bytes) -> bytes:
     """Return the content of `partition.metadata`."""
-    return f"version: {_METADATA_VERSION}\ntopic_id: {uuid_text(topic_id)}".encode()
+    return f"version: {_METADATA_VERSION}\ntopic_id: {format_uuid(topic_id)}".encode()
 
 
 def read_partition_metadata(disk: Disk, partition_dir: str) -> Uuid | None:

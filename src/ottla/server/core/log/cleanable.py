@@ -75,7 +75,7 @@ def cleanable(
     )
 
 
-def filthiest(candidates: Iterable[Cleanable]) -> Cleanable | None:
+def pick_log_to_compact(candidates: Iterable[Cleanable]) -> Cleanable | None:
     """Pick the log to compact next: overdue logs go first, then the one with the highest dirty ratio."""
     due = (candidate for candidate in candidates if candidate.is_due)
     return max(due, key=lambda candidate: (candidate.must_clean, candidate.ratio), default=None)

@@ -28,12 +28,12 @@ from ottla.host.ports import File
 from ottla.protocol.records.batch import LOG_OVERHEAD, BatchHeader, batch_size, batches, read_header, validate
 from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.invalid_record import CorruptBatch
-from ottla.protocol.records.records import record_bytes, span_lists
+from ottla.protocol.records.records import iter_span_chunks, record_bytes
 from ottla.protocol.records.work import INLINE_STEPS, Job, WorkBudget, run_or_offload
 from ottla.server.core.log.batch_filter import BatchFilter
 from ottla.server.core.log.cleanable import Cleanable
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, when_cached
+from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, read_when_cached
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchSummary, Segment, summary_of
@@ -190,7 +190,7 @@ class _Round:
     def _map_batch(self, data: memoryview, header: BatchHeader, allowance: WorkBudget) -> None:
         content = record_bytes(data, 0, header, allowance)
         offset = header.base_offset - 1
-        for spans in span_lists(content, header.record_count):
+        for spans in iter_span_chunks(content, header.record_count):
             offset = self._offsets.put_all(content, spans, header, offset)
 
     # Copying the segments
@@ -280,7 +280,7 @@ class _Round:
             self._check_unchanged(group)
             return read()
 
-        return when_cached(self._log.cache_only, read_if_unchanged)
+        return read_when_cached(self._log.cache_only, read_if_unchanged)
 
     def _check_unchanged(self, group: Sequence[Segment]) -> None:
         """Raise CleaningAborted if the segments were truncated or deleted."""

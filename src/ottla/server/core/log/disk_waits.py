@@ -54,7 +54,7 @@ def wait_for(start: Callable[[Done], None]) -> DiskSteps[None]:
     wait.result()
 
 
-def when_cached(cache_only: CacheOnly, read: Callable[[], T]) -> DiskSteps[T]:
+def read_when_cached(cache_only: CacheOnly, read: Callable[[], T]) -> DiskSteps[T]:
     """Return the result of `read`, which must not have side effects. Raises OSError.
 
     Whenever `read` misses the page cache, a worker loads the missing bytes and `read` is retried.

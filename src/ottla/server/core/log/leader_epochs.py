@@ -25,7 +25,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from ottla.host.ports import Disk
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged, checkpoint_lines, checkpoint_text
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged, encode_checkpoint, parse_checkpoint
 
 FILE_NAME = "leader-epoch-checkpoint"
 UNDEFINED_EPOCH = -1
@@ -175,13 +175,13 @@ class LeaderEpochs:
 
 
 def encode_epochs(entries: list[EpochStart]) -> bytes:
-    return checkpoint_text([f"{epoch} {start}" for epoch, start in entries])
+    return encode_checkpoint([f"{epoch} {start}" for epoch, start in entries])
 
 
 def decode_epochs(path: str, content: bytes) -> list[EpochStart]:
     """Parse the content of the file at `path`. Raises CheckpointDamaged."""
     entries = []
-    for fields in checkpoint_lines(path, content, 2):
+    for fields in parse_checkpoint(path, content, 2):
         try:
             entries.append(EpochStart(int(fields[0]), int(fields[1])))
         except ValueError:

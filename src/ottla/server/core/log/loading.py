@@ -294,7 +294,7 @@ class _LogLoader:
         complete = {file_name(base, OFFSET_INDEX), file_name(base, TIME_INDEX)} <= names
         if not unflushed and (not complete or file_name(base, REBUILDING) in names):
             return None
-        segment = self._partition_dir.existing_segment(base, self._config, self._now)
+        segment = self._partition_dir.open_segment(base, self._config, self._now)
         return segment if unflushed or _has_valid_indexes(segment) else None
 
     def _rebuild_indexes(
@@ -311,7 +311,7 @@ class _LogLoader:
         disk.open(mark).close()
         disk.sync_dir(self._partition_dir.path)
 
-        segment = self._partition_dir.existing_segment(base, self._config, self._now)
+        segment = self._partition_dir.open_segment(base, self._config, self._now)
         for _ in producers.replay(self._segments, self._log_start, base, self._now.wall_ms):
             yield None
         if lost := (yield from recover_segment(segment, producers, self._epochs)):

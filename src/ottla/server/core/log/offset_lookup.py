@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_TIMESTAMP, BatchHeader
-from ottla.protocol.records.records import record_bytes, spans
+from ottla.protocol.records.records import find_spans, record_bytes
 from ottla.protocol.records.work import WorkBudget
 from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
 from ottla.server.core.log.segments import ReadableSegments
@@ -55,7 +55,7 @@ class CandidateBatch(NamedTuple):
             return None
 
         is_stamped = header.timestamp_type == LOG_APPEND_TIME
-        for span in spans(record_bytes(self.data, 0, header, allowance), header.record_count):
+        for span in find_spans(record_bytes(self.data, 0, header, allowance), header.record_count):
             offset = header.base_offset + span.offset_delta
             record_timestamp = (
                 header.max_timestamp if is_stamped else header.base_timestamp + span.timestamp_delta

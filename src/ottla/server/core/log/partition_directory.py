@@ -47,7 +47,7 @@ class PartitionDirectory:
         segment.create_files(self.disk, config)
         return segment
 
-    def only_segment(self, base_offset: int, config: LogConfig, now: Now) -> Segment:
+    def create_sole_segment(self, base_offset: int, config: LogConfig, now: Now) -> Segment:
         """Return an empty segment, whose files are created once all discarded segments are gone."""
         segment = self._empty_segment(base_offset, config, now, "")
 
@@ -70,7 +70,7 @@ class PartitionDirectory:
             new=True,
         )
 
-    def existing_segment(self, base_offset: int, config: LogConfig, now: Now) -> Segment:
+    def open_segment(self, base_offset: int, config: LogConfig, now: Now) -> Segment:
         """Open an existing segment."""
         return Segment(
             self.disk, self.path, base_offset, config, now_ms=now.wall_ms, jitter_ms=self._jitter(config)

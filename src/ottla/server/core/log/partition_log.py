@@ -40,11 +40,18 @@ from ottla.server.core.log.read_ahead import read_ahead
 from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice
 from ottla.server.core.log.readable_log import ReadableLog
 from ottla.server.core.log.remote_prefix import RemotePrefix
-from ottla.server.core.log.retention import Deletion, Reason, before_start, local_rules, oldest_while, rules
+from ottla.server.core.log.retention import (
+    Deletion,
+    Reason,
+    before_start,
+    deletable_segments,
+    local_rules,
+    rules,
+)
 from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchAt, BatchSummary, Segment, summary_of
 from ottla.server.core.log.segment_files import CLEANED
 from ottla.server.core.log.segments import Segments
-from ottla.server.core.log.truncation import Truncation, shortening_of
+from ottla.server.core.log.truncation import Truncation, file_truncator
 from ottla.server.core.state_machine.now import Now
 
 __all__ = ["Appended", "OffsetOutOfRange", "Origin", "PartitionLog", "Slice"]
@@ -472,7 +479,7 @@ class PartitionLog(ReadableLog):
         # Remove the newest segment first, so that a crash partway through doesn't leave a gap.
         self._discard([s for s in self.segments if s.base_offset > offset][::-1], now)
         self.segments.active.truncate_to(offset, now.wall_ms)
-        self.changes.run(shortening_of(self.segments.active))
+        self.changes.run(file_truncator(self.segments.active))
 
         self._truncated_to(offset)
         self.epochs.truncate_from_end(offset)
@@ -484,7 +491,7 @@ class PartitionLog(ReadableLog):
         """Remove all records, leaving an empty log that starts at `offset`."""
         with self.changes.truncation():
             self._discard(list(self.segments)[::-1], now)
-            self.segments.add(self._partition_dir.only_segment(offset, self.config, now))
+            self.segments.add(self._partition_dir.create_sole_segment(offset, self.config, now))
             self._truncated_to(offset)
             self.epochs.clear()
             self._producers.restart_at(offset)
@@ -500,7 +507,7 @@ class PartitionLog(ReadableLog):
             self._producers.restart_from(prefix.end, prefix.producer_snapshot)
             # Create the segment last, because a log that didn't know about the open transactions would
             # mishandle their aborts.
-            self.segments.add(self._partition_dir.only_segment(prefix.end, self.config, now))
+            self.segments.add(self._partition_dir.create_sole_segment(prefix.end, self.config, now))
             self._truncated_to(prefix.end)
         self.log_start_offset = prefix.start
 
@@ -518,16 +525,16 @@ class PartitionLog(ReadableLog):
         assert offset <= self.log_end_offset, "a log starts before it ends"
         self.log_start_offset = offset
         self.epochs.truncate_from_start(offset)
-        self.replicated_to(offset)  # the producers themselves aren't forgotten
+        self.on_high_watermark(offset)  # the producers themselves aren't forgotten
         return True
 
-    def replicated_to(self, high_watermark: Offset) -> None:
+    def on_high_watermark(self, high_watermark: Offset) -> None:
         """Forget the transactions whose markers are committed. Every writer must call this regularly."""
-        self._state.unreplicated.replicated_to(min(high_watermark, self.log_end_offset))
+        self._state.unreplicated.on_high_watermark(min(high_watermark, self.log_end_offset))
 
     def checkpoint_producers(self, high_watermark: Offset) -> None:
-        """Call `replicated_to`, and copy the producer state in memory to speed up later truncations."""
-        self.replicated_to(high_watermark)
+        """Call `on_high_watermark`, and copy the producer state in memory to speed up later truncations."""
+        self.on_high_watermark(high_watermark)
         self._producers.take_copy()
 
     def delete_expired(self, now: Now, high_watermark: Offset) -> list[Deletion]:
@@ -538,7 +545,7 @@ class PartitionLog(ReadableLog):
         self._partition_dir.remove_due(now)
         deletions: list[Deletion] = []
         for reason, breached in rules(self.config, self.log_start_offset, self.size, now.wall_ms):
-            to_delete = oldest_while(self.segments, high_watermark, self.log_end_offset, breached)
+            to_delete = deletable_segments(self.segments, high_watermark, self.log_end_offset, breached)
             if to_delete:
                 self._delete(to_delete, now)
                 assert self.log_start_offset <= high_watermark, "retention deletes only committed records"
@@ -562,7 +569,7 @@ class PartitionLog(ReadableLog):
         for reason, breached in local_rules(self.config, self.size, now.wall_ms):
             # Only delete a segment once the next one, and therefore its producer snapshot, is on disk.
             limit = min(copied_end, self.recovery_point, self.segments.active.base_offset)
-            if to_delete := oldest_while(self.segments, limit, self.log_end_offset + 1, breached):
+            if to_delete := deletable_segments(self.segments, limit, self.log_end_offset + 1, breached):
                 self._discard(to_delete, now)
                 deletions.append(Deletion(reason, [segment.base_offset for segment in to_delete]))
         assert len(self.segments), "a log keeps one segment"
@@ -572,7 +579,7 @@ class PartitionLog(ReadableLog):
         """Delete the segments below the log start offset. This is used for the metadata log."""
         self._partition_dir.remove_due(now)
         end = self.log_end_offset
-        to_delete = oldest_while(self.segments, end, end, before_start(self.log_start_offset))
+        to_delete = deletable_segments(self.segments, end, end, before_start(self.log_start_offset))
         self._delete(to_delete, now)
         return [Deletion(Reason.LOG_START, [s.base_offset for s in to_delete])] if to_delete else []
 
@@ -694,9 +701,9 @@ class PartitionLog(ReadableLog):
         self._producers.forget_all()
         self.roll(now)
 
-    def note_first_attempt(self, header: BatchHeader, now: Now) -> int:
+    def record_first_attempt(self, header: BatchHeader, now: Now) -> int:
         """Record an unknown producer's batch. Return the sequence number that it must start with."""
-        return self._state.note_first_attempt(header, now.wall_ms)
+        return self._state.record_first_attempt(header, now.wall_ms)
 
     def remove_expired_producers(self, now: Now) -> None:
         self._state.remove_expired(now.wall_ms, self._producers.expiration_ms)

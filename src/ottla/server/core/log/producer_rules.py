@@ -29,7 +29,7 @@ class CompletedTransaction(NamedTuple):
     aborted: bool
 
 
-def after_data(
+def entry_after_batch(
     entry: ProducerEntry, header: BatchHeader, offset: int, origin: Origin, partition: TopicPartition
 ) -> ProducerEntry:
     """Return the producer's new entry after a data batch at `offset`. Raises AppendRefused."""

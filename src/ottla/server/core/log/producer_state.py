@@ -31,7 +31,7 @@ from ottla.protocol.transaction_version import TV_UNKNOWN
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, ProducerEntry
-from ottla.server.core.log.producer_rules import CompletedTransaction, after_data, after_marker
+from ottla.server.core.log.producer_rules import CompletedTransaction, after_marker, entry_after_batch
 from ottla.server.core.log.producer_snapshots import SnapshotContent
 from ottla.server.core.log.unreplicated_transactions import UnreplicatedTransactions
 
@@ -75,7 +75,7 @@ class ProducerState:
         """Each producer's entry as of the last expiry check, and the time when a check first saw that
         entry."""
 
-    def note_first_attempt(self, header: BatchHeader, now_ms: int) -> int:
+    def record_first_attempt(self, header: BatchHeader, now_ms: int) -> int:
         """Record an unknown producer's batch, and return the lowest sequence seen in its epoch.
 
         If the first batch is rejected, the log must reject the later ones too. Otherwise, every retry of the
@@ -127,7 +127,7 @@ class ProducerState:
         else:
             if entry is None and origin is Origin.CLIENT:
                 self._reject_overtaking(header)
-            after = after_data(before, header, offset, origin, self.partition)
+            after = entry_after_batch(before, header, offset, origin, self.partition)
             if before.transaction_start != after.transaction_start:
                 staged.started[offset] = producer_id
 

@@ -15,7 +15,7 @@ from ottla.protocol.records.invalid_record import (
 )
 from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log import offset_lookup
-from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, when_cached
+from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, read_when_cached
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
 from ottla.server.core.log.producer_entry import ProducerEntry
@@ -89,7 +89,7 @@ class ReadableLog(ABC):
             self.readable, start_offset, max_bytes, end_offset, self.log_end_offset, min_one_message
         )
 
-    def when_cached(self, read: Callable[[], T]) -> DiskSteps[T]:
+    def read_when_cached(self, read: Callable[[], T]) -> DiskSteps[T]:
         """Call `read` once workers have cached the bytes it needs. Raises LogGone or OSError."""
 
         def read_unless_deleted() -> T:
@@ -97,13 +97,13 @@ class ReadableLog(ABC):
                 raise LogGone
             return read()
 
-        return when_cached(self.cache_only, read_unless_deleted)
+        return read_when_cached(self.cache_only, read_unless_deleted)
 
     def last_stable_offset(self, high_watermark: Offset) -> Offset:
         """Return the offset up to which all transactions are complete and replicated."""
         if self._state.first_unstable_offset is None:
             return high_watermark
-        self._state.unreplicated.replicated_to(min(high_watermark, self.log_end_offset))
+        self._state.unreplicated.on_high_watermark(min(high_watermark, self.log_end_offset))
         unstable = self.first_unstable_offset
         return high_watermark if unstable is None else min(unstable, high_watermark)
 
@@ -138,7 +138,7 @@ class ReadableLog(ABC):
 
     def offset_of_max_timestamp(self, allowance: WorkBudget) -> WithJobs[FoundOffset | None]:
         """Return the first record with the largest timestamp, or None if the log is empty."""
-        batch = yield from self.when_cached(partial(offset_lookup.newest_batch, self.readable))
+        batch = yield from self.read_when_cached(partial(offset_lookup.newest_batch, self.readable))
         if batch is None:
             return None
         return (yield from run_or_offload(allowance, partial(batch.find, batch.header.max_timestamp, 0)))
@@ -157,7 +157,7 @@ class ReadableLog(ABC):
             return offset_lookup.first_batch(self.readable, timestamp, max(start, self.log_start_offset))
 
         # The segments can change during a job or a pause, so each step looks up its position again by offset.
-        while batch := (yield from self.when_cached(first_batch)):
+        while batch := (yield from self.read_when_cached(first_batch)):
             start = max(start, self.log_start_offset)
             found = yield from run_or_offload(allowance, partial(batch.find, timestamp, start))
             if self.is_deleted or self.truncations != truncations:

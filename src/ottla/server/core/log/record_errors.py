@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import CREATE_TIME, LOG_APPEND_TIME, NO_TIMESTAMP, BatchHeader
-from ottla.protocol.records.records import spans
+from ottla.protocol.records.records import find_spans
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import FOREVER, LogConfig
 
@@ -52,7 +52,7 @@ def _record_errors(
     earliest = now_ms - config.message_timestamp_before_max_ms
     latest = now_ms + config.message_timestamp_after_max_ms
 
-    for index, span in enumerate(spans(content, header.record_count)):
+    for index, span in enumerate(find_spans(content, header.record_count)):
         if config.compacts and span.key_size < 0:
             message = f"Compacted topic cannot accept message without key in topic partition {partition}"
             yield index, ErrorCode.INVALID_RECORD, message

@@ -30,7 +30,7 @@ RetentionRule = Callable[[Segment, Segment | None], bool]
 """A predicate that takes a segment and its successor, and returns whether the segment should be deleted."""
 
 
-def oldest_while(
+def deletable_segments(
     segments: Segments, high_watermark: int, log_end: int, breached: RetentionRule
 ) -> list[Segment]:
     """Return the oldest segments that exceed a retention limit and contain only committed records.
@@ -55,7 +55,7 @@ def before_start(log_start: int) -> RetentionRule:
     return lambda segment, following: following is not None and following.base_offset <= log_start
 
 
-def larger_than(retention_bytes: int, size: int) -> RetentionRule:
+def size_retention_rule(retention_bytes: int, size: int) -> RetentionRule:
     """Return the `retention.bytes` rule: delete a segment if the rest of the log still fills the limit."""
     excess = size - retention_bytes
 
@@ -69,7 +69,7 @@ def larger_than(retention_bytes: int, size: int) -> RetentionRule:
     return breached
 
 
-def older_than(retention_ms: int, now_ms: int) -> RetentionRule:
+def time_retention_rule(retention_ms: int, now_ms: int) -> RetentionRule:
     """Return the rule for segments that are too old, or that compaction has emptied."""
     return lambda segment, following: not segment.size or now_ms - segment.largest_timestamp > retention_ms
 
@@ -83,9 +83,9 @@ def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tup
     applied = [(Reason.LOG_START, before_start(log_start))]
     if config.deletes and not config.remote_storage_enable:
         if 0 <= config.retention_bytes <= size:
-            applied.append((Reason.RETENTION_BYTES, larger_than(config.retention_bytes, size)))
+            applied.append((Reason.RETENTION_BYTES, size_retention_rule(config.retention_bytes, size)))
         if config.retention_ms >= 0:
-            applied.append((Reason.RETENTION_MS, older_than(config.retention_ms, now_ms)))
+            applied.append((Reason.RETENTION_MS, time_retention_rule(config.retention_ms, now_ms)))
     return applied
 
 
@@ -93,7 +93,7 @@ def local_rules(config: LogConfig, size: int, now_ms: int) -> list[tuple[Reason,
     """Return the rules for deleting a tiered log's local segments once they have been copied."""
     applied = []
     if 0 <= config.local_bytes <= size:
-        applied.append((Reason.LOCAL_BYTES, larger_than(config.local_bytes, size)))
+        applied.append((Reason.LOCAL_BYTES, size_retention_rule(config.local_bytes, size)))
     if config.local_ms >= 0:
         applied.append(
             (

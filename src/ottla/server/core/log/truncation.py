@@ -126,7 +126,7 @@ def _read_by_truncation(segment: Segment, offset: int) -> ReadSteps:
     ]
 
 
-def shortening_of(segment: Segment) -> Callable[[Disk], None]:
+def file_truncator(segment: Segment) -> Callable[[Disk], None]:
     """Return a function that shortens a segment's files after `Segment.truncate_to`.
 
     `sendfile` lends page cache pages to a socket, and shortening the file would fill them with zeros. Because

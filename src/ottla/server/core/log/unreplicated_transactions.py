@@ -35,7 +35,7 @@ class UnreplicatedTransactions:
             transactions.pop()
         transactions.append(completed)
 
-    def replicated_to(self, high_watermark: int) -> None:
+    def on_high_watermark(self, high_watermark: int) -> None:
         """Remove the transactions whose markers are below the high watermark."""
         if high_watermark > self.high_watermark:
             self.high_watermark = high_watermark

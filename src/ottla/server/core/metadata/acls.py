@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ottla.protocol.acls import Acl
-from ottla.protocol.uuid import Uuid, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid
 from ottla.server.core.metadata.record import ReplayError
 from ottla.server.core.state_machine.maps import PersistentMap
 
@@ -33,5 +33,5 @@ def add_acl(image: AclsImage, record: AccessControlEntryRecord) -> AclsImage:
 def remove_acl(image: AclsImage, record: RemoveAccessControlEntryRecord) -> AclsImage:
     acl_id = Uuid(record.id)
     if acl_id not in image:
-        raise ReplayError(record, f"there is no ACL with id {uuid_text(acl_id)}")
+        raise ReplayError(record, f"there is no ACL with id {format_uuid(acl_id)}")
     return image.remove(acl_id)

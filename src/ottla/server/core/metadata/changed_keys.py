@@ -37,7 +37,7 @@ _KEYS: Final[Mapping[str, tuple[str, Callable[[Any], Any]]]] = {
 }
 
 
-def touched_by(image: MetadataImage, record: Message) -> Iterator[tuple[str, Any]]:
+def keys_changed_by(image: MetadataImage, record: Message) -> Iterator[tuple[str, Any]]:
     """Yield the field and key of each value that `record` may change.
 
     `image` is the state before `record` is applied. Partition records aren't covered here, because the loader

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ottla.server.core.metadata.changed_keys import touched_by
+from ottla.server.core.metadata.changed_keys import keys_changed_by
 from ottla.server.core.metadata.delta import MetadataDelta, between
 from ottla.server.core.metadata.image import EMPTY, MetadataImage, Provenance
 from ottla.server.core.metadata.replay import apply, apply_all, group_by_topic
@@ -112,6 +112,6 @@ class MetadataLoader:
                 self._replayed, self._touched = close(self._transaction, record).before
                 self._transaction = None
             case _:
-                for subject, key in touched_by(self._replayed, record):
+                for subject, key in keys_changed_by(self._replayed, record):
                     self._touched.setdefault(subject, set()).add(key)
                 self._replayed = apply(self._replayed, record)

@@ -57,7 +57,7 @@ CIDR_ACLS: Final = 32
 CONTROLLER_UNREGISTRATION: Final = 33
 
 
-def level_of(text: str) -> int:
+def parse_level(text: str) -> int:
     """Parse a release (`4.0`, `4.0.1`) or internal version (`4.0-IV3`). Raises ValueError if unknown."""
     key = ".".join(text.split(".")[:2])
     for level in range(LATEST_PRODUCTION, MINIMUM - 1, -1):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ottla.protocol.uuid import Uuid, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.server.core.metadata.partitions import PartitionRegistration, merged, partition_of, without_elr
 from ottla.server.core.metadata.record import ReplayError
@@ -58,12 +58,12 @@ class TopicsImage(NamedTuple):
 def add_topic(image: TopicsImage, record: TopicRecord) -> TopicsImage:
     existing_id = image.ids.get(record.name)
     if existing_id is not None:
-        raise ReplayError(record, f"topic {record.name} already exists with id {uuid_text(existing_id)}")
+        raise ReplayError(record, f"topic {record.name} already exists with id {format_uuid(existing_id)}")
 
     topic_id = Uuid(record.topic_id)
     if topic_id in image.topics:
         raise ReplayError(
-            record, f"id {uuid_text(topic_id)} is already used by {image.topics[topic_id].name}"
+            record, f"id {format_uuid(topic_id)} is already used by {image.topics[topic_id].name}"
         )
 
     topic = Topic(record.name, topic_id)
@@ -71,13 +71,13 @@ def add_topic(image: TopicsImage, record: TopicRecord) -> TopicsImage:
 
 
 def remove_topic(image: TopicsImage, record: RemoveTopicRecord) -> TopicsImage:
-    topic = topic_named(image, record, record.topic_id)
+    topic = require_topic(image, record, record.topic_id)
     return TopicsImage(image.topics.remove(topic.id), image.ids.remove(topic.name))
 
 
 def update_partitions(image: TopicsImage, *records: PartitionRecord | PartitionChangeRecord) -> TopicsImage:
     """Apply a run of records that add, replace or change the partitions of a single topic."""
-    topic = topic_named(image, records[0], records[0].topic_id)
+    topic = require_topic(image, records[0], records[0].topic_id)
     updated: dict[int, PartitionRegistration] = {}
     for record in records:
         index = record.partition_id
@@ -104,11 +104,11 @@ def clear_elr(image: TopicsImage, record: ClearElrRecord) -> TopicsImage:
     return image
 
 
-def topic_named(image: TopicsImage, record: Message, topic_id: bytes) -> Topic:
+def require_topic(image: TopicsImage, record: Message, topic_id: bytes) -> Topic:
     """Return the topic with this id. Raises ReplayError if it does not exist."""
     topic = image.topics.get(Uuid(topic_id))
     if topic is None:
-        raise ReplayError(record, f"there is no topic with id {uuid_text(topic_id)}")
+        raise ReplayError(record, f"there is no topic with id {format_uuid(topic_id)}")
     return topic
 
 

@@ -2,7 +2,7 @@
 
 from typing import Final, NamedTuple
 
-from ottla.java.inet_address import java_text
+from ottla.java.inet_address import format_java_address
 from ottla.server.core.metadata.client_quotas import ClientQuotasImage, QuotaEntity, entity_order
 
 PRODUCED_BYTES: Final = "producer_byte_rate"
@@ -55,6 +55,6 @@ def address_quotas(quotas: ClientQuotasImage) -> dict[str | None, float]:
 
 def _as_client_host(name: str) -> str:
     try:
-        return java_text(name.strip("[]"))
+        return format_java_address(name.strip("[]"))
     except ValueError:
         return name  # won't match any address

@@ -126,7 +126,7 @@ class RaftCore:
         replica.effects = []
         return effects
 
-    def note_committed(self, batch: CommittedBatch | None) -> None:
+    def update_committed_batch(self, batch: CommittedBatch | None) -> None:
         """Replace the batch that the quorum's log must contain with a more recent one."""
         self.replica.committed = batch
 

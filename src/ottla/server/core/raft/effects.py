@@ -12,18 +12,18 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.protocol.wire.message import Message
 from ottla.server.core.raft.positions import EpochAndOffset
-from ottla.server.core.raft.typed_tuples import distinct
+from ottla.server.core.raft.typed_tuples import with_typed_equality
 from ottla.server.core.raft.voters import Endpoints, Node
 
 
-@distinct
+@with_typed_equality
 class PersistQuorumState(NamedTuple):
     """Replace the `quorum-state` file and sync it."""
 
     content: bytes
 
 
-@distinct
+@with_typed_equality
 class Append(NamedTuple):
     """Append complete batches unchanged."""
 
@@ -33,7 +33,7 @@ class Append(NamedTuple):
     data: bytes
 
 
-@distinct
+@with_typed_equality
 class SyncLog(NamedTuple):
     """Sync all appended batches, then pass `Fsynced` to the core.
 
@@ -41,14 +41,14 @@ class SyncLog(NamedTuple):
     """
 
 
-@distinct
+@with_typed_equality
 class TruncateTo(NamedTuple):
     """Remove all records at or above `offset`. None of them were committed."""
 
     offset: int
 
 
-@distinct
+@with_typed_equality
 class Accepted(NamedTuple):
     """A proposal was accepted, and its records were assigned the offsets `[base_offset, end_offset)`.
 
@@ -60,7 +60,7 @@ class Accepted(NamedTuple):
     end_offset: int
 
 
-@distinct
+@with_typed_equality
 class ProposalRefused(NamedTuple):
     """A proposal was rejected, because this replica is no longer the leader for its epoch."""
 
@@ -68,21 +68,21 @@ class ProposalRefused(NamedTuple):
     error: ErrorCode
 
 
-@distinct
+@with_typed_equality
 class HighWatermarkAdvanced(NamedTuple):
     """Records below `offset` are committed. Apply them to the state machine."""
 
     offset: int
 
 
-@distinct
+@with_typed_equality
 class LoadSnapshot(NamedTuple):
     """Load this snapshot into the state machine, then apply the log from the snapshot's end offset."""
 
     snapshot: EpochAndOffset
 
 
-@distinct
+@with_typed_equality
 class LeaderChanged(NamedTuple):
     """This replica's view of the leader has changed. `endpoints` are the leader's controller listeners."""
 
@@ -91,7 +91,7 @@ class LeaderChanged(NamedTuple):
     endpoints: Endpoints = MappingProxyType({})
 
 
-@distinct
+@with_typed_equality
 class BecameLeader(NamedTuple):
     """This replica is the leader, and all records from earlier epochs are committed and applied.
 
@@ -101,14 +101,14 @@ class BecameLeader(NamedTuple):
     epoch: int
 
 
-@distinct
+@with_typed_equality
 class LostLeadership(NamedTuple):
     """This replica is no longer the leader for `epoch`, so uncommitted proposals may be lost."""
 
     epoch: int
 
 
-@distinct
+@with_typed_equality
 class Send(NamedTuple):
     """Send a request to a peer, using the highest version that both sides support.
 
@@ -120,7 +120,7 @@ class Send(NamedTuple):
     request: Message
 
 
-@distinct
+@with_typed_equality
 class Respond(NamedTuple):
     """Send this response."""
 
@@ -128,7 +128,7 @@ class Respond(NamedTuple):
     response: Message
 
 
-@distinct
+@with_typed_equality
 class RespondFromLog(NamedTuple):
     """Send this Fetch response, filled in with records from the log.
 
@@ -143,7 +143,7 @@ class RespondFromLog(NamedTuple):
     max_bytes: int
 
 
-@distinct
+@with_typed_equality
 class RespondFromSnapshot(NamedTuple):
     """Send this FetchSnapshot response, with up to `max_bytes` of the file starting at `position`."""
 
@@ -154,7 +154,7 @@ class RespondFromSnapshot(NamedTuple):
     max_bytes: int
 
 
-@distinct
+@with_typed_equality
 class WriteSnapshotChunk(NamedTuple):
     """Write `data` at `position` in a snapshot's `.part` file. Position 0 starts a new file."""
 
@@ -163,21 +163,21 @@ class WriteSnapshotChunk(NamedTuple):
     data: bytes
 
 
-@distinct
+@with_typed_equality
 class CompleteSnapshot(NamedTuple):
     """Sync a snapshot's `.part` file and give it its final name."""
 
     snapshot: EpochAndOffset
 
 
-@distinct
+@with_typed_equality
 class DiscardSnapshot(NamedTuple):
     """Remove the `.part` file."""
 
     snapshot: EpochAndOffset
 
 
-@distinct
+@with_typed_equality
 class RestartLogAt(NamedTuple):
     """Remove all records and the `older` snapshots, and restart the log at `snapshot`'s end offset."""
 
@@ -185,7 +185,7 @@ class RestartLogAt(NamedTuple):
     older: tuple[EpochAndOffset, ...]
 
 
-@distinct
+@with_typed_equality
 class DeleteBefore(NamedTuple):
     """Advance the log start offset to `snapshot`'s end offset.
 
@@ -196,7 +196,7 @@ class DeleteBefore(NamedTuple):
     older: tuple[EpochAndOffset, ...]
 
 
-@distinct
+@with_typed_equality
 class LogMessage(NamedTuple):
     """Log a message, worded the same as in Kafka."""
 
@@ -204,14 +204,14 @@ class LogMessage(NamedTuple):
     is_error: bool = False
 
 
-@distinct
+@with_typed_equality
 class BatchesRejected(NamedTuple):
     """Log that the leader sent batches that can't be appended. They will be fetched again."""
 
     reason: str
 
 
-@distinct
+@with_typed_equality
 class ShutdownCompleted(NamedTuple):
     """The replica has left the quorum. `in_order` is false if the timeout passed first."""
 

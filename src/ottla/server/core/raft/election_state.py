@@ -4,7 +4,7 @@ import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from ottla.protocol.uuid import ZERO, parse_uuid, uuid_text
+from ottla.protocol.uuid import ZERO, format_uuid, parse_uuid
 from ottla.server.core.raft.voters import ReplicaKey
 
 QUORUM_STATE_FILE = "quorum-state"
@@ -47,7 +47,7 @@ def encode_quorum_state(election: ElectionState, kraft_version: int, voter_ids: 
         voters = [{"voterId": voter_id} for voter_id in voter_ids]
         fields = {"clusterId": "", **fields, "appliedOffset": 0, "currentVoters": voters}
     else:
-        fields["votedDirectoryId"] = uuid_text(voted.directory_id)
+        fields["votedDirectoryId"] = format_uuid(voted.directory_id)
     fields["data_version"] = 0 if kraft_version == 0 else 1
     return json.dumps(fields, separators=(",", ":")).encode()
 
@@ -77,7 +77,7 @@ def decode_quorum_state(content: bytes) -> ElectionState:
     )
 
 
-def is_of_dynamic_quorum(content: bytes) -> bool:
+def is_dynamic_quorum_state(content: bytes) -> bool:
     """Return whether `quorum-state` was written with kraft.version 1. Raises `QuorumStateError`."""
     return bool(_field(_read_object(content), "data_version", int))
 

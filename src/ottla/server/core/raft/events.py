@@ -7,20 +7,20 @@ from ottla.protocol.ids import Ticket
 from ottla.protocol.wire.message import Message
 from ottla.server.core.raft.batches import PreparedBatch
 from ottla.server.core.raft.positions import EpochAndOffset
-from ottla.server.core.raft.typed_tuples import distinct
+from ottla.server.core.raft.typed_tuples import with_typed_equality
 
 
-@distinct
+@with_typed_equality
 class Started(NamedTuple):
     """The first event, delivered once the log is recovered and the listeners are open."""
 
 
-@distinct
+@with_typed_equality
 class Ticked(NamedTuple):
     """The time returned by `next_deadline` has passed."""
 
 
-@distinct
+@with_typed_equality
 class Fsynced(NamedTuple):
     """All records that were appended before the last `SyncLog` are on disk.
 
@@ -28,7 +28,7 @@ class Fsynced(NamedTuple):
     """
 
 
-@distinct
+@with_typed_equality
 class Proposed(NamedTuple):
     """The active controller for `epoch` wants to append `batches`."""
 
@@ -37,7 +37,7 @@ class Proposed(NamedTuple):
     batches: tuple[PreparedBatch, ...]
 
 
-@distinct
+@with_typed_equality
 class RequestReceived(NamedTuple):
     """A peer or client has sent a request.
 
@@ -51,7 +51,7 @@ class RequestReceived(NamedTuple):
     request: Message
 
 
-@distinct
+@with_typed_equality
 class ResponseReceived(NamedTuple):
     """The response to `Send(correlation_id)`."""
 
@@ -59,7 +59,7 @@ class ResponseReceived(NamedTuple):
     response: Message
 
 
-@distinct
+@with_typed_equality
 class RequestFailed(NamedTuple):
     """The request from `Send(correlation_id)` failed without a response.
 
@@ -71,7 +71,7 @@ class RequestFailed(NamedTuple):
     error: ErrorCode
 
 
-@distinct
+@with_typed_equality
 class SnapshotCreated(NamedTuple):
     """The state machine has written and synced a snapshot of all records below `snapshot.offset`."""
 
@@ -79,26 +79,26 @@ class SnapshotCreated(NamedTuple):
     size: int
 
 
-@distinct
+@with_typed_equality
 class LogCleaned(NamedTuple):
     """Snapshot retention now allows the log to be deleted up to `snapshot`'s end offset."""
 
     snapshot: EpochAndOffset
 
 
-@distinct
+@with_typed_equality
 class ResignRequested(NamedTuple):
     """The controller for `epoch` can't continue, and wants to resign."""
 
     epoch: int
 
 
-@distinct
+@with_typed_equality
 class UpgradeRequested(NamedTuple):
     """The controller has agreed to upgrade kraft.version."""
 
 
-@distinct
+@with_typed_equality
 class ShutdownRequested(NamedTuple):
     """The node is shutting down. A leader resigns, then waits up to `timeout_ms` for a successor."""
 

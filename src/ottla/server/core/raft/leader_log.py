@@ -32,7 +32,7 @@ def commit_as_leader(replica: Replica, leader: Leader) -> None:
         return
 
     assert leader.high_watermark is not None, "it was just set"
-    if replica.raise_high_watermark(leader.high_watermark):
+    if replica.advance_high_watermark(leader.high_watermark):
         replica.emit(HighWatermarkAdvanced(leader.high_watermark))
 
     if not leader.has_announced:

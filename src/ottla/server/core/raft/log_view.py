@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from ottla.server.core.raft.positions import EpochAndOffset
-from ottla.server.core.raft.typed_tuples import distinct
+from ottla.server.core.raft.typed_tuples import with_typed_equality
 
 
 @dataclass(slots=True)
@@ -120,19 +120,19 @@ class LogView:
         self.epoch_starts = kept
 
 
-@distinct
+@with_typed_equality
 class Matches(NamedTuple):
     """The follower's log is a prefix of this log."""
 
 
-@distinct
+@with_typed_equality
 class Diverges(NamedTuple):
     """The follower must truncate to the end of this epoch."""
 
     end: EpochAndOffset
 
 
-@distinct
+@with_typed_equality
 class NeedsSnapshot(NamedTuple):
     """The log no longer has the records, so the follower needs a snapshot."""
 

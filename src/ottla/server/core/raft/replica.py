@@ -198,7 +198,7 @@ class Replica:
         jitter_ms = self.entropy.below(timeout_ms) if timeout_ms else 0
         return self.now.mono_ms + timeout_ms + jitter_ms
 
-    def raise_high_watermark(self, offset: int) -> bool:
+    def advance_high_watermark(self, offset: int) -> bool:
         """Set the high watermark if `offset` is higher. Return whether it advanced."""
         if offset <= (self.high_watermark if self.high_watermark is not None else -1):
             return False

@@ -44,7 +44,7 @@ class SnapshotRetention(NamedTuple):
     bytes_max: int
     ms_max: int
 
-    def new_start(
+    def next_log_start(
         self,
         sizes: Mapping[EpochAndOffset, int],
         oldest_timestamp_ms: int,

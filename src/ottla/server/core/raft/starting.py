@@ -8,7 +8,7 @@ from ottla.server.core.raft.roles.candidate import Candidate
 from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.resigned import Resigned
 from ottla.server.core.raft.roles.unattached import Unattached
-from ottla.server.core.raft.transitions import become_leader, become_prospective, enter
+from ottla.server.core.raft.transitions import become_leader, become_prospective, transition_to
 
 
 def start(replica: Replica, persisted: ElectionState) -> None:
@@ -19,7 +19,7 @@ def start(replica: Replica, persisted: ElectionState) -> None:
         # A snapshot contains only committed records.
         replica.high_watermark = snapshot.offset or None
 
-    enter(replica, _initial_state(replica, persisted))
+    transition_to(replica, _initial_state(replica, persisted))
     state = replica.state
     if isinstance(state, Candidate):
         if state.election.is_won:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ottla.server.core.raft.replica import Replica, State
 
 
-def state_text(replica: "Replica", state: "State") -> str:
+def describe_state(replica: "Replica", state: "State") -> str:
     """Describe the replica's role in one line."""
     quorum = f"voters={replica.voter_set.ids}, highWatermark={replica.high_watermark}"
     epoch = f"epoch={state.epoch}"

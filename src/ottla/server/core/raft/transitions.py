@@ -25,7 +25,7 @@ from ottla.server.core.raft.roles.next_role import NextRole
 from ottla.server.core.raft.roles.prospective import Prospective
 from ottla.server.core.raft.roles.resigned import Resigned
 from ottla.server.core.raft.roles.unattached import Unattached
-from ottla.server.core.raft.state_text import state_text
+from ottla.server.core.raft.state_text import describe_state
 from ottla.server.core.raft.voter_history import BOOTSTRAP_OFFSET
 from ottla.server.core.raft.voters import Endpoints, ReplicaKey
 
@@ -37,7 +37,7 @@ def become_unattached(replica: Replica, epoch: int, leader_id: int | None = None
 
     voted = before.voted_key if epoch == before.epoch else None
     deadline = _carry_over_election_deadline(replica, before)
-    enter(replica, Unattached(epoch, leader_id, voted, deadline))
+    transition_to(replica, Unattached(epoch, leader_id, voted, deadline))
 
 
 def become_follower(replica: Replica, epoch: int, leader_id: int, endpoints: Endpoints) -> None:
@@ -50,7 +50,7 @@ def become_follower(replica: Replica, epoch: int, leader_id: int, endpoints: End
 
     voted = before.voted_key if epoch == before.epoch else None
     deadline = replica.now.mono_ms + replica.config.fetch_timeout_ms
-    enter(replica, Follower(epoch, leader_id, dict(endpoints), voted, deadline, deadline))
+    transition_to(replica, Follower(epoch, leader_id, dict(endpoints), voted, deadline, deadline))
 
 
 def become_prospective(replica: Replica) -> None:
@@ -70,7 +70,7 @@ def become_prospective(replica: Replica) -> None:
         fetch_deadline_ms=before.fetch_deadline_ms if isinstance(before, Follower) else 0,
     )
 
-    enter(replica, prospective)
+    transition_to(replica, prospective)
     if election.is_won:
         become_candidate(replica)
 
@@ -83,7 +83,9 @@ def become_candidate(replica: Replica) -> None:
         raise MissedRestore
 
     election = EpochElection.started_by(replica.node_id, replica.voter_set)
-    enter(replica, Candidate(before.epoch + 1, replica.identity.key, election, replica.election_deadline()))
+    transition_to(
+        replica, Candidate(before.epoch + 1, replica.identity.key, election, replica.election_deadline())
+    )
     if election.is_won:
         become_leader(replica)
 
@@ -108,7 +110,7 @@ def become_leader(replica: Replica) -> None:
     if replica.voters.kraft_version == 0:
         leader.volatile_voters = replica.voter_set.updated(leader.local, ignoring_directory=True)
 
-    enter(replica, leader)
+    transition_to(replica, leader)
     append_as_leader(
         replica,
         leader,
@@ -125,7 +127,7 @@ def become_resigned(replica: Replica) -> None:
     unacknowledged = set(replica.voter_set.ids) - {replica.node_id}
     deadline = replica.election_deadline()
     endpoints = before.leader_endpoints
-    enter(
+    transition_to(
         replica,
         Resigned(before.epoch, replica.node_id, endpoints, unacknowledged, before.successors(), deadline),
     )
@@ -139,7 +141,7 @@ def change_role(replica: Replica, next_role: NextRole) -> None:
             become_prospective(replica)
         case NextRole.FORMER:
             assert isinstance(state, Prospective), "only a pre-vote can be lost"
-            after_lost_pre_vote(replica, state)
+            handle_lost_pre_vote(replica, state)
         case NextRole.CANDIDATE:
             become_candidate(replica)
         case NextRole.RESIGNED:
@@ -162,7 +164,7 @@ def add_vote(replica: Replica, candidate: ReplicaKey) -> None:
     replica.persist()
 
 
-def after_lost_pre_vote(replica: Replica, prospective: Prospective) -> None:
+def handle_lost_pre_vote(replica: Replica, prospective: Prospective) -> None:
     """Go back to following the known leader, if there is one.
 
     If the fetch deadline from before the pre-vote hasn't passed yet, the replica keeps it. With a fresh
@@ -219,7 +221,7 @@ def _check_consistent(replica: Replica, leader_id: int | None, epoch: int) -> No
         )
 
 
-def enter(replica: Replica, after: State) -> None:
+def transition_to(replica: Replica, after: State) -> None:
     """Complete a role transition: write `quorum-state` first, and then notify others."""
     before = replica.state
     replica.state = after
@@ -231,8 +233,8 @@ def enter(replica: Replica, after: State) -> None:
     if isinstance(before, Leader) and before.has_announced:
         replica.emit(LostLeadership(before.epoch))
 
-    was = state_text(replica, before)
-    is_now = state_text(replica, after)
+    was = describe_state(replica, before)
+    is_now = describe_state(replica, after)
     replica.emit(LogMessage(f"Completed transition to {is_now} from {was}"))
 
     # A new leader is only announced once it can write, and the other two roles don't change the known leader.

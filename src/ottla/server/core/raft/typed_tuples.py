@@ -8,7 +8,7 @@ from typing import TypeVar
 Kind = TypeVar("Kind")
 
 
-def distinct(kind: type[Kind]) -> type[Kind]:
+def with_typed_equality(kind: type[Kind]) -> type[Kind]:
     """Make a named tuple compare equal only to its own type, since effects can have identical fields."""
 
     def is_equal(one: tuple[object, ...], other: object) -> bool:

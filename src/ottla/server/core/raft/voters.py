@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ottla.protocol.uuid import ZERO, Uuid, uuid_text
+from ottla.protocol.uuid import ZERO, Uuid, format_uuid
 
 
 class Address(NamedTuple):
@@ -39,7 +39,7 @@ class ReplicaKey(NamedTuple):
     directory_id: Uuid = ZERO
 
     def __str__(self) -> str:
-        directory = "<undefined>" if self.directory_id == ZERO else uuid_text(self.directory_id)
+        directory = "<undefined>" if self.directory_id == ZERO else format_uuid(self.directory_id)
         return f"ReplicaKey(id={self.node_id}, directoryId={directory})"
 
 

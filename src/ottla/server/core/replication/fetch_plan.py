@@ -1,7 +1,7 @@
 """Decides how a replica responds to a fetch for one partition (`Partition.fetchRecords`).
 
-Call `refuse_read` first, and then `read_end` if the read is allowed. Between the two calls, the leader may
-record a follower's progress, which can advance the high watermark.
+Call `rejected_read_result` first, and then `read_end` if the read is allowed. Between the two calls, the
+leader may record a follower's progress, which can advance the high watermark.
 """
 
 from typing import NamedTuple
@@ -57,7 +57,7 @@ def epoch_error(named: int, current: int) -> ErrorCode:
     return ErrorCode.FENCED_LEADER_EPOCH if named < current else ErrorCode.UNKNOWN_LEADER_EPOCH
 
 
-def refuse_read(
+def rejected_read_result(
     replica: LeaderReplica | FollowerReplica,
     log: ReadableLog,
     requested: RequestedPartition,
@@ -141,5 +141,5 @@ def awaits_isr_change(replica: LeaderReplica | FollowerReplica, params: FetchPar
     """Return whether the reader is a follower that could join the ISR by fetching an idle log again."""
     follower = params.follower
     return follower is not None and not (
-        isinstance(replica, LeaderReplica) and replica.has_in_sync(follower.broker)
+        isinstance(replica, LeaderReplica) and replica.has_stable_isr_member(follower.broker)
     )

@@ -185,7 +185,7 @@ class LeaderReplica:
         """
         return self.high_watermark >= self.epoch_start
 
-    def has_in_sync(self, follower: int) -> bool:
+    def has_stable_isr_member(self, follower: int) -> bool:
         """Return whether the follower is in the ISR, with no ISR change pending."""
         return follower in self.isr and self._proposal is None
 

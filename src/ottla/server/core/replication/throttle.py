@@ -65,7 +65,7 @@ def is_throttled(replicas: frozenset[str], partition: int, broker: int) -> bool:
     return bool(replicas) and (EVERY_REPLICA in replicas or f"{partition}:{broker}" in replicas)
 
 
-def throttles(config: ReplicationConfig) -> Throttles:
+def create_throttles(config: ReplicationConfig) -> Throttles:
     """Create a broker's throttles, initially with no rate limits."""
     windows = config.replication_quota_window_num
     window_ms = 1000 * config.replication_quota_window_size_seconds

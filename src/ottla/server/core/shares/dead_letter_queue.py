@@ -57,7 +57,7 @@ def refusal(group_id: str, topic: DeadLetterTopic, prefix: str, *, creates_topic
     return None
 
 
-def batches_of(
+def dead_letter_batches(
     letters: DeadLetters,
     group_id: str,
     source: TopicPartition,

@@ -15,7 +15,7 @@ class LogBatch(NamedTuple):
     last: int
 
 
-def without_gaps(log: Sequence[LogBatch]) -> Iterator[tuple[int, int]]:
+def contiguous_ranges(log: Sequence[LogBatch]) -> Iterator[tuple[int, int]]:
     """Yield the first and last offsets of each contiguous run of batches. `log` must not be empty."""
     first = log[0].first
     for before, after in pairwise(log):
@@ -31,7 +31,7 @@ def end_of_batch(log: Sequence[LogBatch], offset: int) -> int:
     return max(offset, log[index].last) if index >= 0 else offset
 
 
-def divide(
+def split_at_batches(
     first: int, last: int, delivery_count: int, log: Sequence[LogBatch], size: int
 ) -> list[StateBatch]:
     """Split acquired records at log batch boundaries. All but the last part have at least `size` records."""

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple, Self
 
-from ottla.protocol.uuid import parse_uuid, uuid_text
+from ottla.protocol.uuid import format_uuid, parse_uuid
 
 
 class SharePartitionKey(NamedTuple):
@@ -22,4 +22,4 @@ class SharePartitionKey(NamedTuple):
 
     def __str__(self) -> str:
         """Return the key in the form that clients use to find the coordinator."""
-        return f"{self.group_id}:{uuid_text(self.topic_id)}:{self.partition}"
+        return f"{self.group_id}:{format_uuid(self.topic_id)}:{self.partition}"

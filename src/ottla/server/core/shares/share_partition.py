@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.shares.config import DeliverySettings
-from ottla.server.core.shares.log_batches import LogBatch, divide, end_of_batch, without_gaps
+from ottla.server.core.shares.log_batches import LogBatch, contiguous_ranges, end_of_batch, split_at_batches
 from ottla.server.core.shares.record_state import FINAL_STATES, AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.runs import NO_WRITE, Run, Runs
 
@@ -43,7 +43,7 @@ class DeadLetters(NamedTuple):
     """Consecutive records to copy to the dead-letter queue."""
 
     id: int
-    """The id to pass to `finish_copy` once the records have been copied."""
+    """The id to pass to `finish_dead_letter_copy` once the records have been copied."""
     first: int
     last: int
     delivery_count: int
@@ -139,7 +139,7 @@ class SharePartition:
             end = min(end, run_last)
 
             self._lock(first, end, member_id, now_ms)
-            acquired += divide(first, end, run.delivery_count + 1, log, batch_size)
+            acquired += split_at_batches(first, end, run.delivery_count + 1, log, batch_size)
             max_records -= end - first + 1
             if portion is not None:
                 break
@@ -313,7 +313,7 @@ class SharePartition:
 
     # The dead-letter queue
 
-    def start_copies(self) -> list[DeadLetters]:
+    def start_dead_letter_copies(self) -> list[DeadLetters]:
         """Return the records that must be copied to the dead-letter queue now."""
         copies: list[DeadLetters] = []
 
@@ -330,7 +330,7 @@ class SharePartition:
             self._runs.change_all(start)
         return copies
 
-    def finish_copy(self, copy_id: int) -> StateWrite | None:
+    def finish_dead_letter_copy(self, copy_id: int) -> StateWrite | None:
         """Archive records that have been copied to the dead-letter queue, and return any state to store."""
         archived: list[StateBatch] = []
 
@@ -372,7 +372,7 @@ class SharePartition:
         room.
         """
         gap_start = fetched_from
-        for first, last in without_gaps(log):
+        for first, last in contiguous_ranges(log):
             self._archive(gap_start, first - 1)
             gap_start = last + 1
             if room > 0 and last >= self.end_offset:

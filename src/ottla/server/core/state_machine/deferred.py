@@ -110,14 +110,14 @@ def _delivered(value: object) -> None:
     """Do nothing. This replaces a callback that has already been called."""
 
 
-def settled(value: T) -> Deferred[T]:
+def settled_deferred(value: T) -> Deferred[T]:
     """Return a Deferred that is already settled with `value`."""
     deferred: Deferred[T] = Deferred()
     deferred.settle(value)
     return deferred
 
 
-def all_of(deferreds: Sequence[Deferred[T]]) -> Deferred[list[T]]:
+def gather_deferreds(deferreds: Sequence[Deferred[T]]) -> Deferred[list[T]]:
     """Return a Deferred for all the results, in order, which settles when the last one arrives."""
     together: Deferred[list[T]] = Deferred()
     results: dict[int, T] = {}

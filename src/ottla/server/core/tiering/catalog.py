@@ -43,7 +43,7 @@ class Catalog:
     def partitions(self) -> list[PartitionId]:
         return [partition for partition, copies in self._lists.items() if copies.by_id]
 
-    def list_of(self, partition: PartitionId) -> CopyList:
+    def segments_of(self, partition: PartitionId) -> CopyList:
         """Return the partition's live list of remote segments, which `apply` keeps up to date."""
         return self._lists[partition]
 

@@ -14,7 +14,7 @@ import msgspec
 
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import CorruptBatch
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.core.log.segment_files import file_name
 from ottla.server.core.tiering.records import RemoteSegmentMetadata
 
@@ -112,8 +112,8 @@ class Manifest(msgspec.Struct, rename="camel", omit_defaults=True):
 
 def object_key(prefix: str, copy: RemoteSegmentMetadata, suffix: str) -> str:
     topic, topic_id, index = copy.partition
-    name = file_name(copy.base_offset, f"-{uuid_text(copy.id)}{suffix}")
-    return f"{prefix}{topic}-{uuid_text(topic_id)}/{index}/{name}"
+    name = file_name(copy.base_offset, f"-{format_uuid(copy.id)}{suffix}")
+    return f"{prefix}{topic}-{format_uuid(topic_id)}/{index}/{name}"
 
 
 def new_manifest(
@@ -128,7 +128,7 @@ def new_manifest(
     offset, timestamp, snapshot, epochs, aborts = ranges
     last_bytes = (copy.size - 1) % chunk_bytes + 1 + overhead if copy.size else 0
     topic, topic_id, index = copy.partition
-    partition = {"topicId": uuid_text(topic_id), "topicPartition": {"topic": topic, "partition": index}}
+    partition = {"topicId": format_uuid(topic_id), "topicPartition": {"topic": topic, "partition": index}}
 
     return Manifest(
         version="1",
@@ -137,7 +137,7 @@ def new_manifest(
         compression=False,
         encryption=key,
         remote_log_segment_metadata={
-            "remoteLogSegmentId": {"topicIdPartition": partition, "id": uuid_text(copy.id)},
+            "remoteLogSegmentId": {"topicIdPartition": partition, "id": format_uuid(copy.id)},
             "startOffset": copy.base_offset,
             "endOffset": copy.end_offset - 1,
             "maxTimestampMs": copy.max_timestamp,

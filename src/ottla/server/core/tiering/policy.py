@@ -8,7 +8,7 @@ from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
-from ottla.server.core.tiering.spans import Span, share_of
+from ottla.server.core.tiering.spans import Span, estimate_bytes_from
 
 
 class ClosedSegment(NamedTuple):
@@ -18,7 +18,7 @@ class ClosedSegment(NamedTuple):
     end_offset: int
 
 
-def uncopied(log: PartitionLog, history: History) -> list[ClosedSegment]:
+def uncopied_segments(log: PartitionLog, history: History) -> list[ClosedSegment]:
     """Return the closed segments that contain records not yet in the store, oldest first."""
     closed = (ClosedSegment(segment, after.base_offset) for segment, after in pairwise(log.segments))
     return [
@@ -35,7 +35,7 @@ def due_for_copy(log: PartitionLog, history: History, stable_end: int, now_ms: i
     (KIP-1241).
     """
     config = log.config
-    waiting = [] if config.remote_log_copy_disable else uncopied(log, history)
+    waiting = [] if config.remote_log_copy_disable else uncopied_segments(log, history)
     lag_ms = config.local_ms if config.remote_copy_lag_ms < 0 else config.remote_copy_lag_ms
     lag_bytes = config.local_bytes if config.remote_copy_lag_bytes < 0 else config.remote_copy_lag_bytes
     newer_bytes = log.segments.active.size + sum(segment.size for segment, _ in waiting)
@@ -83,7 +83,7 @@ def start_after_deletions(log: PartitionLog, history: History) -> int:
     return min(spans[0].end, max(history.copies.expired_until, first_epoch_start))
 
 
-def needless(history: History, log_start: int) -> list[RemoteSegmentMetadata]:
+def deletable_remote_segments(history: History, log_start: int) -> list[RemoteSegmentMetadata]:
     """Return the remote segments that should be deleted.
 
     An unfinished segment is kept until other segments cover its records. An earlier leader may still finish
@@ -118,5 +118,5 @@ def _parts(log: PartitionLog, spans: Sequence[Span]) -> Iterator[_Part]:
     ends = [*log.segments.base_offsets[1:], log.log_end_offset]
     for segment, end in zip(log.segments, ends, strict=True):
         if end > position or segment is log.segments.active:
-            size = share_of(segment.size, segment.base_offset, end, position)
+            size = estimate_bytes_from(segment.size, segment.base_offset, end, position)
             yield _Part(end, size, segment.largest_timestamp, is_copied=False)

@@ -24,7 +24,11 @@ class Span(NamedTuple):
     def size(self) -> int:
         """These offsets' share of the remote segment's bytes, so that overlaps are only counted once."""
         copy = self.copy
-        return 0 if copy is None else share_of(copy.size, copy.base_offset, copy.end_offset, self.start)
+        return (
+            0
+            if copy is None
+            else estimate_bytes_from(copy.size, copy.base_offset, copy.end_offset, self.start)
+        )
 
     @property
     def max_timestamp(self) -> int:
@@ -60,7 +64,7 @@ class Spans:
             del spans[count_until(spans, offset) :]
         return removed
 
-    def start_at(self, offset: int) -> None:
+    def set_start_offsets(self, offset: int) -> None:
         """Remove all offsets below `offset`."""
         if not self.all or offset <= self.all[0].start:
             return
@@ -82,7 +86,7 @@ def count_until(spans: Sequence[Span], offset: int) -> int:
     return bisect_right(spans, offset, key=lambda span: span.end)
 
 
-def share_of(size: int, base_offset: int, end_offset: int, start: int) -> int:
+def estimate_bytes_from(size: int, base_offset: int, end_offset: int, start: int) -> int:
     """Estimate how many of a segment's bytes are at or after offset `start`."""
     return size * (end_offset - max(start, base_offset)) // max(end_offset - base_offset, 1)
 

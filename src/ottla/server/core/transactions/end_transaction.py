@@ -31,7 +31,7 @@ from ottla.server.core.transactions.transaction_metadata import (
     TransactionMetadata,
     TransactionStatus,
 )
-from ottla.server.core.transactions.waiting import decide_waiting
+from ottla.server.core.transactions.waiting import run_waiting_requests
 
 _S = TransactionStatus
 _OUTCOME = {True: (_S.PREPARE_COMMIT, _S.COMPLETE_COMMIT), False: (_S.PREPARE_ABORT, _S.COMPLETE_ABORT)}
@@ -136,7 +136,7 @@ class MarkersWritten(NamedTuple):
                 partitions=frozenset(),
             ),
         )
-        decide_waiting(context, self.transactional_id)
+        run_waiting_requests(context, self.transactional_id)
 
 
 def fence_producer(

@@ -28,7 +28,7 @@ def wait_for_markers(
     )
 
 
-def decide_waiting(context: TransactionsContext, transactional_id: str) -> None:
+def run_waiting_requests(context: TransactionsContext, transactional_id: str) -> None:
     """Run the deferred requests and respond to them, now that the transaction is complete."""
     for ticket, command in _pop_waiting(context, transactional_id):
         try:

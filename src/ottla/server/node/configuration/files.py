@@ -24,7 +24,7 @@ _NOT_PROPERTIES: Final = frozenset(
 )
 
 
-def file_properties(path: str) -> dict[str, str]:
+def read_properties_file(path: str) -> dict[str, str]:
     """Read a properties file. Raises ConfigException."""
     try:
         with open(path, "rb") as file:

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from ottla.config.config_exception import ConfigException
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.config.broker_checks import metrics_listener
 from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
 from ottla.server.node.configuration.node_config import NodeConfig
@@ -41,7 +41,7 @@ class Ports(NamedTuple):
     controller: int
 
 
-def alone_properties(directory: str, ports: Ports) -> dict[str, str]:
+def single_node_properties(directory: str, ports: Ports) -> dict[str, str]:
     """Return the configuration for a single node that only serves clients on this machine.
 
     Raises ConfigException if the directory holds a local cluster, because a single node would mistake the
@@ -89,7 +89,7 @@ def metrics_properties(port: int) -> dict[str, str]:
     return {"ottla.metrics.listener": f"localhost:{port}"}
 
 
-def metrics_line(configs: Iterable[NodeConfig]) -> str:
+def format_metrics_urls(configs: Iterable[NodeConfig]) -> str:
     """Return a line of output that lists the nodes' metrics URLs, or "" if there are none."""
     urls = []
     for host, port in filter(None, (metrics_listener(config.values) for config in configs)):
@@ -111,7 +111,7 @@ def format_on_first_use(config: NodeConfig, platform: Platform) -> None:
     from ottla.server.node.storage.formatter import FormatOptions
 
     options = FormatOptions(
-        cluster_id=uuid_text(platform.entropy.uuid()),
+        cluster_id=format_uuid(platform.entropy.uuid()),
         standalone=not config.voters,
         ignore_formatted=True,
     )

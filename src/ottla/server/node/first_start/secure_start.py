@@ -8,7 +8,7 @@ from typing import Final
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import escape
 from ottla.net.sasl.jaas import parse_jaas
-from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.first_start.quick_start import Ports
 from ottla.server.node.security.certificate_files import AUTHORITY, create_certificate, write_private
 
@@ -56,7 +56,7 @@ def secure_properties(directory: str, ports: Ports, wall_ms: int) -> dict[str, s
 
 def _admin_password(client_file: str) -> str:
     """Return the `admin` user's password, which is only stored in the client properties file."""
-    module = file_properties(client_file).get("sasl.jaas.config")
+    module = read_properties_file(client_file).get("sasl.jaas.config")
     options = {} if module is None else parse_jaas(module).options
     if options.get("username") != _ADMIN or not options.get("password"):
         raise ConfigException(

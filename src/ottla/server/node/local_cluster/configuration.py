@@ -5,12 +5,12 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ottla.config.config_exception import ConfigException
-from ottla.config.properties_file import properties_text
+from ottla.config.properties_file import format_properties
 from ottla.host.entropy import SystemEntropy
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
-from ottla.protocol.uuid import uuid_text
-from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError, is_of_dynamic_quorum
-from ottla.server.node.configuration.files import file_properties
+from ottla.protocol.uuid import format_uuid
+from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError, is_dynamic_quorum_state
+from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.configuration.node_config import node_config, with_overrides
 from ottla.server.node.first_start.formatting import format_node
 from ottla.server.node.first_start.quick_start import metrics_properties
@@ -118,20 +118,20 @@ def prepare(nodes: Sequence[LocalNode]) -> None:
     directories = load_log_directories(disk, [node.settings["log.dirs"] for node in nodes])
     cluster_ids = [meta.cluster_id for meta in directories.formatted.values() if meta.cluster_id]
     options = FormatOptions(
-        cluster_id=cluster_ids[0] if cluster_ids else uuid_text(entropy.uuid()), ignore_formatted=True
+        cluster_id=cluster_ids[0] if cluster_ids else format_uuid(entropy.uuid()), ignore_formatted=True
     )
 
     for node in nodes:
         now_ms = Clock().now().wall_ms
         node.directory.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
-        node.properties.write_bytes(properties_text(node.settings, now_ms))
+        node.properties.write_bytes(format_properties(node.settings, now_ms))
         format_node(node_config(node.settings), options, disk, entropy, now_ms, lambda line: None)
 
 
 def _earlier_controller_ports(directory: Path) -> list[int]:
     """Return the previous run's controller ports. Every node's properties file lists them all."""
     for path in sorted(directory.glob("node-*/server.properties")):
-        return [address.port for address in node_config(file_properties(str(path))).voters.values()]
+        return [address.port for address in node_config(read_properties_file(str(path))).voters.values()]
     return []
 
 
@@ -139,7 +139,7 @@ def _has_dynamic_quorum(directory: Path) -> bool:
     """Return whether the metadata log records the voters and their ports. Raises ConfigException."""
     for path in sorted(directory.glob(f"node-*/data/{METADATA_PARTITION_DIRECTORY}/{QUORUM_STATE_FILE}")):
         try:
-            if is_of_dynamic_quorum(path.read_bytes()):
+            if is_dynamic_quorum_state(path.read_bytes()):
                 return True
         except (OSError, QuorumStateError) as error:
             raise ConfigException(f"Can't read {path}: {error}") from error

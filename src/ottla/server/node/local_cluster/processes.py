@@ -11,7 +11,7 @@ from ottla.host.standard_output import write_or_drop
 from ottla.net.channel import Channel, Disconnected
 from ottla.ottla_command import ottla_command
 from ottla.server.node.configuration.node_config import node_config
-from ottla.server.node.first_start.quick_start import metrics_line
+from ottla.server.node.first_start.quick_start import format_metrics_urls
 from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
 from ottla.server.node.system.stop_signals import on_stop_signal
 
@@ -112,7 +112,7 @@ async def _print_address(nodes: Sequence[LocalNode], on_ready: OnReady) -> None:
     for node in nodes:
         await _wait_until_serving(node.port)
     served = ",".join(f"localhost:{node.port}" for node in nodes)
-    services = on_ready(served.split(",")) + metrics_line(node_config(node.settings) for node in nodes)
+    services = on_ready(served.split(",")) + format_metrics_urls(node_config(node.settings) for node in nodes)
     _print_line(f"{len(nodes)} nodes are ready: Kafka clients connect to {served}")
     _print_line(f"{services}  data     {nodes[0].directory.parent}\n  stop     Ctrl-C")
 

@@ -55,7 +55,7 @@ async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) ->
             topic = tiered.id.topic
             # Without remote log metadata, no segment can leave the disk, so all count as waiting.
             history = tiered.history or History(log, CopyList())
-            waiting = policy.uncopied(log, history)
+            waiting = policy.uncopied_segments(log, history)
             amounts["remotecopylagbytes"][topic] += sum(segment.size for segment, _ in waiting)
             amounts["remotecopylagsegments"][topic] += len(waiting)
             amounts["remotedeletelagbytes"][topic] += sum(copy.size for copy in tiered.needless)

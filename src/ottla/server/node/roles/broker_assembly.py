@@ -149,7 +149,7 @@ class _Assembly:
             self._services.cluster_id,
             image=lambda: self._metadata.image,
             channels=self._broker_channels("fencing"),
-            refuse_clients=self._resources.acceptor.refuse_clients,
+            reject_clients=self._resources.acceptor.reject_clients,
         )
 
     def _disk_space_watch(self) -> DiskSpaceWatch:
@@ -456,7 +456,7 @@ class _Assembly:
         self._failures.failed(directory, what, error)
 
     def _partition_failed(self, partition: Partition, operation: str, error: OSError) -> None:
-        self._failures.partition_failed(partition, operation, error)
+        self._failures.on_partition_failed(partition, operation, error)
 
     def _offline_dirs(self) -> list[Uuid]:
         return self._failures.offline_ids()

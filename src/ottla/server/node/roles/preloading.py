@@ -14,7 +14,7 @@ from importlib import import_module
 import ottla.server.requests.apis
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.node.configuration.node_config import NodeConfig
-from ottla.server.node.system.garbage_collection import frozen_objects
+from ottla.server.node.system.garbage_collection import freeze_new_objects
 from ottla.server.requests.api import served_apis
 
 _log = logging.getLogger("kafka.server.KafkaServer")
@@ -83,7 +83,7 @@ def _has_other_node(image: MetadataImage, node_id: int) -> bool:
 
 
 def _import_for(roles: Collection[str]) -> None:
-    with frozen_objects():
+    with freeze_new_objects():
         for name in _NODE_MODULES + (_BROKER_MODULES if "broker" in roles else ()):
             _import_with_submodules(name)
         for role in roles:

@@ -61,7 +61,7 @@ class QuorumReplica:
     async def stop(self, within_ms: int) -> None:
         """Hand over leadership within `within_ms`, and close the log."""
         left: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
-        self.driver.when_left().on_result(left.set_result)
+        self.driver.wait_until_left().on_result(left.set_result)
         self.driver.step(ShutdownRequested(within_ms))
         await left
 
@@ -119,7 +119,7 @@ def build_replica(resources: Resources, meta: MetaProperties) -> QuorumReplica:
         snapshot_generator.applied(size)
         if "broker" in config.roles and not core.replica.is_only_voter and metadata.last_batch:
             committed.update(metadata.last_batch, metadata.image)
-            core.note_committed(committed.batch)
+            core.update_committed_batch(committed.batch)
 
     metadata = driver.listener = NodeMetadata(driver, on_applied)
     snapshot_generator = SnapshotGenerator(

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from ottla.config.config_exception import ConfigException
 from ottla.host.object_stores.directory import make_directory
-from ottla.host.object_stores.urls import store_at
+from ottla.host.object_stores.urls import store_from_url
 from ottla.host.ports import StoreUnavailable
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic
 from ottla.server.config.broker_values import BrokerValues
@@ -45,7 +45,7 @@ def build_tiering(
     downloads = _throttle(values, "fetch")
 
     try:
-        store = resources.platform.object_store or store_at(settings.url, settings.s3_options)
+        store = resources.platform.object_store or store_from_url(settings.url, settings.s3_options)
         objects = Objects(store, settings, clock, uploads, downloads, cluster_id=cluster_id)
     except (ConfigException, StoreUnavailable) as error:
         raise StorageError(str(error)) from None

@@ -85,7 +85,7 @@ class MechanismFactory:
 
         rules = self._values.words("sasl.kerberos.principal.to.local.rules")
         names = KerberosNames(rules, service.default_realm)
-        return lambda: GssapiServer(service.new_check(), names.user)
+        return lambda: GssapiServer(service.new_ticket_check(), names.user)
 
     async def _oauth_bearer(self) -> Callable[[], SaslServer]:
         from ottla.net.provider_endpoint import configured_endpoint

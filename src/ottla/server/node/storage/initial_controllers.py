@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from ottla.protocol.uuid import Uuid, parse_uuid, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid, parse_uuid
 from ottla.server.core.raft.voters import SUPPORTED_KRAFT_VERSIONS, Address, ReplicaKey, Voter, VoterSet
 
 _PORT_MAX = 65_535
@@ -22,7 +22,7 @@ class InitialController(NamedTuple):
 
     def __str__(self) -> str:
         host = f"[{self.host}]" if ":" in self.host else self.host
-        return f"{self.node_id}@{host}:{self.port}:{uuid_text(self.directory_id)}"
+        return f"{self.node_id}@{host}:{self.port}:{format_uuid(self.directory_id)}"
 
 
 def parse_initial_controllers(text: str) -> dict[int, InitialController]:

@@ -46,7 +46,7 @@ def initial_metadata_version(release_version: str | None, features: Mapping[str,
         return metadata_version.LATEST_PRODUCTION
 
     try:
-        level = metadata_version.level_of(release_version)
+        level = metadata_version.parse_level(release_version)
     except ValueError:
         level = 0
     if level not in supported:

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from ottla.host.ports import Disk, Entropy
-from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid, is_reserved
 from ottla.server.node.storage.meta_properties import (
     META_PROPERTIES_FILE,
     InvalidMetaProperties,
@@ -131,7 +131,7 @@ def _verify_directory_id(directory: str, meta: MetaProperties, seen: dict[Uuid, 
     if meta.directory_id is None:
         return
 
-    text = uuid_text(meta.directory_id)
+    text = format_uuid(meta.directory_id)
     if is_reserved(meta.directory_id):
         raise StorageError(f"Invalid reserved directory ID {text} found in {directory}")
     if meta.directory_id in seen:

@@ -5,8 +5,8 @@ The file stores the cluster id, the node id and the directory id.
 
 from dataclasses import dataclass
 
-from ottla.config.properties_file import parse_properties, properties_text
-from ottla.protocol.uuid import Uuid, parse_uuid, uuid_text
+from ottla.config.properties_file import format_properties, parse_properties
+from ottla.protocol.uuid import Uuid, format_uuid, parse_uuid
 
 META_PROPERTIES_FILE = "meta.properties"
 VERSION_0 = 0
@@ -34,7 +34,7 @@ class MetaProperties:
         if self.node_id is not None:
             fields.append(f"nodeId={self.node_id}")
         if self.directory_id is not None:
-            fields.append(f"directoryId={uuid_text(self.directory_id)}")
+            fields.append(f"directoryId={format_uuid(self.directory_id)}")
         return f"MetaProperties({', '.join(fields)})"
 
     def properties(self) -> dict[str, str]:
@@ -45,11 +45,11 @@ class MetaProperties:
         if self.node_id is not None:
             properties[_node_id_key(self.version)] = str(self.node_id)
         if self.directory_id is not None:
-            properties["directory.id"] = uuid_text(self.directory_id)
+            properties["directory.id"] = format_uuid(self.directory_id)
         return properties
 
     def file_content(self, wall_ms: int) -> bytes:
-        return properties_text(self.properties(), wall_ms)
+        return format_properties(self.properties(), wall_ms)
 
 
 def parse_meta_properties(content: bytes) -> MetaProperties:

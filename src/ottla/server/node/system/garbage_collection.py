@@ -22,7 +22,7 @@ single collection to scan.
 
 
 @contextmanager
-def frozen_objects() -> Iterator[None]:
+def freeze_new_objects() -> Iterator[None]:
     """Exclude the objects created inside the `with` block from garbage collection."""
     gc.disable()
     try:
@@ -33,7 +33,7 @@ def frozen_objects() -> Iterator[None]:
 
 
 @contextmanager
-def freezing_on_growth(size: Callable[[], int]) -> Iterator[None]:
+def freeze_on_growth(size: Callable[[], int]) -> Iterator[None]:
     """Freeze the survivors of a full collection whenever `size` has grown by a thousand.
 
     A leadership change replaces most of a partition's objects. After the first such growth, full collections

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable, Iterable, Mapping
 
-from ottla.java.inet_address import java_text
+from ottla.java.inet_address import format_java_address
 from ottla.net.resolver import resolve
 from ottla.server.runtime.loop.tasks import Tasks
 
@@ -31,7 +31,7 @@ class HostAddresses:
 
     async def _resolve(self, host: str) -> None:
         try:
-            addresses = [java_text(address) for address in await resolve(host)]
+            addresses = [format_java_address(address) for address in await resolve(host)]
         except (OSError, ValueError) as error:
             _log.warning(
                 "The limit for %s has no effect, because the host name could not be resolved. %s", host, error

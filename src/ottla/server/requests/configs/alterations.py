@@ -7,7 +7,7 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.server.config.broker_configs import usable
+from ottla.server.config.broker_configs import filter_valid_settings
 from ottla.server.config.definitions import BROKER
 from ottla.server.core.metadata.configs import AlterConfigOp
 from ottla.server.requests.configs.node_id import check_node_id
@@ -117,7 +117,7 @@ def check_broker_name(name: str, context: RequestContext) -> None:
 def stored_configs(name: str, context: RequestContext) -> dict[str, str]:
     """Return the stored settings for one broker or all brokers, omitting any that are now invalid."""
     stored = context.image.configs.get(ConfigResource(ConfigResourceType.BROKER, name))
-    properties, _ = usable(dict(stored.sorted_items()), per_broker=bool(name))
+    properties, _ = filter_valid_settings(dict(stored.sorted_items()), per_broker=bool(name))
     return properties
 
 

@@ -14,7 +14,7 @@ from ottla.server.core.log.incoming import check_batch
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.record_errors import RECORD_ERRORS_MAX
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.data.produced_batch import BatchRefused, one_batch
+from ottla.server.requests.data.produced_batch import BatchRefused, extract_single_batch
 from ottla.server.requests.permission_log import TRACE
 
 
@@ -33,7 +33,7 @@ class PrevalidationResults:
     ) -> None:
         """Validate the records in `data`, and replace them with the batch to append."""
         try:
-            batch = one_batch(data.records, self._version)
+            batch = extract_single_batch(data.records, self._version)
             data.records, self._results[id(data)] = check_batch(
                 batch, Origin.CLIENT, config, self._now_ms, partition, allowance
             )

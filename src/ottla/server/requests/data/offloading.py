@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from ottla.protocol.records.work import WithJobs
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.requests.context import RequestContext
 
@@ -39,7 +39,7 @@ def respond_after_jobs(
         return (yield from computation)
 
     def finish(response: Response | Deferred[Response]) -> None:
-        last = response if isinstance(response, Deferred) else settled(response)
+        last = response if isinstance(response, Deferred) else settled_deferred(response)
         last.on_result(result.settle, result.fail)
         connection.resume(PauseReason.WORKER)
 

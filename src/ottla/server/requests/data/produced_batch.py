@@ -22,7 +22,7 @@ class BatchRefused(Exception):
         self.error = error
 
 
-def one_batch(records: Records | None, version: int) -> memoryview | bytearray:
+def extract_single_batch(records: Records | None, version: int) -> memoryview | bytearray:
     """Return the single batch in `records`, ignoring an incomplete second one. Raises BatchRefused."""
     size = _size_unless_corrupt(records or b"")
     if records is None or size is None or records[MAGIC_AT] != MAGIC:

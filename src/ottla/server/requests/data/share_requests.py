@@ -12,7 +12,7 @@ from ottla.server.core.metadata.features import SHARE_VERSION
 from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.core.shares.record_state import AcknowledgeType
 from ottla.server.core.shares.share_partition import Acknowledgement
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.current_leader import leader_endpoints, set_leaders
 from ottla.server.requests.permissions import check_group
@@ -65,7 +65,7 @@ def acknowledge(
                 for batch in data.acknowledgement_batches
             ]
             results[key] = _acknowledge(key, member_id, batches, allowed, context)
-    return all_of(list(results.values())).then(partial(_by_key, list(results)))
+    return gather_deferreds(list(results.values())).then(partial(_by_key, list(results)))
 
 
 def _by_key(keys: list[SharePartitionKey], failures: list[PartitionFailure | None]) -> Results:
@@ -83,12 +83,12 @@ def _acknowledge(
     if error is not ErrorCode.UNKNOWN_TOPIC_ID and not _are_valid(batches, allowed):
         error = ErrorCode.INVALID_REQUEST
     if error or not batches:
-        return settled(PartitionFailure(error) if error else None)
+        return settled_deferred(PartitionFailure(error) if error else None)
 
     leader = context.broker.share_partitions().find(key)
     if leader is None:
         error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        return settled(PartitionFailure(error, error.text))
+        return settled_deferred(PartitionFailure(error, error.text))
     return leader.acknowledge(member_id, batches)
 
 

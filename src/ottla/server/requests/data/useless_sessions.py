@@ -16,7 +16,7 @@ _UNREADABLE_MAX: Final = 50
 """The maximum number of unknown or unauthorized partitions in a consumer's session."""
 
 
-def is_useless(session: FetchSession, context: RequestContext) -> bool:
+def has_too_many_unreadable(session: FetchSession, context: RequestContext) -> bool:
     """Return whether the session has too many partitions that its consumer can't read."""
     topics = context.image.topics
     authorizer = context.authorizer

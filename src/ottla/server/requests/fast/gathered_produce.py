@@ -20,7 +20,7 @@ from ottla.server.runtime.partitions.partition import Partition
 _Gathered = tuple[Connection, RepeatedProduce, Repeat]
 
 
-def start_together(clock: Clock, connections: Sequence[Connection]) -> None:
+def append_gathered(clock: Clock, connections: Sequence[Connection]) -> None:
     """Append the gathered requests that can take the fast path within the time budget.
 
     The remaining requests are left for their connections to handle.

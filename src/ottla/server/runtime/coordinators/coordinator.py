@@ -11,7 +11,7 @@ from ottla.protocol.ids import LeaderEpoch, Ticket, epoch_of_restore
 from ottla.server.core.log.disk_waits import DiskWait
 from ottla.server.core.log.read_plan import OffsetOutOfRange
 from ottla.server.core.state_machine.decision import Command, Event
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine, CoordinatorType
 from ottla.server.runtime.coordinators.loader import BAD_LOG, CoordinatorLoader
@@ -95,12 +95,12 @@ class Coordinator(Generic[State, SoftState, Record]):
         accepts = self._type.accepts_old_state
         is_stuck = leader is not None and not leader.has_enough_in_sync_replicas
         if self._committed is None or not (is_stuck and accepts is not None and accepts(command)):
-            return settled(command.refused(ApiError(self.error)))
+            return settled_deferred(command.refused(ApiError(self.error)))
 
         ((_, response),) = self._machine.decide(
             *self._committed, command, Ticket(1), self._clock.now()
         ).responses
-        return settled(response)
+        return settled_deferred(response)
 
     def post(self, event: Event[Any]) -> None:
         """Process an event, or ignore it if the partition isn't loaded."""

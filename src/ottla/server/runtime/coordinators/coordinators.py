@@ -9,7 +9,7 @@ from ottla.protocol.ids import LeaderEpoch
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
 from ottla.server.core.state_machine.decision import Command
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
@@ -91,14 +91,16 @@ class Coordinators(Generic[Config]):
         runner = self._find(self.partition_for(key))
         return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit(command)
 
-    def submit_alone(self, partition: int, command: Command[Any, Response]) -> Deferred[Response]:
+    def submit_unbatched(self, partition: int, command: Command[Any, Response]) -> Deferred[Response]:
         """Run `command` on `partition`, appending its records separately.
 
         If the log rejects the records, no other command is affected. Transactional producers need this,
         because the log checks their epochs.
         """
         runner = self._find(partition)
-        return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit_alone(command)
+        return (
+            _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit_unbatched(command)
+        )
 
     def read(self, key: str, command: Command[Any, Response]) -> Deferred[Response]:
         """Like `submit`, but for a read-only command, which only sees committed changes."""
@@ -112,10 +114,10 @@ class Coordinators(Generic[Config]):
     def read_all(self, command: Command[Any, Response]) -> Deferred[list[Response]]:
         """Like `read`, but on all of this broker's coordinators. Responses are in partition order."""
         if self._is_closed:
-            return all_of([_refused(command, ErrorCode.COORDINATOR_NOT_AVAILABLE)])
-        return all_of([self._read(partition, command) for partition in sorted(self._coordinators)])
+            return gather_deferreds([_refused(command, ErrorCode.COORDINATOR_NOT_AVAILABLE)])
+        return gather_deferreds([self._read(partition, command) for partition in sorted(self._coordinators)])
 
-    def metadata_changed(self, delta: MetadataDelta) -> None:
+    def on_metadata_changed(self, delta: MetadataDelta) -> None:
         """Notify all coordinators of new cluster metadata."""
         if self._coordinators:
             event = self._type.on_metadata_change(delta)
@@ -158,4 +160,4 @@ class Coordinators(Generic[Config]):
 
 
 def _refused(command: Command[Any, Response], error: ErrorCode) -> Deferred[Response]:
-    return settled(command.refused(ApiError(error)))
+    return settled_deferred(command.refused(ApiError(error)))

@@ -11,10 +11,10 @@ from ottla.protocol.records.invalid_record import (
     InvalidRecord,
     UnsupportedCompression,
 )
-from ottla.protocol.records.records import Record, record_bytes, span_lists
+from ottla.protocol.records.records import Record, iter_span_chunks, record_bytes
 from ottla.protocol.wire.coordinator_records import UnknownRecordType
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, when_cached
+from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, read_when_cached
 from ottla.server.core.state_machine.decision import IllegalReplay
 from ottla.server.core.state_machine.replay_queue import LogReplayQueue, Queued
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine
@@ -87,12 +87,12 @@ class CoordinatorLoader(Generic[State]):
 
     def _read(self, queue: LogReplayQueue) -> DiskSteps[None]:
         start = self.end_offset
-        data, end = yield from when_cached(self._partition.log.cache_only, self._next_batches)
+        data, end = yield from read_when_cached(self._partition.log.cache_only, self._next_batches)
 
         for position, header in batches(data):
             if header.record_count:
                 content = record_bytes(data, position, header)
-                for spans in span_lists(content, header.record_count):
+                for spans in iter_span_chunks(content, header.record_count):
                     queue.add(header, content, spans, start)
                 self.record_count += header.record_count
             if not header.is_control:

@@ -9,7 +9,7 @@ from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.offsets.complete_transaction import CompleteTransaction
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Origin
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.core.state_machine.transaction_marker import TransactionMarker
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 from ottla.server.runtime.loop.clock import Clock
@@ -40,14 +40,14 @@ class MarkerWriter:
     def write(self, marker: TransactionMarker, to: TopicPartition) -> Deferred[ErrorCode]:
         """Write one marker. The result is available once all in-sync replicas have it."""
         if to.topic == GROUP_METADATA_TOPIC:
-            completed = self._groups.submit_alone(to.partition, CompleteTransaction(marker))
+            completed = self._groups.submit_unbatched(to.partition, CompleteTransaction(marker))
             return completed.then(
                 lambda error: ErrorCode.NOT_LEADER_OR_FOLLOWER if error in _NOT_READY else error
             )
 
         partition, error = self._partitions.find_leader(to.topic, ZERO, to.partition)
         if partition is None:
-            return settled(error)
+            return settled_deferred(error)
 
         now = self._clock.now()
         batch = build_end_transaction(
@@ -63,10 +63,10 @@ class MarkerWriter:
                 batch, now, Origin.COORDINATOR, ALL_IN_SYNC, transaction_version=marker.transaction_version
             )
         except AppendRefused as refused:
-            return settled(refused.error)
+            return settled_deferred(refused.error)
         except OSError:
-            return settled(ErrorCode.KAFKA_STORAGE_ERROR)
+            return settled_deferred(ErrorCode.KAFKA_STORAGE_ERROR)
 
         end = Offset(appended.last_offset + 1)
         deadline_ms = now.mono_ms + self._timeout_ms
-        return wait_until_committed(partition, end, deadline_ms, now) or settled(ErrorCode.NONE)
+        return wait_until_committed(partition, end, deadline_ms, now) or settled_deferred(ErrorCode.NONE)

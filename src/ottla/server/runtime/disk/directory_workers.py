@@ -26,7 +26,7 @@ class DirectoryWorkers:
         self.removing = ThreadPoolExecutor(1, "remove")
         self._replacing = [Replacements(max(1, open_files.checkpoints // _THREADS)) for _ in range(_THREADS)]
 
-    def replacing(self, path: str) -> Replacements:
+    def replacement_worker(self, path: str) -> Replacements:
         """Return the worker that replaces `path`. Files in the same directory are replaced in order."""
         return self._replacing[hash(os.path.dirname(path)) % _THREADS]
 

@@ -76,7 +76,7 @@ class LocalDisk:
 
     def replace(self, path: str, data: bytes) -> None:
         if path in self._replaced:
-            self._workers_of(path).replacing(path).finish()
+            self._workers_of(path).replacement_worker(path).finish()
 
         self._descriptors.close(path)
         failure = replace_all({path: data}).get(path)
@@ -154,7 +154,7 @@ class LocalDisk:
                 del self._replaced[path]
             done(error)
 
-        self._workers_of(path).replacing(path).add(
+        self._workers_of(path).replacement_worker(path).add(
             Replacement(path, data, partial(_call_on_loop, loop, on_replaced))
         )
 

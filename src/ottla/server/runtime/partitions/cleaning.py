@@ -9,7 +9,7 @@ from functools import partial
 from ottla.host.ports import Disk
 from ottla.protocol.disk_reserve import writable_bytes
 from ottla.protocol.records.work import Job
-from ottla.server.core.log.cleanable import Cleanable, cleanable, filthiest, must_roll
+from ottla.server.core.log.cleanable import Cleanable, cleanable, must_roll, pick_log_to_compact
 from ottla.server.core.log.cleaner import Cleaned, Cleaning, CleaningAborted, NoRoomToClean, clean
 from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, wait_for
 from ottla.server.core.log.offset_map import OffsetMap
@@ -67,7 +67,7 @@ class Cleaner:
 
             compacted = [partition for partition in self._partitions if partition.log.config.compacts]
             await complete_all(map(_load_timestamps, compacted))
-            dirtiest = filthiest(self._candidates())
+            dirtiest = pick_log_to_compact(self._candidates())
             if dirtiest is None or not await self._clean(dirtiest):
                 await asyncio.sleep(self.backoff_ms / 1000)
 

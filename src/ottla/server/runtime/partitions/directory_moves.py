@@ -22,7 +22,7 @@ from typing import NamedTuple
 
 from ottla.protocol.disk_reserve import writable_bytes
 from ottla.protocol.ids import Offset, TopicPartition
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, wait_for, when_cached
+from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, read_when_cached, wait_for
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.throttle import Throttle
@@ -132,7 +132,7 @@ class DirectoryMoves:
                 await self._catch_up(partition, target, copy)
                 await complete(copy.flush())
                 await complete(target.prepare_for(topic_partition))
-                await complete(partition.settled())
+                await complete(partition.wait_until_settled())
 
             if not self._is_obsolete(partition, target):
                 target.check_name(topic_partition)
@@ -267,7 +267,7 @@ class _Copy:
         log = partition.log
         while True:
             try:
-                records = yield from when_cached(log.cache_only, self._read_next)
+                records = yield from read_when_cached(log.cache_only, self._read_next)
             except OSError as error:
                 partition.disk_failed("reading records of", error)
                 return 0
@@ -279,7 +279,7 @@ class _Copy:
 
         epoch = partition.replica.epoch
         yield from append_copied(self._future, records, epoch, self._clock.now(), restart_at=self._restart_at)
-        self._future.replicated_to(partition.high_watermark)
+        self._future.on_high_watermark(partition.high_watermark)
         return len(records)
 
     def _read_next(self) -> bytes | None:
@@ -311,7 +311,7 @@ class _Copy:
             with suppress(OSError):  # the log reports any failure itself
                 yield from log.changes.finished()
 
-        if (prefix := (yield from when_cached(log.cache_only, remote_prefix))) is None:
+        if (prefix := (yield from read_when_cached(log.cache_only, remote_prefix))) is None:
             yield from self._restart_at(log.log_start_offset)
         else:
             self._future.restart_after(prefix, self._clock.now())

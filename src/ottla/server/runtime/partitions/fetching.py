@@ -25,7 +25,7 @@ from ottla.server.core.replication.fetch_plan import (
     awaited_results,
     awaits_isr_change,
     read_end,
-    refuse_read,
+    rejected_read_result,
 )
 from ottla.server.core.replication.fetch_sessions import FetchResult, FetchSession, RequestedPartition
 from ottla.server.core.replication.leader import Fetched
@@ -249,7 +249,7 @@ class PendingFetch:
         replica = partition.replica
         log = partition.log
         end = None
-        result = refuse_read(replica, log, requested, params, self._partitions.config)
+        result = rejected_read_result(replica, log, requested, params, self._partitions.config)
         if result is None:
             result = FetchResult(requested)
             throttle = None

@@ -31,7 +31,7 @@ UNSOUND = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
 """Errors raised for batches that can't be replicated. They don't affect other logs."""
 
 
-def carry_out(
+def apply_effects(
     partition: Partition,
     replica: FollowerReplica,
     effects: Iterable[Effect],

@@ -451,7 +451,7 @@ class LogDirectory:
     async def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int]) -> None:
         """Close all logs and record a clean shutdown, unless the disk has failed. Raises OSError."""
         for partition, high_watermark in self._in_this_directory(high_watermarks).items():
-            self._logs[partition].replicated_to(Offset(high_watermark))
+            self._logs[partition].on_high_watermark(Offset(high_watermark))
 
         await close_logs(takewhile(lambda _: not self.offline, self._logs.values()))
         if self.offline:

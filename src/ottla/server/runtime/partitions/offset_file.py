@@ -5,7 +5,7 @@ from functools import partial
 
 from ottla.host.ports import Disk, Done
 from ottla.protocol.ids import TopicPartition
-from ottla.server.core.log.checkpoints import offsets_text
+from ottla.server.core.log.checkpoints import encode_offsets
 from ottla.server.core.log.disk_waits import DiskSteps, wait_for
 
 
@@ -60,7 +60,7 @@ class OffsetFile:
         """Write `offsets` synchronously, for use during shutdown. Raises OSError."""
         self._requested = offsets
         if offsets != self._written or self._in_flight is not None:
-            self._disk.replace(self._path, offsets_text(offsets))
+            self._disk.replace(self._path, encode_offsets(offsets))
             self._written = offsets
 
     def _write_next(self) -> None:
@@ -73,7 +73,9 @@ class OffsetFile:
                 done(None)
         else:
             self._in_flight = offsets
-            self._disk.replace_later(self._path, offsets_text(offsets), partial(self._on_written, callbacks))
+            self._disk.replace_later(
+                self._path, encode_offsets(offsets), partial(self._on_written, callbacks)
+            )
 
     def _on_written(self, callbacks: list[Done], error: OSError | None) -> None:
         offsets = self._in_flight

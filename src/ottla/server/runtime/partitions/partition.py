@@ -54,7 +54,7 @@ class Host(Protocol):
     def log_changed(self, partition: "Partition") -> None:
         """Report that the partition's log has been replaced or reconfigured."""
 
-    def log_truncated(self, partition: "Partition") -> None:
+    def on_log_truncated(self, partition: "Partition") -> None:
         """Report that the log was truncated."""
 
     def checkpoint_log_start(self, partition: "Partition", done: Callable[[], None]) -> None:
@@ -414,7 +414,7 @@ class Partition:
         """Call `read` without blocking, so that the log caches its values. Disk errors are handled."""
         try:
             if not self.is_offline:
-                yield from self.log.when_cached(partial(read, self.log))
+                yield from self.log.read_when_cached(partial(read, self.log))
         except LogGone:
             return
         except OSError as error:
@@ -430,7 +430,7 @@ class Partition:
             with suppress(OSError):  # the log reports any failure itself
                 yield from wait_for(self.log.sync_later)
 
-    def settled(self) -> DiskSteps[None]:
+    def wait_until_settled(self) -> DiskSteps[None]:
         """Wait until no truncation or log directory switch is in progress."""
         while self.switch is not None or self.log.changes.is_truncating:
             if self.switch is not None:
@@ -449,13 +449,13 @@ class Partition:
 
         if fully:
             self.log.truncate_fully_and_start_at(offset, self._host.now())
-            self._host.log_truncated(self)
+            self._host.on_log_truncated(self)
         else:
             truncation = yield from self._prepare_truncation(offset)
             if (damage := truncation.producers.damage) is not None:
                 _log.error("Skipped a corrupt batch while truncating %s: %s", self.topic_partition, damage)
             if self.log.truncate(truncation, self._host.now()):
-                self._host.log_truncated(self)
+                self._host.on_log_truncated(self)
 
         yield from self._settled_as(replica)
 
@@ -479,13 +479,13 @@ class Partition:
 
         self.log.restart_after(prefix, self._host.now())
         replica.skip_to(prefix.end)
-        self._host.log_truncated(self)
+        self._host.on_log_truncated(self)
         self._host.checkpoint_log_start(self, lambda: None)
 
         yield from self._settled_as(replica)
 
     def _settled_as(self, replica: LeaderReplica | FollowerReplica) -> DiskSteps[None]:
-        yield from self.settled()
+        yield from self.wait_until_settled()
         self.require_role(replica)
 
     def require_role(self, replica: LeaderReplica | FollowerReplica) -> None:

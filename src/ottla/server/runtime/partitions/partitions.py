@@ -19,7 +19,7 @@ from ottla.server.core.replication.disk_space import DiskSpace
 from ottla.server.core.replication.follower import FollowerReplica
 from ottla.server.core.replication.fsync_progress import FsyncProgress
 from ottla.server.core.replication.leader import LeaderReplica, ProposeIsr, StateChanged
-from ottla.server.core.replication.throttle import Throttle, is_throttled, throttles
+from ottla.server.core.replication.throttle import Throttle, create_throttles, is_throttled
 from ottla.server.core.replication.topic_traffic import TopicTraffic
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.clock import Clock
@@ -73,7 +73,7 @@ class Partitions:
         self.traffic_of_removed = TopicTraffic()
         """Traffic from topics that have left this broker, kept so that the broker's totals never decrease."""
 
-        self.throttles = throttles(config)
+        self.throttles = create_throttles(config)
         self.fsyncs = FsyncProgress()
         self.space = DiskSpace(image)
         self.last_fetch_ms: dict[int, int] = {}
@@ -155,7 +155,7 @@ class Partitions:
         if partition is None or partition.is_offline:
             return
 
-        yield from partition.settled()
+        yield from partition.wait_until_settled()
         try:
             yield from self._truncate_at_gap(partition, state)
         except LogGone:
@@ -174,7 +174,7 @@ class Partitions:
         elif len(state.replicas) > 1:
             # A follower's log end only advances when it copies batches. If the last segment were empty and
             # started after a gap, followers could never reach the leader's log end.
-            end = yield from log.when_cached(log.end_of_records)
+            end = yield from log.read_when_cached(log.end_of_records)
             yield from partition.truncate_to(end)
 
     def lead(self, topic: Topic, index: int, state: PartitionRegistration, now: Now) -> Partition | None:
@@ -322,7 +322,7 @@ class Partitions:
             if topic.name in self.traffic:
                 self.traffic_of_removed = self.traffic_of_removed.plus(self.traffic.pop(topic.name))
 
-    def read_failed(self, log_directory: str, error: OSError) -> None:
+    def on_read_failed(self, log_directory: str, error: OSError) -> None:
         """Report that records could not be read from the log in `log_directory`."""
         for partition in [partition for partition in self if partition.log.directory == log_directory]:
             partition.disk_failed("reading records of", error)
@@ -349,7 +349,7 @@ class Partitions:
     def log_changed(self, partition: Partition) -> None:
         self.on_log_changed(partition)
 
-    def log_truncated(self, partition: Partition) -> None:
+    def on_log_truncated(self, partition: Partition) -> None:
         directory = self._directories.directory_of(partition.topic_partition)
         assert directory is not None, "only an existing log is truncated"
         directory.lower_checkpoints(partition.topic_partition)

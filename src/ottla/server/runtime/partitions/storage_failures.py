@@ -8,7 +8,7 @@ fsync would then report success.
 import logging
 from collections.abc import Callable
 
-from ottla.protocol.uuid import ZERO, Uuid, uuid_text
+from ottla.protocol.uuid import ZERO, Uuid, format_uuid
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.log_directory import LogDirectory
@@ -44,7 +44,7 @@ class StorageFailures:
         offline = [directory.directory_id for directory in self._directories.all() if directory.offline]
         return [directory_id for directory_id in offline if directory_id != ZERO]
 
-    def partition_failed(self, partition: Partition, operation: str, error: OSError) -> None:
+    def on_partition_failed(self, partition: Partition, operation: str, error: OSError) -> None:
         """Take a partition's directory offline, because `operation` failed on its files."""
         directory = self._directories.directory_of(partition.topic_partition)
         if directory is not None:
@@ -61,7 +61,7 @@ class StorageFailures:
         _log.warning(
             "Stopping serving replicas in dir %s with uuid %s because the log directory has failed.",
             path,
-            uuid_text(directory.directory_id),
+            format_uuid(directory.directory_id),
         )
 
         for partition in list(self._partitions):

@@ -93,7 +93,7 @@ class ControllerChannel:
             reason = self._last_failure or f"no active controller within {timeout_s:g} s"
             raise ControllerUnreachable(reason) from error
 
-    async def request_for(self, session: Session, request: Message, timeout_s: float) -> Any:
+    async def request_on_behalf_of(self, session: Session, request: Message, timeout_s: float) -> Any:
         """Send a request in an Envelope, so that it runs with a client's permissions.
 
         Returns the response. Raises ControllerUnreachable, or ApiError if the EnvelopeResponse contains an

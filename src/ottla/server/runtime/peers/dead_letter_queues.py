@@ -20,7 +20,13 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.metadata.image import MetadataImage
-from ottla.server.core.shares.dead_letter_queue import ENABLE, DeadLetterTopic, Original, batches_of, refusal
+from ottla.server.core.shares.dead_letter_queue import (
+    ENABLE,
+    DeadLetterTopic,
+    Original,
+    dead_letter_batches,
+    refusal,
+)
 from ottla.server.core.shares.share_partition import DeadLetters
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.clock import Clock
@@ -77,7 +83,7 @@ class DeadLetterQueues:
         async def write_all() -> None:
             size_max = self._log_config(topic).max_message_bytes
             failure = None
-            for batch in batches_of(
+            for batch in dead_letter_batches(
                 letters, group_id, source, originals, self._clock.now().wall_ms, size_max
             ):
                 failure = failure or await self._write(topic, source.partition, batch)

@@ -6,7 +6,7 @@ The controller would otherwise keep this broker as the leader of partitions that
 from collections.abc import Callable
 from functools import partial
 
-from ottla.protocol.uuid import Uuid, uuid_text
+from ottla.protocol.uuid import Uuid, format_uuid
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
 
@@ -30,6 +30,6 @@ class FailedDirectories:
     def _check(self, directory_id: Uuid) -> None:
         if directory_id not in self._lifecycle.reported_offline:
             self._halt(
-                f"Shutting down because couldn't communicate offline log dir {uuid_text(directory_id)} with "
-                "controllers"
+                f"Shutting down because couldn't communicate offline log dir {format_uuid(directory_id)} "
+                "with controllers"
             )

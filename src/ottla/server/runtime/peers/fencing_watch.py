@@ -30,14 +30,14 @@ class FencingWatch:
         cluster_id: str,
         image: Callable[[], MetadataImage],
         channels: BrokerChannels,
-        refuse_clients: Callable[[], AbstractContextManager[None]],
+        reject_clients: Callable[[], AbstractContextManager[None]],
     ) -> None:
-        """While the `refuse_clients` context is active, the broker's listeners close all connections."""
+        """While the `reject_clients` context is active, the broker's listeners close all connections."""
         self._lifecycle = lifecycle
         self._cluster_id = cluster_id
         self._image = image
         self._channels = channels
-        self._refuse_clients = refuse_clients
+        self._reject_clients = reject_clients
 
     async def run(self) -> None:
         """Watch the session until the task is cancelled."""
@@ -55,7 +55,7 @@ class FencingWatch:
                     lifecycle.broker_id,
                     witnesses,
                 )
-                with self._refuse_clients():
+                with self._reject_clients():
                     await lifecycle.wait_for_session()
                 _log.warning("Broker %d was unfenced and is accepting clients again.", lifecycle.broker_id)
 

@@ -14,7 +14,7 @@ from ottla.protocol.wire.messages.list_offsets_request import (
 )
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.core.metadata.image import MetadataImage
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.partitions import Partitions
 from ottla.server.runtime.peers.broker_channels import BrokerChannels
@@ -46,11 +46,11 @@ class LatestOffsets:
         """Return the offset after the last committed record, or None if the leader does not respond."""
         partition, _ = self._partitions.find_leader(topic_partition.topic, ZERO, topic_partition.partition)
         if partition is not None:
-            return settled(partition.high_watermark)
+            return settled_deferred(partition.high_watermark)
 
         state = self._image().topics.partition(*topic_partition)
         if state is None or state.leader < 0:
-            return settled(None)
+            return settled_deferred(None)
 
         offset: Deferred[int | None] = Deferred()
         self._outbox.add(state.leader, (topic_partition, offset))

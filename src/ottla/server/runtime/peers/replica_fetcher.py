@@ -24,7 +24,7 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.disk_steps import complete_all
 from ottla.server.runtime.loop.fair_share import FairShare
 from ottla.server.runtime.loop.tasks import Tasks
-from ottla.server.runtime.partitions.follower_effects import carry_out
+from ottla.server.runtime.partitions.follower_effects import apply_effects
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
 
@@ -168,7 +168,7 @@ class ReplicaFetcher:
     def _truncate(self, change: PartitionEffects) -> DiskSteps[None]:
         replica = change.replica
         if (partition := self._partition_of(change.key, replica)) is not None:
-            yield from carry_out(partition, replica, change.effects, self._clock.now())
+            yield from apply_effects(partition, replica, change.effects, self._clock.now())
             replica.is_truncating = False
             self._resume(partition, replica)
 
@@ -195,7 +195,7 @@ class ReplicaFetcher:
             self._core.reset_session()
             return
 
-        locate = yield from carry_out(partition, replica, decided.effects, self._clock.now(), steps)
+        locate = yield from apply_effects(partition, replica, decided.effects, self._clock.now(), steps)
         if locate == Locate(OffsetSpec.EARLIEST_LOCAL):  # don't block other partitions on the store
             self._start(self._skip(partition, replica))
         elif locate is not None:

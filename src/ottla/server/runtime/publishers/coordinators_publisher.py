@@ -21,7 +21,7 @@ class CoordinatorsPublisher:
     def publish(self, delta: MetadataDelta, changes: LocalChanges) -> None:
         for coordinators in self._types:
             self._follow_leadership(coordinators, changes)
-            coordinators.metadata_changed(delta)
+            coordinators.on_metadata_changed(delta)
 
     def _follow_leadership(self, coordinators: Coordinators[Any], changes: LocalChanges) -> None:
         for change in (*changes.removed, *changes.following):

@@ -61,7 +61,7 @@ class PartitionsPublisher:
     def _remove(self, change: PartitionChange) -> DiskSteps[None]:
         removed = self._partitions.find(change.topic.name, change.partition_id)
         if removed is not None:
-            yield from removed.settled()
+            yield from removed.wait_until_settled()
             self._fetchers.forget(removed)
         self._partitions.remove(change.topic, change.partition_id, self._clock.now())
 

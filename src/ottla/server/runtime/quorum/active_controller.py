@@ -19,7 +19,7 @@ from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.raft.batches import data_batch
 from ottla.server.core.raft.effects import ProposalRefused
 from ottla.server.core.state_machine.decision import Command, Event
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.runtime.limited_log import LimitedLog
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
@@ -97,7 +97,7 @@ class ActiveController:
         """Run `command`, or reject it with NOT_CONTROLLER if this node isn't the leader."""
         if self._runner is not None:
             return self._runner.submit(command)
-        return settled(command.refused(ApiError(ErrorCode.NOT_CONTROLLER)))
+        return settled_deferred(command.refused(ApiError(ErrorCode.NOT_CONTROLLER)))
 
     def post(self, event: Event[ControllerContext]) -> None:
         """Process an event, or ignore it if this node isn't the leader."""
@@ -122,7 +122,7 @@ class ActiveController:
         )
         self._runner.post(Activate(self._bootstrap))
 
-    def leader_changed(self, epoch: int, leader_id: int | None, last_stable_offset: int) -> None:
+    def on_leader_changed(self, epoch: int, leader_id: int | None, last_stable_offset: int) -> None:
         """Log the new leader if it is another node. Everything up to `last_stable_offset` is committed."""
         if leader_id == self.config.node_id:
             return

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from ottla.host.ports import Disk
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged, checkpoint_lines, checkpoint_text
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged, encode_checkpoint, parse_checkpoint
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.raft.history_check import CommittedBatch
@@ -33,7 +33,7 @@ class CommittedBatchFile:
         self.batch = batch
         self._topics = image.topics
         self._is_writing = True
-        self._disk.replace_later(self._path, checkpoint_text([" ".join(map(str, batch))]), self._written)
+        self._disk.replace_later(self._path, encode_checkpoint([" ".join(map(str, batch))]), self._written)
 
     def _written(self, error: OSError | None) -> None:
         self._is_writing = False
@@ -41,7 +41,7 @@ class CommittedBatchFile:
             self._on_failure(error)
 
     def _read(self) -> CommittedBatch | None:
-        for fields in checkpoint_lines(self._path, self._disk.read_all(self._path), 3):
+        for fields in parse_checkpoint(self._path, self._disk.read_all(self._path), 3):
             if not all(map(str.isdecimal, fields)):
                 raise CheckpointDamaged(self._path, " ".join(fields))
             return CommittedBatch(*map(int, fields))

@@ -54,15 +54,15 @@ class QuorumListener(Protocol):
 
     def load_snapshot(self, snapshot: EpochAndOffset) -> DiskSteps[None]: ...
 
-    def became_leader(self, epoch: int) -> DiskSteps[None]: ...
+    def on_became_leader(self, epoch: int) -> DiskSteps[None]: ...
 
-    def lost_leadership(self, epoch: int) -> None: ...
+    def on_lost_leadership(self, epoch: int) -> None: ...
 
-    def leader_changed(self, change: LeaderChanged) -> None: ...
+    def on_leader_changed(self, change: LeaderChanged) -> None: ...
 
     def log_message(self, text: str, *, is_error: bool) -> None: ...
 
-    def batches_rejected(self, reason: str) -> None: ...
+    def on_batches_rejected(self, reason: str) -> None: ...
 
 
 class QuorumDriver:
@@ -180,7 +180,7 @@ class QuorumDriver:
         self._run()
         return next((effect for effect in effects if isinstance(effect, Accepted | ProposalRefused)), refused)
 
-    def when_left(self) -> Deferred[bool]:
+    def wait_until_left(self) -> Deferred[bool]:
         """Return a result that settles once the core has left the quorum after ShutdownRequested."""
         return self._leaving
 
@@ -227,12 +227,12 @@ class QuorumDriver:
             case LoadSnapshot(snapshot):
                 yield from listener.load_snapshot(snapshot)
             case LeaderChanged():
-                listener.leader_changed(effect)
+                listener.on_leader_changed(effect)
             case BecameLeader(epoch):
-                yield from listener.became_leader(epoch)
+                yield from listener.on_became_leader(epoch)
             case LostLeadership(epoch):
                 self.counts.forget_uncommitted()
-                listener.lost_leadership(epoch)
+                listener.on_lost_leadership(epoch)
             case Send():
                 self._send(effect)
             case Respond(ticket, response):
@@ -254,7 +254,7 @@ class QuorumDriver:
             case LogMessage(text, is_error):
                 listener.log_message(with_runnable_commands(text), is_error=is_error)
             case BatchesRejected(reason):
-                listener.batches_rejected(reason)
+                listener.on_batches_rejected(reason)
             case ShutdownCompleted(in_order):
                 self._leaving.settle(in_order)
             case _:

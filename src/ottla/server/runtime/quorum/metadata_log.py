@@ -114,7 +114,7 @@ class MetadataLog:
 
     def read_cached(self, offset: int, end: int, max_bytes: int = _READ_BYTES) -> DiskSteps[bytes]:
         """Like `read`, but wait for the disk without blocking the event loop."""
-        return self._log.when_cached(lambda: self.read(offset, end, max_bytes))
+        return self._log.read_when_cached(lambda: self.read(offset, end, max_bytes))
 
     def batches(self, start: int, end: int) -> Iterator[BatchView]:
         """Yield all batches from `start` up to `end`."""

@@ -138,26 +138,26 @@ class NodeMetadata:
         delta = self._loader.load_snapshot(messages, provenance)
         self._publish(delta)
 
-    def became_leader(self, epoch: int) -> DiskSteps[None]:
+    def on_became_leader(self, epoch: int) -> DiskSteps[None]:
         assert self.controller is not None, "only a controller leads"
         yield from self._finish_loading()
         self.controller.activate(self._driver, epoch, self._loader.loaded)
 
-    def lost_leadership(self, epoch: int) -> None:
+    def on_lost_leadership(self, epoch: int) -> None:
         if self.controller is not None:
             self.controller.deactivate()
 
-    def leader_changed(self, change: LeaderChanged) -> None:
+    def on_leader_changed(self, change: LeaderChanged) -> None:
         self.leader = change
         if self.controller is not None:
-            self.controller.leader_changed(change.epoch, change.leader_id, self._next - 1)
+            self.controller.on_leader_changed(change.epoch, change.leader_id, self._next - 1)
 
     def log_message(self, text: str, *, is_error: bool) -> None:
         if text != self._last_message:  # a rejected replica retries every few milliseconds
             self._last_message = text
             _log.log(logging.ERROR if is_error else logging.INFO, "%s%s", self._prefix, text)
 
-    def batches_rejected(self, reason: str) -> None:
+    def on_batches_rejected(self, reason: str) -> None:
         _log.warning(
             "%sThe leader of the quorum sent batches that can't be appended: %s", self._prefix, reason
         )

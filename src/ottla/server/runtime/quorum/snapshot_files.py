@@ -1,7 +1,7 @@
 """Manages the metadata log's snapshot files, which are named `<end offset>-<epoch>.checkpoint`."""
 
 from ottla.host.ports import Disk
-from ottla.server.core.log.disk_waits import DiskSteps, when_cached
+from ottla.server.core.log.disk_waits import DiskSteps, read_when_cached
 from ottla.server.core.log.file_changes import FileChanges
 from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.snapshots import parse_snapshot_name, part_name, snapshot_name
@@ -30,7 +30,7 @@ class SnapshotFiles:
 
     def read_chunk(self, snapshot: EpochAndOffset, position: int, size: int) -> DiskSteps[bytes]:
         file = self._disk.open(self._path(snapshot))
-        return when_cached(self._disk.cache_only, lambda: file.read(position, size))
+        return read_when_cached(self._disk.cache_only, lambda: file.read(position, size))
 
     def size(self, snapshot: EpochAndOffset) -> int:
         return self._disk.open(self._path(snapshot)).size()

@@ -104,6 +104,6 @@ class SnapshotGenerator:
         if oldest is None:
             return None
         timestamp_ms = self._taken_at.get(oldest, 0)
-        return self._retention.new_start(
+        return self._retention.next_log_start(
             sizes, timestamp_ms, self._driver.log.size, self._clock.now().wall_ms
         )

@@ -7,7 +7,7 @@ from typing import Final
 
 from ottla.host.ports import File
 from ottla.protocol.records.batch import BatchHeader, validate
-from ottla.protocol.records.records import record_bytes, spans
+from ottla.protocol.records.records import find_spans, record_bytes
 from ottla.protocol.records.work import BYTES_PER_STEP, WorkBudget, WorkBudgetExceeded
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.shares.log_batches import LogBatch
@@ -39,7 +39,7 @@ def find_gaps(file: File, batches: Iterable[tuple[int, BatchHeader]]) -> list[Lo
             budget.spend(header.size // BYTES_PER_STEP)
             batch = file.read(position, header.size)
             validate(batch, 0, header)
-            records = spans(record_bytes(batch, 0, header, budget), header.record_count)
+            records = find_spans(record_bytes(batch, 0, header, budget), header.record_count)
             offsets = [header.base_offset + record.offset_delta for record in records]
             gaps += [
                 LogBatch(before + 1, after - 1)

@@ -7,7 +7,7 @@ from typing import Final
 
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.batch import BatchHeader
-from ottla.protocol.records.records import record_bytes, spans
+from ottla.protocol.records.records import find_spans, record_bytes
 from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.read_plan import OffsetOutOfRange
@@ -24,7 +24,7 @@ def read_records(log: ReadableLog, offsets: range, high_watermark: Offset) -> Wi
     allowance = WorkBudget()
     try:
         # Read all the batches first, because the log may be closed by the time a job finishes.
-        batches = yield from log.when_cached(lambda: list(_batches(log, offsets, high_watermark)))
+        batches = yield from log.read_when_cached(lambda: list(_batches(log, offsets, high_watermark)))
         for header, data in batches:
             originals |= yield from run_or_offload(allowance, partial(_originals, header, data, offsets))
     except (LogGone, OffsetOutOfRange, OSError, *UNREADABLE) as error:
@@ -52,6 +52,6 @@ def _originals(
     data = record_bytes(batch, 0, header, allowance)
     return {
         offset: Original(span.key_in(data), span.value_in(data))
-        for span in spans(data, header.record_count)
+        for span in find_spans(data, header.record_count)
         if (offset := header.base_offset + span.offset_delta) in offsets
     }

@@ -30,7 +30,7 @@ from ottla.server.core.shares.dead_letter_queue import Original
 from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.core.shares.runs import NO_WRITE
 from ottla.server.core.shares.share_partition import Acknowledgement, DeadLetters, SharePartition, StateWrite
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 from ottla.server.runtime.loop.workers import Workers
@@ -212,13 +212,13 @@ class SharePartitionLeader:
     ) -> Deferred[PartitionFailure | None]:
         """Apply a member's acknowledgements. The result is available once they have been stored."""
         if self._state is None:
-            return settled(PartitionFailure(ErrorCode.INVALID_RECORD_STATE))
+            return settled_deferred(PartitionFailure(ErrorCode.INVALID_RECORD_STATE))
 
         self._state.settings = self._settings().delivery
         try:
             write = self._state.acknowledge(member_id, acknowledgements, self._clock.mono_ms())
         except ApiError as error:
-            return settled(PartitionFailure(error.code, str(error)))
+            return settled_deferred(PartitionFailure(error.code, str(error)))
         return self._store(write)
 
     def release(self, member_id: str) -> Deferred[PartitionFailure | None]:
@@ -277,7 +277,7 @@ class SharePartitionLeader:
         """Write a state change to the share coordinator, or succeed immediately if there is none."""
         self._schedule_expiry()
         if write is None:
-            return settled(None)
+            return settled_deferred(None)
         stored: Deferred[PartitionFailure | None] = Deferred()
 
         def on_result(result: write_share_group_state_response.PartitionResult) -> None:
@@ -317,7 +317,7 @@ class SharePartitionLeader:
     def _copy_dead_letters(self) -> None:
         """Copy unprocessed records to the group's dead-letter queue, if it has one."""
         assert self._state is not None, "the state is loaded"
-        for letters in self._state.start_copies():
+        for letters in self._state.start_dead_letter_copies():
             self._open_writes += 1
             self._run(self._copy(letters))
 
@@ -338,7 +338,7 @@ class SharePartitionLeader:
         if failure is not None:
             _log.error("Failed to write to DLQ, proceeding to ARCHIVED regardless. %s", failure)
         if self._state is not None and self.failure is None:
-            self._store(self._state.finish_copy(copy_id))
+            self._store(self._state.finish_dead_letter_copy(copy_id))
             self._wake()
 
     # Changes

@@ -11,7 +11,7 @@ from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.shares.config import ShareGroupSettings, SharesConfig
 from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.core.shares.sessions import ShareSession, ShareSessions
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.workers import Workers
@@ -88,9 +88,9 @@ class SharePartitions:
     def leave(self, session: ShareSession) -> Deferred[None]:
         """Close a member's session and release its records, unless it is already closed."""
         if not self.sessions.close(session):
-            return settled(None)
+            return settled_deferred(None)
         leaders = [self._leaders[key] for key in session.partitions if key in self._leaders]
-        released = all_of([leader.release(session.member_id) for leader in leaders])
+        released = gather_deferreds([leader.release(session.member_id) for leader in leaders])
         return released.then(partial(self._drop_unused, session.group_id))
 
     def disconnect(self, connection: object) -> None:

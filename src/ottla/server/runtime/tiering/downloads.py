@@ -7,7 +7,7 @@ from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from ottla.host.ports import Done, RemoteRead, StoreUnavailable
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.server.core.tiering.layout import CorruptRemoteSegment
 from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata
 from ottla.server.core.tiering.remote_segment import OpenCopy
@@ -104,7 +104,7 @@ class Downloads:
         key = (copy.id, number)
         if (entry := self._cached(key)) is None:
             blocks = [] if number == _INDEXES else [*used, number]
-            raise self.pending(key, f"{uuid_text(copy.id)}/{number}", partial(self._download, copy, blocks))
+            raise self.pending(key, f"{format_uuid(copy.id)}/{number}", partial(self._download, copy, blocks))
         return entry
 
     def _cached(self, key: _Key) -> StoredCopy | bytes | None:

@@ -108,9 +108,9 @@ class Objects:
             await self._check_owner()
             await self._store.put(self._key(copy, LOG), blocks())
             await self._store.put(
-                self._key(copy, INDEXES), only_part(layout.encode_indexes(stored, checksums))
+                self._key(copy, INDEXES), as_single_part(layout.encode_indexes(stored, checksums))
             )
-            await self._store.put(self._key(copy, MANIFEST), only_part(msgspec.json.encode(manifest)))
+            await self._store.put(self._key(copy, MANIFEST), as_single_part(msgspec.json.encode(manifest)))
         except StoreUnavailable:
             counts.copy_errors += 1
             raise
@@ -153,11 +153,11 @@ class Objects:
         await target.put(
             key(LOG), (await self.block(copy, stored, number, is_raw=True) for number in numbers)
         )
-        await target.put(key(INDEXES), only_part(indexes))
+        await target.put(key(INDEXES), as_single_part(indexes))
 
         # Write the manifest last and atomically, so that a listing shows whether the segment is complete.
         if not await target.create(key(MANIFEST), manifest):
-            await target.put(key(MANIFEST), only_part(manifest))
+            await target.put(key(MANIFEST), as_single_part(manifest))
 
     async def block(
         self, copy: RemoteSegmentMetadata, stored: StoredCopy, number: int, *, is_raw: bool = False
@@ -255,6 +255,6 @@ def _counting_fetch(counts: TierCounts) -> Iterator[None]:
         raise
 
 
-async def only_part(content: bytes) -> AsyncIterator[bytes]:
+async def as_single_part(content: bytes) -> AsyncIterator[bytes]:
     """Yield `content` as a single part, for passing a small object to `ObjectStore.put`."""
     yield content

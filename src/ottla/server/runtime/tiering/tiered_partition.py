@@ -156,10 +156,10 @@ class TieredPartition:
         await complete(self.partition.preload(lambda log: [segment.largest for segment in log.segments]))
         catalog = await self._read_catalog()
         while True:
-            await complete(self.partition.settled())
+            await complete(self.partition.wait_until_settled())
             if not self.is_active:
                 raise LogGone
-            history = self._update_history(catalog.list_of(self.id))
+            history = self._update_history(catalog.segments_of(self.id))
             if history.is_complete:
                 return catalog, history
             await asyncio.sleep(0)
@@ -215,7 +215,9 @@ class TieredPartition:
 
         current = self._uploader.current
         self.needless = [
-            copy for copy in policy.needless(history, start) if current is None or copy.id != current.id
+            copy
+            for copy in policy.deletable_remote_segments(history, start)
+            if current is None or copy.id != current.id
         ]
         needless = self.needless[:DELETIONS_MAX]
 

@@ -61,7 +61,7 @@ class Uploader:
         log = self._partition.log
         metadata = self._tier.metadata
         async with self._tier.objects.upload_slots:
-            copy, indexes = await complete(log.when_cached(partial(self._describe, log, closed)))
+            copy, indexes = await complete(log.read_when_cached(partial(self._describe, log, closed)))
             current = self.current
             if current is None or current != copy._replace(id=current.id, state=current.state):
                 await self.abandon()
@@ -119,7 +119,7 @@ class Uploader:
         offset: int = closed.segment.base_offset
         try:
             while offset < end:
-                offset = await complete(log.when_cached(partial(verify_from, offset)))
+                offset = await complete(log.read_when_cached(partial(verify_from, offset)))
                 await asyncio.sleep(0)
         except CorruptBatch as error:
             raise CorruptBatch(
@@ -133,7 +133,7 @@ class Uploader:
             return closed.segment.file.read(position, size)
 
         try:
-            return await complete(log.when_cached(read))
+            return await complete(log.read_when_cached(read))
         except OSError as error:  # or it would be mistaken for a store error
             self._partition.disk_failed("reading records of", error)
             raise LogGone from error

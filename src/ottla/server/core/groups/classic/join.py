@@ -184,7 +184,7 @@ class JoinGroup(NamedTuple):
         return joined(group, member)
 
     def _rejoin(self, context: GroupsContext, group: ClassicGroup, member: Member, reason: str) -> None:
-        group = group.with_changed(self.updated(member))
+        group = group.with_updated_member(self.updated(member))
         group = wait_for_join(context, group, member.id, context.ticket)
         reason = f"{reason}; client reason: {self.client_reason}"
         context.keep(rebalance_or_complete_join(context, group, reason))

@@ -175,7 +175,7 @@ def prepare_rebalance(
     context.cancel_timer(sync_timer(group.id))
 
     is_initial = group.is_in(_S.EMPTY)
-    group = group.moved_to(_S.PREPARING_REBALANCE, context.now.wall_ms)
+    group = group.with_state(_S.PREPARING_REBALANCE, context.now.wall_ms)
     context.log(
         f"Preparing to rebalance group {group.id} in state {group.state.value} with old generation "
         f"{group.generation} (reason: {reason})."
@@ -271,7 +271,7 @@ def _with_joined_leader(context: GroupsContext, group: ClassicGroup) -> tuple[Cl
 
 def _become_empty(context: GroupsContext, group: ClassicGroup) -> ClassicGroup:
     group = group._replace(generation=group.generation + 1, protocol=None, pending_sync=_NO_MEMBERS)
-    group = group.with_subscribed_topics().moved_to(_S.EMPTY, context.now.wall_ms)
+    group = group.with_subscribed_topics().with_state(_S.EMPTY, context.now.wall_ms)
     context.log(f"Group {group.id} with generation {group.generation} is now empty.")
     context.write(group_metadata(group.id, group.metadata()))
     return group
@@ -279,7 +279,7 @@ def _become_empty(context: GroupsContext, group: ClassicGroup) -> ClassicGroup:
 
 def _start_generation(context: GroupsContext, group: ClassicGroup) -> ClassicGroup:
     group = group._replace(generation=group.generation + 1, protocol=group.select_protocol())
-    group = group.with_subscribed_topics().moved_to(_S.COMPLETING_REBALANCE, context.now.wall_ms)
+    group = group.with_subscribed_topics().with_state(_S.COMPLETING_REBALANCE, context.now.wall_ms)
     context.log(
         f"Stabilized group {group.id} generation {group.generation} with {len(group.members)} members."
     )
@@ -289,7 +289,7 @@ def _start_generation(context: GroupsContext, group: ClassicGroup) -> ClassicGro
         group = respond_to_join(context, group, member.id, joined(group, member))
         renew_session(context, group.id, member)
         if member.is_new:
-            group = group.with_changed(member._replace(is_new=False))
+            group = group.with_updated_member(member._replace(is_new=False))
         pending_sync = pending_sync.set(member.id, None)
 
     context.set_timer(
@@ -324,5 +324,5 @@ def _without_assignments(context: GroupsContext, group: ClassicGroup) -> Classic
             group = respond_to_sync(context, group, member.id, Synced(ErrorCode.REBALANCE_IN_PROGRESS))
             renew_session(context, group.id, member)
         if member.assignment:
-            group = group.with_changed(member._replace(assignment=b""))
+            group = group.with_updated_member(member._replace(assignment=b""))
     return group

@@ -46,7 +46,7 @@ def replace_static_member(
     renew_session(context, group.id, group.members[command.new_member_id])
 
     member = command.updated(group.members[command.new_member_id])
-    group = wait_for_join(context, group.with_changed(member), member.id, context.ticket)
+    group = wait_for_join(context, group.with_updated_member(member), member.id, context.ticket)
 
     if group.is_in(_S.STABLE):
         if group.select_protocol() == group.protocol:

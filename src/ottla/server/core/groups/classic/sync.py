@@ -83,14 +83,14 @@ def _assign(context: GroupsContext, group: ClassicGroup, assignments: dict[str, 
     for member in group.all_members():
         assignment = assignments.get(member.id, b"")
         if assignment != member.assignment:
-            group = group.with_changed(member._replace(assignment=assignment))
+            group = group.with_updated_member(member._replace(assignment=assignment))
     context.write(group_metadata(group.id, group.metadata()))
 
     for member in group.all_members():
         if member.id in group.syncing:
             group = respond_to_sync(context, group, member.id, _sync_response(group, member.id))
             renew_session(context, group.id, member)
-    return group.moved_to(_S.STABLE, context.now.wall_ms)
+    return group.with_state(_S.STABLE, context.now.wall_ms)
 
 
 def _sync_response(group: ClassicGroup, member_id: str) -> Synced:

@@ -20,10 +20,10 @@ from ottla.server.core.groups.consumer.members import (
     start_session,
 )
 from ottla.server.core.groups.consumer.rejoin import (
-    limit_join,
-    limit_sync,
-    stop_waiting_for_join,
-    stop_waiting_for_sync,
+    cancel_join_timer,
+    cancel_sync_timer,
+    start_join_timer,
+    start_sync_timer,
 )
 from ottla.server.core.groups.consumer.upgrade import partitions_by_id
 from ottla.server.core.groups.consumer_protocol import (
@@ -76,8 +76,8 @@ def join(context: GroupsContext, group: ConsumerGroup, command: JoinGroup) -> Jo
         reason = f"Downgrade group {editor.id} from consumer to classic with stale assignment."
         downgrade(editor, (), reason if is_stale else None)
     else:
-        stop_waiting_for_join(context, editor.id, response.member_id)
-        limit_sync(context, editor.id, response.member_id, command.rebalance_timeout_ms)
+        cancel_join_timer(context, editor.id, response.member_id)
+        start_sync_timer(context, editor.id, response.member_id, command.rebalance_timeout_ms)
 
     return Joined(
         member_id=response.member_id,
@@ -107,10 +107,10 @@ def sync(context: GroupsContext, group: ConsumerGroup, command: SyncGroup) -> Sy
     if command.protocol_type not in (None, CONSUMER_PROTOCOL_TYPE) or command.protocol not in (None, name):
         raise ApiError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     if assignment.epoch < group.target_epoch and assignment.state is not MemberState.UNREVOKED_PARTITIONS:
-        limit_join(context, command.group_id, member_id, group)
+        start_join_timer(context, command.group_id, member_id, group)
         return Synced(ErrorCode.REBALANCE_IN_PROGRESS)
 
-    stop_waiting_for_sync(context, command.group_id, member_id)
+    cancel_sync_timer(context, command.group_id, member_id)
     start_session(context, command.group_id, member_id, group)
 
     partitions = partitions_by_name(frozenset(assignment.assigned), context.image.topics)
@@ -130,7 +130,7 @@ def heartbeat(context: GroupsContext, group: ConsumerGroup, command: Heartbeat) 
     start_session(context, group_id, member_id, group)
     if assignment.is_reconciled(group.target_epoch) or _waits_for_others(group, member_id):
         return ErrorCode.NONE
-    limit_join(context, group_id, member_id, group)
+    start_join_timer(context, group_id, member_id, group)
     return ErrorCode.REBALANCE_IN_PROGRESS
 
 

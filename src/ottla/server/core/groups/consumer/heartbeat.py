@@ -12,20 +12,20 @@ from ottla.protocol.wire.messages.consumer_group_partition_metadata_key import (
 from ottla.server.core.groups.consumer.expressions import refresh
 from ottla.server.core.groups.consumer.members import (
     Editor,
+    delete_unused_expressions,
     edit,
     find_consumer_group,
-    forget_unused,
     increment_epoch,
-    limit_revocation,
     remove_members,
     replace_member,
     revocation_timer,
+    start_revocation_timer,
     start_session,
 )
 from ottla.server.core.groups.consumer.target import preferred_assignor, topic_ids, update_target
 from ottla.server.core.groups.consumer.upgrade import upgrade
 from ottla.server.core.groups.context import GroupsContext
-from ottla.server.core.groups.last_rebalance import new_topics
+from ottla.server.core.groups.last_rebalance import describe_new_subscription
 from ottla.server.core.groups.modern.checks import check_epoch, check_instance, check_size, check_topic_count
 from ottla.server.core.groups.modern.member_assignment import MemberAssignment, MemberState, Partitions
 from ottla.server.core.groups.modern.reconcile import Heartbeat, TargetAssignment, reconcile
@@ -237,12 +237,12 @@ class ConsumerHeartbeat(NamedTuple):
         check_topic_count(topic_count, len(editor.group.subscribers), editor.context.image.topics)
 
         if after.topics != before.topics:
-            editor.log(new_topics(self.member_id, after.topics))
+            editor.log(describe_new_subscription(self.member_id, after.topics))
         if after.expression != before.expression:
             editor.log(f"Member {self.member_id} updated its subscribed regex to: {after.expression}.")
 
         has_new_topics = editor.group.topics_of(after) != topics
-        forget_unused(editor, {before.expression})
+        delete_unused_expressions(editor, {before.expression})
         if has_new_topics or preferred_assignor(editor.group, default) != assignor:
             increment_epoch(editor)
 
@@ -266,7 +266,7 @@ class ConsumerHeartbeat(NamedTuple):
         if after != before:
             editor.write(assignment_record(self.group_id, member_id, after))
             if after.state is MemberState.UNREVOKED_PARTITIONS and self.classic is None:
-                limit_revocation(editor.context, self.group_id, member_id, editor.group)
+                start_revocation_timer(editor.context, self.group_id, member_id, editor.group)
             else:
                 editor.context.cancel_timer(revocation_timer(self.group_id, member_id))
         return after

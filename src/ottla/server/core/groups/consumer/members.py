@@ -65,7 +65,9 @@ def start_session(context: GroupsContext, group_id: str, member_id: str, group: 
     )
 
 
-def limit_revocation(context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup) -> None:
+def start_revocation_timer(
+    context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup
+) -> None:
     """Schedule a member's removal unless it revokes its partitions within its rebalance timeout."""
     timeout_ms = group.members[member_id].rebalance_timeout_ms
     epoch = group.assignment(member_id).epoch
@@ -81,7 +83,7 @@ def start_timers(context: GroupsContext, group_id: str, group: ConsumerGroup) ->
     for member_id, _ in group.members.sorted_items():
         start_session(context, group_id, member_id, group)
         if group.assignment(member_id).state is MemberState.UNREVOKED_PARTITIONS:
-            limit_revocation(context, group_id, member_id, group)
+            start_revocation_timer(context, group_id, member_id, group)
 
 
 def fence_member(
@@ -111,7 +113,7 @@ def remove_members(editor: Editor, member_ids: Sequence[str]) -> None:
     for member_id in member_ids:
         _delete_records(editor, member_id)
         _cancel_timers(editor, member_id)
-    forget_unused(editor, expressions)
+    delete_unused_expressions(editor, expressions)
 
     increment_epoch(editor)
     if editor.group.is_empty:
@@ -133,7 +135,7 @@ def replace_member(editor: Editor, old_id: str, new_id: str) -> None:
     _cancel_timers(editor, old_id)
 
 
-def forget_unused(editor: Editor, expressions: set[str]) -> None:
+def delete_unused_expressions(editor: Editor, expressions: set[str]) -> None:
     """Delete the resolved matches of regular expressions that no member uses any more."""
     for expression in sorted(filter(None, expressions)):
         if expression not in editor.group.expression_users and expression in editor.group.expressions:

@@ -7,7 +7,7 @@ from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.types.consumer import ConsumerGroup
 
 
-def limit_join(context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup) -> None:
+def start_join_timer(context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup) -> None:
     """Start the timer that removes a member unless it rejoins within its rebalance timeout.
 
     Calling this again doesn't extend the deadline.
@@ -22,18 +22,18 @@ def limit_join(context: GroupsContext, group_id: str, member_id: str, group: Con
     context.set_timer(("join", *key), timeout_ms, MissedRebalance(*key, reason))
 
 
-def stop_waiting_for_join(context: GroupsContext, group_id: str, member_id: str) -> None:
+def cancel_join_timer(context: GroupsContext, group_id: str, member_id: str) -> None:
     context.soft = context.soft._replace(rejoining=context.soft.rejoining.remove((group_id, member_id)))
     context.cancel_timer(("join", group_id, member_id))
 
 
-def limit_sync(context: GroupsContext, group_id: str, member_id: str, timeout_ms: int) -> None:
+def start_sync_timer(context: GroupsContext, group_id: str, member_id: str, timeout_ms: int) -> None:
     """Start the timer that removes a member unless it sends SyncGroup within `timeout_ms`."""
     event = MissedRebalance(group_id, member_id, "the member failed to sync within timeout")
     context.set_timer(("sync", group_id, member_id), timeout_ms, event)
 
 
-def stop_waiting_for_sync(context: GroupsContext, group_id: str, member_id: str) -> None:
+def cancel_sync_timer(context: GroupsContext, group_id: str, member_id: str) -> None:
     context.cancel_timer(("sync", group_id, member_id))
 
 
@@ -45,5 +45,5 @@ class MissedRebalance(NamedTuple):
     reason: str
 
     def decide(self, context: GroupsContext) -> None:
-        stop_waiting_for_join(context, self.group_id, self.member_id)
+        cancel_join_timer(context, self.group_id, self.member_id)
         fence_member(context, self.group_id, self.member_id, self.reason)

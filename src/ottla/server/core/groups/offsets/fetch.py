@@ -60,6 +60,6 @@ class FetchOffsets(NamedTuple):
         if self.require_stable and partition in state.transactions_of(self.group_id):
             return FetchedOffset(*requested, error=ErrorCode.UNSTABLE_OFFSET_COMMIT)
         committed = state.offsets_of(self.group_id).get(partition)
-        if committed is None or not committed.is_of(requested.topic_id):
+        if committed is None or not committed.matches_topic_id(requested.topic_id):
             return FetchedOffset(*requested)
         return FetchedOffset(*requested, committed.offset, committed.leader_epoch, committed.metadata)

@@ -5,7 +5,7 @@ from typing import NamedTuple
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.member_epochs import JOINING, LEAVING
 from ottla.server.core.groups.context import GroupsContext
-from ottla.server.core.groups.last_rebalance import new_topics
+from ottla.server.core.groups.last_rebalance import describe_new_subscription
 from ottla.server.core.groups.modern.assignor import Subscriber
 from ottla.server.core.groups.modern.checks import check_size, check_topic_count, has_recent_target
 from ottla.server.core.groups.modern.member_assignment import MemberAssignment, MemberState, Partitions
@@ -138,7 +138,7 @@ class ShareHeartbeat(NamedTuple):
         if after.topics != before.topics:
             counts = len(group.subscribed_topics()), len(editor.group.subscribed_topics())
             check_topic_count(*counts, editor.context.image.topics)
-            editor.log(new_topics(self.member_id, after.topics))
+            editor.log(describe_new_subscription(self.member_id, after.topics))
             increment_epoch(editor)
         return after.topics != before.topics
 

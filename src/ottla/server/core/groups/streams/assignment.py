@@ -1,7 +1,7 @@
 """Updates a streams group member's current task assignment."""
 
 from ottla.server.core.groups.consumer.members import revocation_timer
-from ottla.server.core.groups.streams.members import Editor, limit_revocation
+from ottla.server.core.groups.streams.members import Editor, start_revocation_timer
 from ottla.server.core.groups.streams.warmup import refine_target
 from ottla.server.core.groups.tasks.reconcile import reconcile
 from ottla.server.core.groups.tasks.task import MemberState, TaskAssignment, TaskId, Tasks
@@ -28,7 +28,7 @@ def update_assignment(editor: Editor, member_id: str, owned: Tasks | None) -> Ta
 
     editor.write(assignment_record(editor.id, member_id, after))
     if after.state is MemberState.UNREVOKED_TASKS:
-        limit_revocation(editor.context, editor.id, member_id, editor.group)
+        start_revocation_timer(editor.context, editor.id, member_id, editor.group)
     else:
         editor.context.cancel_timer(revocation_timer(editor.id, member_id))
     return after
@@ -39,7 +39,8 @@ def _next_assignment(editor: Editor, member_id: str, owned: Tasks | None) -> Tas
 
     def is_taken(task: TaskId, is_active: bool) -> bool:
         return any(
-            (is_active and task in group.assignment(other).epochs) or group.share_process(member_id, other)
+            (is_active and task in group.assignment(other).epochs)
+            or group.are_in_same_process(member_id, other)
             for other in group.holders.get(task, frozenset())
             if other != member_id
         )

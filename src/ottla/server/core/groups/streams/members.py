@@ -64,7 +64,9 @@ def start_session(context: GroupsContext, group_id: str, member_id: str) -> None
     )
 
 
-def limit_revocation(context: GroupsContext, group_id: str, member_id: str, group: StreamsGroup) -> None:
+def start_revocation_timer(
+    context: GroupsContext, group_id: str, member_id: str, group: StreamsGroup
+) -> None:
     """Schedule a member's removal unless it stops its revoked tasks within its rebalance timeout."""
     timeout_ms = group.members[member_id].rebalance_timeout_ms
     epoch = group.assignment(member_id).epoch
@@ -80,7 +82,7 @@ def start_timers(context: GroupsContext, group_id: str, group: StreamsGroup) -> 
     for member_id, _ in group.members.sorted_items():
         start_session(context, group_id, member_id)
         if group.assignment(member_id).state is MemberState.UNREVOKED_TASKS:
-            limit_revocation(context, group_id, member_id, group)
+            start_revocation_timer(context, group_id, member_id, group)
 
 
 def fence_member(

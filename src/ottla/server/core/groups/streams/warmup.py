@@ -32,7 +32,7 @@ def refine_target(editor: Editor, member_id: str) -> Tasks:
     kept_standby = {
         task
         for task in delayed(assigned.standby - target.warmup)
-        if not group.share_process(member_id, group.target_owners[task])
+        if not group.are_in_same_process(member_id, group.target_owners[task])
     }
 
     without_copy = sorted(delayed(target.active - assigned.active - assigned.copied))
@@ -51,7 +51,7 @@ def _needs_warmup(editor: Editor, task: TaskId) -> bool:
     assert group.topology is not None, "there are no tasks without a topology"
     owner = group.owner(task)
     successor = group.target_owners.get(task)
-    if owner is None or successor is None or group.share_process(owner, successor):
+    if owner is None or successor is None or group.are_in_same_process(owner, successor):
         return False
 
     acceptable_lag = context.setting(editor.id, context.config.group_streams.acceptable_recovery_lag)

@@ -349,7 +349,7 @@ class ClassicGroup(NamedTuple):
             pending_join=self.pending_join.remove(member.id),
         )
 
-    def with_changed(self, member: Member) -> "ClassicGroup":
+    def with_updated_member(self, member: Member) -> "ClassicGroup":
         """Replace an existing member with an updated version."""
         before = self.members[member.id]
         supporters = self.supporters
@@ -403,7 +403,7 @@ class ClassicGroup(NamedTuple):
         topics = self._subscribed_topics()
         return self if topics == self.subscribed_topics else self._replace(subscribed_topics=topics)
 
-    def moved_to(self, state: ClassicGroupState, wall_ms: int) -> "ClassicGroup":
+    def with_state(self, state: ClassicGroupState, wall_ms: int) -> "ClassicGroup":
         assert self.state in _PREVIOUS_STATES[state], f"group {self.id} can't go from {self.state} to {state}"
         return self._replace(state=state, previous_state=self.state, state_since_ms=wall_ms)
 

@@ -110,7 +110,7 @@ class StreamsGroup:
             (member_id for member_id in holders if task in self.assignment(member_id).assigned.active), None
         )
 
-    def share_process(self, member_id: str, other_id: str) -> bool:
+    def are_in_same_process(self, member_id: str, other_id: str) -> bool:
         """Return whether two members run in the same process, and therefore share a state directory."""
         return self.members[member_id].process_id == self.members[other_id].process_id
 

@@ -187,7 +187,7 @@ def _has_valid_epoch(replica: Replica, batch: BatchView) -> bool:
 
 
 def _advance_high_watermark(replica: Replica, leader_high_watermark: int) -> None:
-    if leader_high_watermark >= 0 and replica.raise_high_watermark(
+    if leader_high_watermark >= 0 and replica.advance_high_watermark(
         min(leader_high_watermark, replica.log.end_offset)
     ):
         assert replica.high_watermark is not None, "it was just raised"

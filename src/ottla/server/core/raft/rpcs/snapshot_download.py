@@ -159,5 +159,5 @@ def _replace_log(replica: Replica, fetching: FetchingSnapshot) -> None:
     replica.persist()
 
     replica.emit(LoadSnapshot(snapshot))
-    if replica.raise_high_watermark(snapshot.offset):
+    if replica.advance_high_watermark(snapshot.offset):
         replica.emit(HighWatermarkAdvanced(snapshot.offset))

@@ -45,10 +45,10 @@ from ottla.server.core.raft.rpcs.envelope import (
 )
 from ottla.server.core.raft.transitions import (
     add_vote,
-    after_lost_pre_vote,
     become_candidate,
     become_leader,
     become_unattached,
+    handle_lost_pre_vote,
 )
 from ottla.server.core.raft.voters import ReplicaKey
 
@@ -193,7 +193,7 @@ def _act_on_result(replica: Replica) -> None:
     if isinstance(state, Prospective):
         # If the pre-vote was won, `Prospective.act` starts the election.
         if state.election.is_lost:
-            after_lost_pre_vote(replica, state)
+            handle_lost_pre_vote(replica, state)
     # A candidate that has lost waits for its deadline, to give another one a chance to win.
     elif isinstance(state, Candidate) and state.election.is_won:
         become_leader(replica)

@@ -13,9 +13,9 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.create_acls_request import CreateAclsRequest
 from ottla.protocol.wire.messages.create_acls_response import CreateAclsResponse
 from ottla.server.core.controller.acls import CreateAcls
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.permissions import no_authorizer, submit
+from ottla.server.requests.permissions import no_authorizer_error, submit
 
 FORWARDED_BY = "pipeline"
 
@@ -23,5 +23,5 @@ FORWARDED_BY = "pipeline"
 def create_acls(request: CreateAclsRequest, context: RequestContext) -> Deferred[CreateAclsResponse]:
     command = CreateAcls(request)
     if context.authorizer is None:
-        return settled(command.refused(no_authorizer()))
+        return settled_deferred(command.refused(no_authorizer_error()))
     return submit(command, Operation.ALTER, context)

@@ -13,7 +13,7 @@ from ottla.protocol.authorization import Operation, Principal, Resource, Resourc
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.create_delegation_token_request import CreateDelegationTokenRequest
 from ottla.protocol.wire.messages.create_delegation_token_response import CreateDelegationTokenResponse
-from ottla.server.core.controller.delegation_tokens import CreateDelegationToken, no_token
+from ottla.server.core.controller.delegation_tokens import CreateDelegationToken, token_error_response
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.forwarding import forward_request
@@ -30,12 +30,16 @@ def create_delegation_token(
         owner = Principal(request.owner_principal_type or "", request.owner_principal_name)
 
     if not may_use_tokens(context):
-        return no_token(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, owner, requester, context.version)
+        return token_error_response(
+            ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, owner, requester, context.version
+        )
     user = Resource(ResourceType.USER, str(owner))
     if owner != requester and not context.authorize(Operation.CREATE_TOKENS, user):
-        return no_token(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED, owner, requester, context.version)
+        return token_error_response(
+            ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED, owner, requester, context.version
+        )
     if any(renewer.principal_type != "User" for renewer in request.renewers):
-        return no_token(ErrorCode.INVALID_PRINCIPAL_TYPE, owner, requester, context.version)
+        return token_error_response(ErrorCode.INVALID_PRINCIPAL_TYPE, owner, requester, context.version)
 
     if context.listener.kind == "broker":
         return forward_request(request, context)

@@ -12,9 +12,9 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.delete_acls_request import DeleteAclsRequest
 from ottla.protocol.wire.messages.delete_acls_response import DeleteAclsResponse
 from ottla.server.core.controller.acls import DeleteAcls
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.permissions import no_authorizer, submit
+from ottla.server.requests.permissions import no_authorizer_error, submit
 
 FORWARDED_BY = "pipeline"
 
@@ -22,5 +22,5 @@ FORWARDED_BY = "pipeline"
 def delete_acls(request: DeleteAclsRequest, context: RequestContext) -> Deferred[DeleteAclsResponse]:
     command = DeleteAcls(request)
     if context.authorizer is None:
-        return settled(command.refused(no_authorizer()))
+        return settled_deferred(command.refused(no_authorizer_error()))
     return submit(command, Operation.ALTER, context)

@@ -22,7 +22,7 @@ from ottla.protocol.wire.messages.describe_log_dirs_response import (
     DescribeLogDirsTopic,
 )
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.state_machine.deferred import Deferred, all_of
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_cluster
 from ottla.server.runtime.partitions.log_directory import LogDirectory
@@ -41,7 +41,7 @@ def describe_log_dirs(
         _usage(directory).then(partial(_directory, directory, requested, context))
         for directory in context.broker.directories.all()
     ]
-    return all_of(results).then(lambda described: DescribeLogDirsResponse(results=described))
+    return gather_deferreds(results).then(lambda described: DescribeLogDirsResponse(results=described))
 
 
 def _usage(directory: LogDirectory) -> Deferred[tuple[int, int] | None]:

@@ -13,7 +13,7 @@ from ottla.protocol.wire.messages.update_features_request import UpdateFeaturesR
 from ottla.protocol.wire.messages.update_features_response import UpdateFeaturesResponse
 from ottla.server.core.controller.update_features import AwaitQuorumUpgrade, UpdateFeatures
 from ottla.server.core.raft.events import UpgradeRequested
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit
 
@@ -28,7 +28,7 @@ def update_features(
 
     def upgrade_quorum(response: UpdateFeaturesResponse) -> Deferred[UpdateFeaturesResponse]:
         if response.error_code or not command.upgrades_quorum:
-            return settled(response)
+            return settled_deferred(response)
         controller.driver.step(UpgradeRequested())
         return controller.submit(AwaitQuorumUpgrade(response)).then(check_upgraded)
 

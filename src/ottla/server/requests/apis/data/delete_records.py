@@ -21,7 +21,7 @@ from ottla.protocol.wire.messages.delete_records_response import (
     DeleteRecordsResponse,
     DeleteRecordsTopicResult,
 )
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.runtime.partitions.delayed_delete_records import UNKNOWN, DelayedDeleteRecords, Deleted
 from ottla.server.runtime.partitions.partition import Partition
@@ -36,14 +36,14 @@ def delete_records(request: DeleteRecordsRequest, context: RequestContext) -> De
         for topic in request.topics
         for partition in topic.partitions
     ]
-    return all_of(deletions).then(lambda deleted: _response(request, deleted))
+    return gather_deferreds(deletions).then(lambda deleted: _response(request, deleted))
 
 
 def _delete(
     topic: str, requested: DeleteRecordsPartition, deadline_ms: int, context: RequestContext
 ) -> Deferred[Deleted]:
     if not context.authorize_topic(Operation.DELETE, topic):
-        return settled(Deleted(UNKNOWN, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
+        return settled_deferred(Deleted(UNKNOWN, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
 
     partitions = context.broker.partitions
     partition, error = partitions.find_leader(topic, ZERO, requested.partition_index)
@@ -52,7 +52,7 @@ def _delete(
         error = _find_error(partition, offset)
         if error is ErrorCode.NONE:
             return DelayedDeleteRecords(partition, offset, deadline_ms, partitions.deadlines).done
-    return settled(Deleted(UNKNOWN, error))
+    return settled_deferred(Deleted(UNKNOWN, error))
 
 
 def _find_error(partition: Partition, offset: int) -> ErrorCode:

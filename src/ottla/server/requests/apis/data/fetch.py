@@ -39,7 +39,7 @@ from ottla.server.requests.data.fetch_params import (
 )
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse, build_fetch_response
 from ottla.server.requests.data.implicit_sessions import ImplicitSession
-from ottla.server.requests.data.useless_sessions import is_useless
+from ottla.server.requests.data.useless_sessions import has_too_many_unreadable
 from ottla.server.runtime.partitions.fetching import PendingFetch, count_sent
 
 _Response = FileBackedResponse | FetchResponse
@@ -219,7 +219,7 @@ def _session(
         )
         has_new = not named.keys() <= session.partitions.keys()
         session.update(named, forgotten_partitions(request))
-        if has_new and is_consumer and is_useless(session, context):
+        if has_new and is_consumer and has_too_many_unreadable(session, context):
             sessions.close(session.session_id)
             raise ApiError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
         return session, named
@@ -238,7 +238,7 @@ def _session(
     )
     if opened is not None:
         opened.update(named, [])
-        if is_consumer and is_useless(opened, context):
+        if is_consumer and has_too_many_unreadable(opened, context):
             sessions.close(opened.session_id)
             return None, named
     return opened, named

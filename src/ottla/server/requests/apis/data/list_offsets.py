@@ -210,7 +210,7 @@ def _look_up(
         case -3:
             found = yield from log.offset_of_max_timestamp(allowance)
         case -5 | -6:
-            last = yield from log.when_cached(lambda: log.readable.last_copied_offset())  # noqa: PLW0108
+            last = yield from log.read_when_cached(lambda: log.readable.last_copied_offset())  # noqa: PLW0108
             if timestamp == EARLIEST_PENDING_UPLOAD and log.config.remote_storage_enable:
                 return log.with_epoch(max(last + 1, log.local_start_offset))
             return log.with_epoch(last) if last >= 0 else _NOT_FOUND

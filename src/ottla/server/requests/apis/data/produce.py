@@ -43,16 +43,21 @@ from ottla.protocol.wire.messages.produce_response import (
 from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Appended, Origin
-from ottla.server.core.state_machine.deferred import Deferred, all_of
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds
 from ottla.server.core.state_machine.now import Now
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.checked_ahead import PrevalidationResults, check_ahead
 from ottla.server.requests.data.current_leader import add_leaders
 from ottla.server.requests.data.offloading import respond_after_jobs
-from ottla.server.requests.data.produced_batch import BatchRefused, is_cheap, is_transactional, one_batch
+from ottla.server.requests.data.produced_batch import (
+    BatchRefused,
+    extract_single_batch,
+    is_cheap,
+    is_transactional,
+)
 from ottla.server.requests.fast.repeated_produce import remember
-from ottla.server.requests.transactional_writes import overtakes_first_batch, when_verified
+from ottla.server.requests.transactional_writes import overtakes_first_batch, write_when_verified
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition, wait_until_committed
 
 __all__ = ["produce", "remember"]
@@ -118,7 +123,7 @@ def _verify_and_append(
         }
         return _append_all(request, context, {**refused, **dict.fromkeys(new, _NEW_LEADER)}, checked)
 
-    return when_verified(
+    return write_when_verified(
         request.transactional_id,
         producer,
         partitions,
@@ -149,14 +154,14 @@ def _append_all(
         if waiting:  # there is no response to delay, so pause the connection to apply backpressure
             connection = context.connection
             connection.pause(PauseReason.FLUSH)
-            all_of([flushed for _, flushed in waiting]).on_result(
+            gather_deferreds([flushed for _, flushed in waiting]).on_result(
                 lambda _: connection.resume(PauseReason.FLUSH)
             )
         return None
 
     if not waiting:
         return _add_leaders(response, context)
-    return all_of([deferred for _, deferred in waiting]).then(
+    return gather_deferreds([deferred for _, deferred in waiting]).then(
         lambda errors: _add_leaders(_set_commit_errors(response, waiting, errors), context)
     )
 
@@ -198,7 +203,7 @@ def _append(
         return _error_result(data.index, error, None)
 
     try:
-        records = one_batch(data.records, context.version)
+        records = extract_single_batch(data.records, context.version)
     except BatchRefused as refused:
         return _error_result(data.index, refused.error, None)
     if request.acks not in (-1, 0, 1):
@@ -255,7 +260,7 @@ def _note_refusal(refused: AppendRefused, batch: Buffer, *, partition: Partition
     header = read_header(batch)
     is_idempotent = header.has_producer and header.base_sequence >= 0
     if is_idempotent and partition.log.producer(header.producer_id) is None:
-        partition.log.note_first_attempt(header, now)
+        partition.log.record_first_attempt(header, now)
 
 
 def _add_leaders(response: ProduceResponse, context: RequestContext) -> ProduceResponse:

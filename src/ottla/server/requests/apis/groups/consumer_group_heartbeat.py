@@ -17,7 +17,7 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicIdPartition
 from ottla.protocol.member_epochs import JOINING, LEAVING, LEAVING_FOR_RESTART
-from ottla.protocol.uuid import uuid_text
+from ottla.protocol.uuid import format_uuid
 from ottla.protocol.wire.messages import consumer_group_heartbeat_request
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
 from ottla.protocol.wire.messages.consumer_group_heartbeat_response import (
@@ -127,7 +127,7 @@ def _command(request: ConsumerGroupHeartbeatRequest, context: RequestContext) ->
     timeout_ms = request.rebalance_timeout_ms
     return ConsumerHeartbeat(
         group_id=request.group_id,
-        member_id=request.member_id or uuid_text(context.entropy.uuid()),
+        member_id=request.member_id or format_uuid(context.entropy.uuid()),
         member_epoch=request.member_epoch,
         instance_id=request.instance_id,
         rack_id=request.rack_id,

@@ -20,7 +20,7 @@ from ottla.protocol.wire.messages.describe_groups_response import (
 from ottla.server.core.groups import describe_group
 from ottla.server.core.groups.describe_group import DescribeGroup
 from ottla.server.core.state_machine.decision import CommandRefused
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import authorized_operations
 from ottla.server.requests.steps import Steps, map_in_steps
@@ -35,7 +35,7 @@ def describe_groups(
     described = yield from map_in_steps(
         lambda group_id: _describe(group_id, request, context), request.groups
     )
-    return all_of(described).then(lambda groups: DescribeGroupsResponse(groups=groups))
+    return gather_deferreds(described).then(lambda groups: DescribeGroupsResponse(groups=groups))
 
 
 def _describe(
@@ -49,7 +49,9 @@ def _describe(
         return group
 
     if not context.authorize_group(Operation.DESCRIBE, group_id):
-        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
+        return settled_deferred(
+            DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED)
+        )
     return context.broker.groups.read(group_id, DescribeGroup(group_id)).then(translate)
 
 

@@ -24,7 +24,7 @@ from ottla.server.core.groups.offsets.commit import CommitOffsets
 from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.offset_commits import OffsetCommits, ResponseTypes, refused_topic
+from ottla.server.requests.offset_commits import OffsetCommits, ResponseTypes, topic_error_response
 
 _TOPIC_IDS_FROM = 10
 _RETENTION_UNTIL = 4
@@ -36,7 +36,9 @@ def offset_commit(
 ) -> OffsetCommitResponse | Deferred[OffsetCommitResponse]:
     if not context.authorize_group(Operation.READ, request.group_id):
         error = ErrorCode.GROUP_AUTHORIZATION_FAILED
-        return OffsetCommitResponse(topics=[refused_topic(topic, _TYPES, error) for topic in request.topics])
+        return OffsetCommitResponse(
+            topics=[topic_error_response(topic, _TYPES, error) for topic in request.topics]
+        )
 
     version = context.version
     commits = OffsetCommits(request.topics, _TYPES, context, by_id=version >= _TOPIC_IDS_FROM)

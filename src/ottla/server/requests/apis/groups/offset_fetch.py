@@ -32,7 +32,7 @@ from ottla.protocol.wire.messages.offset_fetch_response import (
 )
 from ottla.server.core.groups.offsets.fetch import FetchedOffset, FetchOffsets, RequestedOffset
 from ottla.server.core.state_machine.decision import CommandRefused
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.steps import Steps, map_in_steps
 
@@ -49,7 +49,7 @@ def offset_fetch(
         for group in request.groups:
             groups.append(_fetch(group, request.require_stable, context))
             yield
-        return all_of(groups).then(lambda fetched: OffsetFetchResponse(groups=fetched))
+        return gather_deferreds(groups).then(lambda fetched: OffsetFetchResponse(groups=fetched))
 
     topics = None if request.topics is None else (yield from map_in_steps(_as_named, request.topics))
     group = OffsetFetchRequestGroup(group_id=request.group_id, topics=topics)
@@ -62,7 +62,7 @@ def _fetch(
     group: OffsetFetchRequestGroup, require_stable: bool, context: RequestContext
 ) -> Deferred[OffsetFetchResponseGroup]:
     if not context.authorize_group(Operation.DESCRIBE, group.group_id):
-        return settled(_error_group(group, ErrorCode.GROUP_AUTHORIZATION_FAILED, context.version))
+        return settled_deferred(_error_group(group, ErrorCode.GROUP_AUTHORIZATION_FAILED, context.version))
 
     refused: list[FetchedOffset] = []
     requested = None if group.topics is None else tuple(_requested(group.topics, context, refused))

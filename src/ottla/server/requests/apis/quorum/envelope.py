@@ -11,7 +11,7 @@ from collections import defaultdict
 from functools import partial
 from ipaddress import ip_address
 
-from ottla.java.inet_address import java_text
+from ottla.java.inet_address import format_java_address
 from ottla.protocol.authorization import Operation, Principal, Session
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.catalogue import response_class
@@ -71,7 +71,7 @@ def _session(request: EnvelopeRequest) -> Session:
     except (ProtocolError, UnsupportedVersion) as error:
         raise ApiError(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE) from error
 
-    client_host = java_text(str(ip_address(request.client_host_address)))
+    client_host = format_java_address(str(ip_address(request.client_host_address)))
     user = Principal(principal.type, principal.name)
     return Session(user, client_host, principal.token_authenticated)
 

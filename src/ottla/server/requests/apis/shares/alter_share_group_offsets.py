@@ -22,7 +22,7 @@ from ottla.protocol.wire.messages.alter_share_group_offsets_response import (
 from ottla.server.core.groups.share.initialize import PartitionsInitialized
 from ottla.server.core.groups.share.offsets import PrepareOffsetChange
 from ottla.server.core.state_machine.decision import CommandRefused
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import permitted_topics
 from ottla.server.requests.share_group_states import Errors, check_administrator, initialize_states
@@ -48,7 +48,7 @@ def alter_share_group_offsets(
     def initialize(epoch: int | CommandRefused) -> Deferred[AlterShareGroupOffsetsResponse]:
         if isinstance(epoch, CommandRefused):
             response = AlterShareGroupOffsetsResponse(error_code=epoch.error, error_message=epoch.message)
-            return settled(response)
+            return settled_deferred(response)
         states = [(partition, epoch, offset) for partition, offset in offsets.items()]
         return initialize_states(group_id, states, context).and_then(record)
 

@@ -20,7 +20,7 @@ from ottla.protocol.wire.messages.delete_share_group_offsets_response import (
 )
 from ottla.server.core.groups.share.offsets import ForgetTopics, StatesDeleted
 from ottla.server.core.state_machine.decision import CommandRefused
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import permitted_topics
 from ottla.server.requests.share_group_states import Errors, check_administrator, delete_states
@@ -38,7 +38,7 @@ def delete_share_group_offsets(
     ) -> Deferred[DeleteShareGroupOffsetsResponse]:
         if isinstance(forgotten, CommandRefused):
             error, message = forgotten
-            return settled(DeleteShareGroupOffsetsResponse(error_code=error, error_message=message))
+            return settled_deferred(DeleteShareGroupOffsetsResponse(error_code=error, error_message=message))
         return delete_states(request.group_id, forgotten, context).and_then(record)
 
     def record(errors: Errors) -> Deferred[DeleteShareGroupOffsetsResponse]:

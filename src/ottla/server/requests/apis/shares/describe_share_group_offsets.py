@@ -35,10 +35,10 @@ from ottla.server.core.metadata.topics import Topic
 from ottla.server.core.shares.coordinator.summary import ReadSummary
 from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.core.state_machine.decision import CommandRefused
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import permitted_topics
-from ottla.server.requests.steps import Steps, at_once, map_in_steps
+from ottla.server.requests.steps import Steps, map_in_steps, run_to_completion
 
 _UNKNOWN: Final = -1
 Described = DescribeShareGroupOffsetsResponseGroup
@@ -61,7 +61,7 @@ def describe_share_group_offsets(
         by_key = dict(zip(described, groups, strict=True))
         return DescribeShareGroupOffsetsResponse(groups=[by_key[key] for key in keys])
 
-    return all_of(list(described.values())).then(respond)
+    return gather_deferreds(list(described.values())).then(respond)
 
 
 def _describe(
@@ -69,21 +69,21 @@ def _describe(
 ) -> Steps[Deferred[Described]]:
     group_id = requested.group_id
     if not context.image.features.get(SHARE_VERSION):
-        return settled(Described(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
+        return settled_deferred(Described(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
     if not context.authorize_group(Operation.DESCRIBE, group_id):
-        return settled(Described(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
+        return settled_deferred(Described(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
 
     def describe_all(group: ShareGroup | CommandRefused) -> Deferred[Described]:
         if isinstance(group, ShareGroup):
             topics = {name: partitions for _, (name, partitions) in group.initialized.sorted_items()}
             visible = permitted_topics(Operation.DESCRIBE, topics, context)
             steps = _topics(group_id, {name: topics[name] for name in topics if name in visible}, context)
-            return at_once(steps)
+            return run_to_completion(steps)
 
         error = group.error
         if error is ErrorCode.GROUP_ID_NOT_FOUND:
-            return settled(Described(group_id=group_id))
-        return settled(Described(group_id=group_id, error_code=error, error_message=error.text))
+            return settled_deferred(Described(group_id=group_id))
+        return settled_deferred(Described(group_id=group_id, error_code=error, error_message=error.text))
 
     if requested.topics is None:
         return context.broker.groups.read(group_id, DescribeShareGroup(group_id)).and_then(describe_all)
@@ -100,7 +100,7 @@ def _topics(
         topic = yield from _topic(group_id, name, sorted(indexes), context, is_visible=name in visible)
         described.append(topic)
         yield
-    return all_of(described).then(lambda found: Described(group_id=group_id, topics=found))
+    return gather_deferreds(described).then(lambda found: Described(group_id=group_id, topics=found))
 
 
 def _topic(
@@ -118,10 +118,12 @@ def _topic(
             )
             for index in indexes
         ]
-        return settled(DescribeShareGroupOffsetsResponseTopic(topic_name=name, partitions=partitions))
+        return settled_deferred(
+            DescribeShareGroupOffsetsResponseTopic(topic_name=name, partitions=partitions)
+        )
 
     pending = yield from map_in_steps(lambda index: _partition(group_id, topic, index, context), indexes)
-    return all_of(pending).then(
+    return gather_deferreds(pending).then(
         lambda partitions: DescribeShareGroupOffsetsResponseTopic(
             topic_name=name, topic_id=topic.id, partitions=partitions
         )
@@ -136,12 +138,12 @@ def _partition(
             partition_index=index, start_offset=_UNKNOWN, lag=_UNKNOWN
         )
         if summary.error_code:
-            return settled(described)
+            return settled_deferred(described)
 
         described.start_offset = summary.start_offset
         described.leader_epoch = summary.leader_epoch
         if summary.start_offset < 0 or summary.delivery_complete_count < 0:
-            return settled(described)
+            return settled_deferred(described)
         processed = summary.start_offset + summary.delivery_complete_count
 
         def set_lag(end: int | None) -> DescribeShareGroupOffsetsResponsePartition:

@@ -27,7 +27,7 @@ from ottla.protocol.wire.messages.share_fetch_response import (
 )
 from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.core.shares.sessions import FINAL_EPOCH, INITIAL_EPOCH, ShareSession
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.share_requests import (
     Results,
@@ -61,9 +61,11 @@ def share_fetch(request: ShareFetchRequest, context: RequestContext) -> Deferred
     epoch = request.share_session_epoch
     partitions = context.broker.share_partitions()
     has_acknowledgements = _has_acknowledgements(request)
-    acknowledged = acknowledge(request, group_id, member_id, context) if has_acknowledgements else settled({})
+    acknowledged = (
+        acknowledge(request, group_id, member_id, context) if has_acknowledgements else settled_deferred({})
+    )
     is_reading = epoch != FINAL_EPOCH and not request.is_renew_ack
-    fetched = _fetch(request, member_id, session, context) if is_reading else settled([])
+    fetched = _fetch(request, member_id, session, context) if is_reading else settled_deferred([])
 
     def respond(results: Results, fetch_results: list[ShareFetched]) -> ShareFetchResponse:
         if epoch == FINAL_EPOCH:
@@ -146,7 +148,9 @@ def _fetch(
     errors = {key: partition_error(key, context) for key in keys[start:] + keys[:start]}
     if sum(map(bool, errors.values())) > _USELESS_MAX:
         context.broker.share_partitions().leave(session)
-        return settled([ShareFetched(key, PartitionFailure(error)) for key, error in errors.items() if error])
+        return settled_deferred(
+            [ShareFetched(key, PartitionFailure(error)) for key, error in errors.items() if error]
+        )
 
     for key, error in errors.items():
         opened = error or context.broker.share_partitions().open(key)

@@ -25,7 +25,7 @@ from ottla.server.core.groups.share.heartbeat import ShareHeartbeat, ShareHeartb
 from ottla.server.core.groups.share.initialize import PartitionsInitialized
 from ottla.server.core.metadata.features import SHARE_VERSION
 from ottla.server.core.state_machine.decision import CommandRefused
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_group, permitted_topics
 from ottla.server.requests.share_group_states import Errors, initialize_states
@@ -74,7 +74,7 @@ def _check(request: ShareGroupHeartbeatRequest) -> None:
 def _initialize(command: ShareHeartbeat, context: RequestContext, first: Result) -> Deferred[Result]:
     """Initialize new partitions, then repeat the heartbeat so that the member gets them right away."""
     if isinstance(first, CommandRefused) or not first.uninitialized:
-        return settled(first)
+        return settled_deferred(first)
 
     groups = context.broker.groups
     group_id = command.group_id

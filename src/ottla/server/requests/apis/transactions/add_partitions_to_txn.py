@@ -28,7 +28,7 @@ from ottla.protocol.wire.messages.add_partitions_to_txn_response import (
     AddPartitionsToTxnResult,
     AddPartitionsToTxnTopicResult,
 )
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.core.transactions.add_partitions import AddPartitions, VerifyPartitions
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.producer_fenced import replace_producer_fenced
@@ -55,7 +55,7 @@ def add_partitions_to_txn(
             )
         ]
 
-    results = all_of([_add(transaction, context) for transaction in transactions])
+    results = gather_deferreds([_add(transaction, context) for transaction in transactions])
     return results.then(lambda errors: _response(transactions, errors, context.version))
 
 
@@ -66,7 +66,7 @@ def _add(transaction: AddPartitionsToTxnTransaction, context: RequestContext) ->
     refused = _check(transaction.transactional_id, partitions, context)
     if refused:
         # Either all of the partitions are added, or none are.
-        return settled(dict.fromkeys(partitions, ErrorCode.OPERATION_NOT_ATTEMPTED) | refused)
+        return settled_deferred(dict.fromkeys(partitions, ErrorCode.OPERATION_NOT_ATTEMPTED) | refused)
 
     transactional_id = transaction.transactional_id
     transactions = context.broker.transactions

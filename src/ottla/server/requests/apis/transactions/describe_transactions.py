@@ -16,7 +16,7 @@ from ottla.protocol.wire.messages.describe_transactions_response import (
     TopicData,
     TransactionState,
 )
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.core.transactions.describe import DescribeTransaction
 from ottla.server.core.transactions.transaction_metadata import TransactionMetadata
 from ottla.server.requests.context import RequestContext
@@ -29,15 +29,17 @@ def describe_transactions(
     states = yield from map_in_steps(
         lambda transactional_id: _describe(transactional_id, context), request.transactional_ids
     )
-    return all_of(states).then(lambda states: DescribeTransactionsResponse(transaction_states=states))
+    return gather_deferreds(states).then(
+        lambda states: DescribeTransactionsResponse(transaction_states=states)
+    )
 
 
 def _describe(transactional_id: str, context: RequestContext) -> Deferred[TransactionState]:
     result: Deferred[TransactionMetadata | ErrorCode]
     if not context.authorize(Operation.DESCRIBE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)):
-        result = settled(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        result = settled_deferred(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     elif not transactional_id:
-        result = settled(ErrorCode.INVALID_REQUEST)
+        result = settled_deferred(ErrorCode.INVALID_REQUEST)
     else:
         command = DescribeTransaction(transactional_id)
         result = context.broker.transactions.read(transactional_id, command)

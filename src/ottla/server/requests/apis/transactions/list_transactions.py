@@ -17,7 +17,7 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.transactions.describe import ListTransactions
 from ottla.server.core.transactions.transaction_metadata import BY_NAME, TransactionMetadata
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.steps import Steps, in_worker
+from ottla.server.requests.steps import Steps, run_in_worker
 
 _INLINE_MATCH_COST_MAX: Final = 500_000
 """The most expensive pattern match that may run on the event loop, where it takes a few milliseconds.
@@ -86,4 +86,4 @@ def _response(
 def _matches(pattern: Pattern, transactional_id: str) -> Steps[bool]:
     if len(transactional_id.encode()) * pattern.programsize <= _INLINE_MATCH_COST_MAX:
         return pattern.fullmatch(transactional_id) is not None
-    return (yield from in_worker(lambda: pattern.fullmatch(transactional_id) is not None))
+    return (yield from run_in_worker(lambda: pattern.fullmatch(transactional_id) is not None))

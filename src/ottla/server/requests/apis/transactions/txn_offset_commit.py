@@ -23,10 +23,10 @@ from ottla.protocol.wire.messages.txn_offset_commit_response import (
 )
 from ottla.server.core.groups.offsets.commit import CommitOffsets
 from ottla.server.core.state_machine.decision import CommandRefused
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests import transactional_writes
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.offset_commits import OffsetCommits, ResponseTypes, refused_topic
+from ottla.server.requests.offset_commits import OffsetCommits, ResponseTypes, topic_error_response
 
 _LOAD_IN_PROGRESS_FROM = 2
 _ABORTABLE_FROM = 4
@@ -44,7 +44,7 @@ def txn_offset_commit(
     refusal = _find_error(request, context)
     if refusal is not None:
         return TxnOffsetCommitResponse(
-            topics=[refused_topic(topic, _TYPES, refusal) for topic in request.topics]
+            topics=[topic_error_response(topic, _TYPES, refusal) for topic in request.topics]
         )
 
     version = context.version
@@ -97,9 +97,13 @@ def _commit(
 
     def write(refused: transactional_writes.PartitionErrors) -> Deferred[_Errors]:
         error = refused.get(TopicPartition(GROUP_METADATA_TOPIC, index))
-        return groups.submit_alone(index, command) if error is None else settled(CommandRefused(error))
+        return (
+            groups.submit_unbatched(index, command)
+            if error is None
+            else settled_deferred(CommandRefused(error))
+        )
 
-    return transactional_writes.when_verified(
+    return transactional_writes.write_when_verified(
         request.transactional_id,
         producer,
         [partition],

@@ -17,7 +17,7 @@ from ottla.protocol.wire.messages.write_txn_markers_response import (
     WritableTxnMarkerTopicResult,
     WriteTxnMarkersResponse,
 )
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds, settled_deferred
 from ottla.server.core.state_machine.transaction_marker import TransactionMarker
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permission_log import TRACE
@@ -48,7 +48,7 @@ def write_txn_markers(
             errors += [
                 _write(_marker(marker), TopicPartition(topic.name, index), context)
                 if may_write
-                else settled(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+                else settled_deferred(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
                 for index in topic.partition_indexes
             ]
 
@@ -57,7 +57,7 @@ def write_txn_markers(
             result.error_code = error
         return response
 
-    return all_of(errors).then(respond)
+    return gather_deferreds(errors).then(respond)
 
 
 def _marker(marker: WritableTxnMarker) -> TransactionMarker:
@@ -71,5 +71,5 @@ def _marker(marker: WritableTxnMarker) -> TransactionMarker:
 
 def _write(marker: TransactionMarker, to: TopicPartition, context: RequestContext) -> Deferred[ErrorCode]:
     if marker.producer.id < 0 or marker.producer.epoch < 0:
-        return settled(ErrorCode.UNKNOWN_SERVER_ERROR)  # the same error as in Kafka
+        return settled_deferred(ErrorCode.UNKNOWN_SERVER_ERROR)  # the same error as in Kafka
     return context.broker.marker_writer().write(marker, to)
