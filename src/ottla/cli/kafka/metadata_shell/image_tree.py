@@ -35,9 +35,7 @@ def tree(image: MetadataImage) -> Node:
 
 def _image(image: MetadataImage) -> Entries:
     return {
-        "acls": lambda: {
-            "byId": lambda: {format_uuid(id_): texts.acl(acl) for id_, acl in image.acls.sorted_items()}
-        },
+        "acls": lambda: {"byId": partial(_acls, image)},
         "clientQuotas": lambda: _quotas(image.client_quotas),
         "cluster": lambda: {"brokers": partial(_brokers, image), "controllers": partial(_controllers, image)},
         "configs": lambda: {
@@ -51,12 +49,7 @@ def _image(image: MetadataImage) -> Entries:
         "producerIds": lambda: {"nextProducerId": str(image.next_producer_id)},
         "provenance": _provenance(image.provenance),
         "scram": partial(_scram, image),
-        "topics": lambda: {
-            "byId": lambda: {
-                format_uuid(topic.id): partial(_topic, topic) for topic in image.topics.sorted_by_name()
-            },
-            "byName": lambda: {topic.name: partial(_topic, topic) for topic in image.topics.sorted_by_name()},
-        },
+        "topics": lambda: _topics(image.topics.sorted_by_name()),
     }
 
 
