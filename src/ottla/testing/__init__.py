@@ -41,7 +41,10 @@ _MODULES = {
 if not TYPE_CHECKING:  # otherwise type checkers would accept any misspelt name
 
     def __getattr__(name: str) -> object:
-        """Import names lazily, as pytest loads this package even if the broker's dependencies are missing."""
+        """Import names lazily.
+
+        pytest loads this package even if the broker's dependencies are missing.
+        """
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         module = _MODULES.get(name, "brokers")

@@ -35,8 +35,8 @@ from ottla.testing.kafka import Kafka
 from ottla.testing.loop_thread import LoopThread
 from ottla.testing.settings import Setting, properties
 
-# A node imports re2 lazily, so check for it now. Otherwise the broker would start, and then fail on some
-# requests.
+# A node imports re2 lazily, so check now that re2 is installed. Otherwise the broker would start, and then
+# fail on some requests.
 if find_spec("re2") is None:
     raise MissingExtra("re2", "server")
 
@@ -152,7 +152,10 @@ class _Supervisor:
         self._complete("stop", self.node.stop)
 
     def _complete(self, verb: str, step: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Run `step` to completion. If it can't finish, kill the node and raise an error that says why."""
+        """Run `step` to completion.
+
+        If the step can't finish, kill the node and raise an error that says why.
+        """
         running: Future[Any] = Future() if self._halted.done() else self._loop.submit(step())
         try:
             wait([running, self._halted], _TIMEOUT_S, FIRST_COMPLETED)
@@ -170,7 +173,7 @@ class _Supervisor:
             raise
 
     def _halt(self, reason: str) -> None:
-        """Kill a node that can't continue. If it had its own process, it would exit at this point."""
+        """Kill a node that can't continue. A node in its own process would exit at this point."""
         if not self._halted.done():
             logging.getLogger("ottla.testing").critical("The broker has ended: %s", reason)
             self._halted.set_result(reason)

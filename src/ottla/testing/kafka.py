@@ -88,10 +88,11 @@ class Kafka:
     def read(
         self, topic: str | Topic[Any, Any], count: int | None = None, timeout_ms: int = 30_000
     ) -> list[ConsumerRecord[Any, Any]]:
-        """Return the first `count` records of the topic, or all current records, in order per partition.
+        """Return the topic's first `count` records or, without a `count`, all of its current records.
 
-        Records from open and aborted transactions are skipped. Waits up to `timeout_ms` for the topic and for
-        the records. The default is long enough to cover a record's default retries.
+        Records are in order within each partition, and records from open and aborted transactions are
+        skipped. Waits up to `timeout_ms` for the topic and for the records. The default timeout is long
+        enough to cover a record's default retries.
 
         This method blocks. In an async test, use `await asyncio.to_thread(kafka.read, topic, count)`.
 
@@ -111,7 +112,8 @@ class Kafka:
     def running(self, service: Coroutine[Any, Any, object]) -> Iterator[None]:
         """Run a service in the background during the `with` block, and cancel it at the end.
 
-        If the service fails, `read` raises its error immediately, and so does the end of the block.
+        If the service fails, `read` raises the service's error immediately. Leaving the block also raises
+        that error.
         """
         failure = Future[BaseException]()
         loop = LoopThread()
@@ -193,13 +195,13 @@ async def _read_to_end(
 async def _run_until_failure(
     work: Coroutine[Any, Any, Result], failures: list[Future[BaseException]]
 ) -> "asyncio.Task[Result]":
-    """Run `work`, and cancel it if a service fails first. Return its finished task."""
+    """Run `work`, cancelling it if a service fails first, and return the finished task."""
     task = asyncio.create_task(work)
     outcomes: list[asyncio.Future[Any]] = [task, *(asyncio.wrap_future(failure) for failure in failures)]
     await asyncio.wait(outcomes, return_when=asyncio.FIRST_COMPLETED)
 
     task.cancel()
-    await asyncio.gather(task, return_exceptions=True)  # let it close its connections
+    await asyncio.gather(task, return_exceptions=True)  # let the task close its connections
     return task
 
 
@@ -237,7 +239,7 @@ async def _encoded(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[
 
     await topic.register()
     encoded = topic.serialize(value, key)
-    try:  # read it back, because dataclass fields are only checked on reading
+    try:  # read the record back, because dataclass fields are only checked on reading
         await load_and_deserialize(topic, ConsumerRecord(topic.name, 0, 0, 0, encoded[1], encoded[0]))
     except UndecodableRecord as error:
         raise TypeError(f"{value!r} does not fit topic {topic.name}: {error.__cause__}") from None

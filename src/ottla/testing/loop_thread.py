@@ -36,7 +36,10 @@ class LoopThread:
         return "\n".join([f"thread: {thread}", *(f"task: {task}" for task in tasks)])
 
     def close(self) -> None:
-        """Stop the thread. If it is blocked, it is abandoned, and exits with the process as a daemon."""
+        """Stop the thread.
+
+        A blocked thread is abandoned. Because it is a daemon thread, it exits with the process.
+        """
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join(_CLOSE_TIMEOUT_S)
         if not self._thread.is_alive():

@@ -15,7 +15,7 @@ from ottla.testing.kafka import Kafka
 def schema_registry(kafka: Kafka, topic: str | None = None) -> Iterator[str]:
     """Run a registry in this process, and yield its URL.
 
-    The schemas are stored in `topic`. If you omit it, the registry starts out empty.
+    The schemas are stored in `topic`. If you omit `topic`, the registry starts out empty.
 
     Example:
         ```python

@@ -11,8 +11,8 @@ Setting = str | int | float
 def properties(given: Mapping[str, Setting], known: Iterable[str], *parameters: str) -> dict[str, str]:
     """Convert keyword arguments to the names and string values that Kafka uses.
 
-    Raises TypeError if a name isn't in `known`, or a value has an unsupported type. `parameters` lists the
-    calling function's own parameters, so that they can be suggested for a misspelt name.
+    Raises TypeError if a name isn't in `known`, or if a value has an unsupported type. `parameters` lists the
+    calling function's own parameters, so that the error can suggest one of them for a misspelt name.
     """
     names = {key.replace(".", "_"): key for key in known}
     converted = {}

@@ -128,7 +128,7 @@ class SimulatedTestDriver(Driver):
 class _SimulatedView(StoreView[Key, Value]):
     """A view that reads all of its entries up front, before a loop over them starts.
 
-    The body of the loop may send records, which triggers faults that move tasks and would otherwise end the
+    The loop's body may send records. Sending triggers faults that move tasks, which would otherwise end the
     loop early.
     """
 

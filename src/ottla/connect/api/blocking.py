@@ -54,7 +54,10 @@ class BlockingTask:
         self._call(self._task.send, record)
 
     def offer(self, record: SourceRecord) -> bool:
-        """Like `send`, but raise DataError if the record is invalid. Returns whether it was written."""
+        """Like `send`, but raise DataError if the record is invalid.
+
+        Returns whether the record was written.
+        """
         return self._call(self._task.offer, record)
 
     def advance(self, partition: Position, offset: Position | None) -> None:

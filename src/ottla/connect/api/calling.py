@@ -69,5 +69,5 @@ def _call_plain(method: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
     except BaseException as error:
         if isinstance(error, Exception):
             raise
-        # Wrap the error, because it would otherwise stop the event loop.
+        # Wrap the error, which would otherwise stop the event loop.
         raise ConnectError(explain(error)) from error

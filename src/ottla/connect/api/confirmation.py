@@ -14,8 +14,8 @@ from ottla.protocol.uuid import is_restored
 class ConfirmedOffset(NamedTuple):
     """A stored offset that was confirmed after a restore.
 
-    The target keeps the records that Kafka lost, from `offset` up to `previous`, and also receives the new
-    records at those offsets.
+    The target keeps the records that Kafka lost, which had the offsets from `offset` up to `previous`. It
+    also receives the new records that reuse those offsets.
     """
 
     topic: str
@@ -26,13 +26,13 @@ class ConfirmedOffset(NamedTuple):
 
 @dataclass
 class Confirmation:
-    """Computes a sink's replacement offsets, and stands in for its task while they are stored."""
+    """Computes a sink's replacement offsets, and stands in for the sink's task while storing them."""
 
     connector: str
     cluster_id: str
     allows: Callable[[Path], bool]
     ends: Mapping[TopicPartition, Sequence[int]]
-    """The end offset of each of the sink's partitions after every restore, oldest first."""
+    """For each of the sink's partitions, the end offset after every restore, oldest first."""
     confirmed: dict[TopicPartition, ConfirmedOffset] = field(default_factory=dict)
 
     def confirm(self, partition: TopicPartition, stored: StoredOffset) -> StoredOffset | None:
@@ -49,4 +49,7 @@ class ConfirmingSink(Protocol):
     """A sink that can replace its stored offsets."""
 
     def confirm_offsets(self, confirmation: Confirmation) -> MaybeAsync[None]:
-        """Store the results of `confirmation.confirm`. The sink isn't open, but its tasks may be running."""
+        """Store the results of `confirmation.confirm`.
+
+        This sink instance isn't open, but the connector's tasks may be running.
+        """

@@ -44,11 +44,14 @@ class Connector(Plugin, ABC):
 
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
-        """Return the settings with this connector's own defaults for common settings, such as `errors.*`."""
+        """Return the settings, adding this connector's defaults for common ones such as `errors.*`."""
         return properties
 
     def unused_settings(self) -> Sequence[str]:
-        """Return the settings that other settings make redundant. They are reported in one warning."""
+        """Return the settings that other settings make redundant.
+
+        The returned settings are reported in a single warning.
+        """
         return ()
 
     @abstractmethod
@@ -68,7 +71,9 @@ class Connector(Plugin, ABC):
         return None
 
     def close(self) -> MaybeAsync[None]:
-        """Release the resources acquired by `open`. Called last, even after an error, unless `open` failed.
+        """Release the resources acquired by `open`.
+
+        This method is called last, even after an error. It isn't called if `open` failed.
 
         Java: `Task.stop`.
         """
@@ -135,7 +140,7 @@ class Source(Connector):
 
         A plain `run` should use `self.blocking`, and return once `self.blocking.wait_for_stop` reports a
         shutdown. If `run` raises Retry, the task reopens the source and calls `run` again. If `run` returns
-        before the task stops, the task shows a warning and does not call it again.
+        before the task stops, the task shows a warning and does not call `run` again.
         """
         raise NotImplementedError
 
@@ -143,10 +148,10 @@ class Source(Connector):
         """Called when the task stops: stop receiving, and send or enqueue the records already received.
 
         Override this method if senders do not resend unacknowledged records. Doing so changes how the task
-        behaves. It keeps running while its worker can't reach the group, so another worker may run the same
-        task at the same time. Its producer never times out, and uses transactions only with
-        `can_resume_exactly`. Finally, the source is not reopened after Retry, because that would discard the
-        records it has received.
+        behaves. The task keeps running while its worker can't reach the group, so another worker may run the
+        same task at the same time. The task's producer never times out, and uses transactions only with
+        `can_resume_exactly`. Finally, the source is not reopened after Retry, because reopening would discard
+        the records that the source has received.
         """
 
     @property
@@ -183,7 +188,7 @@ class SinkExtras(Connector):
         """Whether the sink can write replayed dead letters.
 
         By default it can, unless it overrides `stored_offsets`. A sink that stores offsets must write a
-        record with `is_replay` despite its old offset, and must not store that offset.
+        record marked `is_replay` even though the record's offset is old, and must not store that offset.
         """
         return getattr(type(self), "stored_offsets", None) is Sink.stored_offsets
 
@@ -249,7 +254,7 @@ class Sink(SinkExtras):
         """Write records to the target, or buffer them until the next `flush`.
 
         Raise Retry if the target is unavailable. After any error, the task retries the records one at a time
-        to find out which of them caused it.
+        to find out which record caused the error.
 
         Java: `SinkTask.put`.
         """
@@ -267,8 +272,8 @@ class Sink(SinkExtras):
         """Return the next offset to consume for each newly assigned partition, if the target stores offsets.
 
         A sink that writes records and offsets in one transaction stores each record exactly once. Store
-        `task.cluster_id` with each offset, and return the pair. An offset with a different id fails the task,
-        as does an offset without an id if the cluster was restored from a backup.
+        `task.cluster_id` with each offset, and return the pair. The task fails if an offset has a different
+        cluster id. If the cluster was restored from a backup, the task also fails if an offset has no id.
 
         Java: `SinkTaskContext.offset`.
         """

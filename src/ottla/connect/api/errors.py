@@ -51,7 +51,9 @@ class RetriableDataError(DataError):
 
 
 class RejectedByReceiver(DataError):
-    """The receiver rejected a record. Its response is kept in the dead letter, but never shown in a status.
+    """The receiver rejected a record.
+
+    The receiver's response is kept in the dead letter, but is never shown in a status.
 
     Example:
         ```python
@@ -69,10 +71,10 @@ class RejectedByReceiver(DataError):
 
 
 class WriteRefused(ConnectError):
-    """The target denied a write because of either the settings or the record, as with HTTP 403.
+    """The target denied a write, as with HTTP 403. Either the settings or the record may be at fault.
 
-    The record is never skipped automatically. It waits if there is a dead-letter topic; otherwise the task
-    fails.
+    The record is never skipped automatically. If there is a dead-letter topic, the record waits. Otherwise,
+    the task fails.
     """
 
 

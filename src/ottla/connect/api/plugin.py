@@ -31,9 +31,15 @@ class Plugin(Configurable):
     These settings are listed in a single warning, along with any unknown settings.
     """
     refused_keys: ClassVar[Mapping[str, str]] = {}
-    """Settings or patterns that would change data or security if ignored, each with advice for the user."""
+    """Settings to reject, because ignoring them would affect data or security.
+
+    Maps each setting name or pattern to advice for the user.
+    """
     key_prefixes: ClassVar[tuple[str, ...]] = ()
-    """Prefixes of extra settings read by a `from_properties` override. The REST API does not mask them."""
+    """Prefixes of the extra settings that a `from_properties` override reads.
+
+    The REST API does not mask these settings.
+    """
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()

@@ -14,13 +14,18 @@ from ottla.connect.api.task import SourceTask
 
 POSITIONS: Final = "A source partition or offset must map strings to strings, numbers, booleans or None."
 _POSITIONS_LENGTH_MAX: Final = 150_000
-"""The combined length limit for a source partition and offset, so that their escaped JSON fits in a
-record."""
+"""The limit on the combined length of a source partition and its offset.
+
+The limit ensures that their escaped JSON fits in a record.
+"""
 _SCALARS: Final = frozenset((str, bytes, int, float, bool, type(None)))
 
 
 class GuardedTask:
-    """A `SourceTask` proxy that rejects calls from other threads, which could hang or lose records."""
+    """A `SourceTask` proxy that rejects calls from other threads.
+
+    Such calls could hang or lose records.
+    """
 
     def __init__(self, task: SourceTask, loop: asyncio.AbstractEventLoop | None) -> None:
         self._task = task

@@ -84,7 +84,7 @@ class SourceRecord(Record, frozen=True, kw_only=True):
     source_offset: Position | None = None
     """The position at which the source resumes after this record.
 
-    The task stores it once Kafka has acknowledged the record.
+    The task stores this offset once Kafka has acknowledged the record.
     """
     rejection: str | None = None
     """Why the source could not parse the record. The reason must not quote the record's content.

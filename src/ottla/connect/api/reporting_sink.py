@@ -8,7 +8,10 @@ from ottla.connect.api.connector import SelfReconnecting, Sink
 
 
 class ReportTopic(NamedTuple):
-    """The `reporter.result.topic.*` or `reporter.error.topic.*` settings. An empty name disables it."""
+    """The `reporter.result.topic.*` or `reporter.error.topic.*` settings.
+
+    An empty topic name disables these reports.
+    """
 
     name: str
     partitions: int

@@ -1,8 +1,8 @@
 """The base class for sources that can snapshot tables on request.
 
-The worker stores each request with the source's offsets, under its own source partition, and restarts the
-task. On startup, the task applies the request and then deletes it. This way, requests survive a pause or a
-crash.
+The worker stores each request alongside the source's offsets, under a separate source partition, and restarts
+the task. On startup, the task applies the request and then deletes it. This way, requests survive a pause or
+a crash.
 """
 
 import json
@@ -19,7 +19,7 @@ _ID: Final = "snapshot_request"
 
 
 class SnapshotRequest(msgspec.Struct, forbid_unknown_fields=True):
-    """An operator's request to snapshot or dismiss tables. Either action clears their warnings."""
+    """An operator's request to snapshot tables or dismiss their warnings. A snapshot clears them too."""
 
     action: Literal["snapshot", "dismiss"]
     tables: list[str]
@@ -58,7 +58,7 @@ class SnapshotSource(Source, SelfReconnecting):
 
     @abstractmethod
     def table_of(self, topic: str) -> str | None:
-        """Return the table whose records go to this topic before any transformations, or None."""
+        """Return the table whose records go to `topic` (before any transformations), or None."""
 
     @abstractmethod
     def on_left_out(self, table: str) -> None:

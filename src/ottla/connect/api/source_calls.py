@@ -50,7 +50,7 @@ class SourceCalls:
         return records
 
     async def run(self) -> None:
-        """Call `run`. If it is synchronous, signal cancellation to it through `source.blocking`."""
+        """Call the source's `run`. A synchronous `run` is told of cancellation through `source.blocking`."""
         try:
             await self._caller.call(self._source.run)
         except asyncio.CancelledError:

@@ -85,8 +85,8 @@ class SourceTask(ConnectorTask, Protocol):
         """Like `send`, but raise DataError if the record is invalid, so that you can notify its sender.
 
         Returns False if a transformation dropped the record. The task stores the offset only if the record
-        was written. It applies `errors.tolerance` and writes a dead letter only if the record's `original` is
-        set.
+        was written. The task applies `errors.tolerance` and writes a dead letter only if the record's
+        `original` is set.
         """
 
     def count_duplicate(self) -> None:
@@ -96,7 +96,10 @@ class SourceTask(ConnectorTask, Protocol):
         """Show an ongoing problem and its fix in the task's status and metrics. Pass None to clear it."""
 
     def report(self, activity: str | None) -> None:
-        """Show the progress of a long operation, such as a snapshot, in the task's status. None clears it."""
+        """Show the progress of a long operation, such as a snapshot, in the task's status.
+
+        Pass None to clear the progress.
+        """
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         """Set the offset of a source partition without writing a record.
@@ -107,7 +110,8 @@ class SourceTask(ConnectorTask, Protocol):
     def transaction(self) -> AbstractAsyncContextManager[None]:
         """With exactly-once delivery, write all records in the `async with` block atomically.
 
-        An exception aborts the transaction, and rolls `offset` back. Use `enqueue` in the block, not `send`.
+        An exception aborts the transaction, and rolls back the positions that `offset` returns. Inside the
+        block, use `enqueue` rather than `send`.
 
         Java: `TransactionContext` (KIP-618).
         """
@@ -119,9 +123,10 @@ class SinkTaskExtras(ConnectorTask, Protocol):
     def postpone(self, record: SinkRecord, reason: str | None) -> None:
         """Report during `write` that a record was not written because it depends on another record.
 
-        Also postpone the later records in its partition, with None as their `reason`. The task passes the
-        postponed records to a later `write`, while other partitions continue. The record waits until it is
-        written or an operator skips it. You may write the later records instead, at the risk of duplicates.
+        Also postpone the later records in the same partition, with None as their `reason`. You may write
+        those later records instead, at the risk of duplicates. The task passes the postponed records to a
+        later `write`, while other partitions continue. A postponed record waits until it is written or an
+        operator skips it.
         """
 
     def partition_count(self, topic: str) -> int:

@@ -11,7 +11,7 @@ class Extra(NamedTuple):
 
     class_name: str
     location: str
-    """The class's dotted path relative to `ottla.connect`, such as `connectors.mqtt.source.MqttSource`."""
+    """The class's dotted path relative to `ottla.connect`, such as `connectors.sql.source.SqlSource`."""
     extra: str | None = None
     """The name of the package extra, such as `mqtt` in `ottla[mqtt]`."""
 

@@ -18,7 +18,7 @@ _BASES: Final = (Source, Sink, Converter, Transformation, Predicate)
 
 
 class PluginDescriptor(NamedTuple):
-    """A plugin's names and settings, in a form that doesn't depend on its module."""
+    """A plugin's names and settings, in a form that can be used without importing the plugin."""
 
     base: type
     simple_name: str

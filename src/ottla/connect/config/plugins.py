@@ -51,8 +51,8 @@ class Plugins:
         Args:
             path: The `plugin.path` directories. Their modules are imported on first use.
             known: Additional plugin classes, for tests.
-            data_path: The `allowed.paths` entries. Nothing is imported from them, because other programs can
-                write to them.
+            data_path: The `allowed.paths` entries. Nothing is imported from these paths, because other
+                programs can write to them.
         """
         self._data_path = [Path(entry).resolve() for entry in data_path]
         self._path = [str(Path(entry).resolve()) for entry in path]
@@ -194,7 +194,10 @@ def _of_kind(candidates: Sequence[Any], kind: Callable[..., Kind]) -> list[type[
 
 
 def _names(plugin: type[Plugin]) -> set[str]:
-    """Return a plugin's full names, plus Kafka's aliases: its simple name with and without the suffix."""
+    """Return a plugin's full names and its aliases.
+
+    As in Kafka, the aliases are the simple class name, both with and without its suffix.
+    """
     return _aliases(plugin.class_name, f"{plugin.__module__}.{plugin.__qualname__}")
 
 

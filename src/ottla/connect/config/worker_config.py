@@ -137,7 +137,10 @@ class WorkerConfig(ServiceConfig):
         return any(resolved.is_relative_to(Path(allowed).resolve()) for allowed in self.allowed_paths)
 
     def _own_sources(self) -> list[Source]:
-        """Return the worker's variable sources, and its settings, credential and offset files."""
+        """Return the sources of the worker's own secrets and state.
+
+        These are its variable sources, settings files, credential files and offset files.
+        """
         files = [] if self.rest_password_file is None else [self.rest_password_file]
         if self.offset_storage_file_filename is not None:
             offsets = self.offset_storage_file_filename.resolve()

@@ -35,7 +35,7 @@ class FileStreamSink(Sink, SelfReconnecting):
         status = os.fstat(self._descriptor)
         self._is_on_disk = self.file is not None and stat.S_ISREG(status.st_mode)
         if self._is_on_disk and status.st_size and os.pread(self._descriptor, 1, status.st_size - 1) != b"\n":
-            self._append(b"\n")  # terminate a line that a full disk cut short; its record will be rewritten
+            self._append(b"\n")  # finish a line that a full disk cut short; the record will be written again
 
     def write(self, records: Sequence[SinkRecord]) -> None:
         """Write all lines in a single call, so that they don't interleave with other tasks' lines."""

@@ -114,7 +114,7 @@ class FileStreamSource(Source):
         self._last_seen_s = now_s
         self.task.warn(None)
 
-        # Check before reading, so that the last lines of the old file are not lost.
+        # Check for a replacement before reading, so that the last lines of the old file are not lost.
         is_replaced = self._is_replaced()
         while not self._tail.strip(b"\0") and (size := self._padding_size()):
             self._position = self._position + size
@@ -144,7 +144,7 @@ class FileStreamSource(Source):
         return padding_size(os.pread(self._descriptor, _READ_BYTES[0], self._position))
 
     def _go_to_next_file(self) -> None:
-        """Switch to the oldest file that was rotated after the open one, or else to the current file."""
+        """Switch to the oldest file that was rotated after the open file, or else to the current file."""
         for path in self._newer_rotated_files():
             with suppress(FileNotFoundError):
                 descriptor = os.open(path, os.O_RDONLY)
@@ -199,7 +199,7 @@ class FileStreamSource(Source):
         return True
 
     def _open_rotated(self) -> bool:
-        """Open the rotated file (such as `a.log.1`) that the offset refers to, to finish reading it."""
+        """Open the rotated file that the offset refers to, such as `a.log.1`, so that we can finish it."""
         with suppress(PermissionError):
             for path in sorted(self._path.parent.iterdir()):
                 if path.name.startswith(self._path.stem) and path.is_file() and self.task.allows(path):

@@ -8,8 +8,10 @@ _WIDE_LINE: Final = {
     "utf-16-be": re.compile(rb"(?:..)*?(?:\0\r\0\n|\0\n|\0\r(?=..))", re.DOTALL),
 }
 PADDING: Final = b"\0\0"
-"""A run of NUL bytes counts as padding. A crash can leave one, and so can a writer whose file was
-truncated."""
+"""The start of a run of NUL bytes, which counts as padding.
+
+A crash can leave such a run in a file, and so can a writer whose file was truncated.
+"""
 
 
 def padding_size(data: bytes, encoding: str = "utf-8") -> int:

@@ -19,8 +19,10 @@ JAVA_TLS_KEYS: Final = (
     "*ssl.*manager.algorithm",
     "*ssl.secure.random.*",
 )
-"""Settings that are safe to ignore: store types are auto-detected, and `ssl.enabled.protocols` limits the TLS
-versions."""
+"""Settings that are safe to ignore.
+
+Store types are detected automatically, and `ssl.enabled.protocols` limits the TLS versions.
+"""
 ACCESS_KEYS: Final = (
     "*auth*",
     "*user*",

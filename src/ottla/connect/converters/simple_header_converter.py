@@ -14,7 +14,10 @@ from ottla.connect.converters.values.to_string import to_string
 
 
 class SimpleHeaderConverter(Converter):
-    """Writes headers as text, and infers numbers, booleans, times, arrays and maps when it reads them."""
+    """Writes headers as text.
+
+    When reading, this converter infers numbers, booleans, times, arrays and maps from the text.
+    """
 
     class_name = "org.apache.kafka.connect.storage.SimpleHeaderConverter"
     is_only_for_headers = True

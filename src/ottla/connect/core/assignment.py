@@ -71,7 +71,7 @@ class Assignor:
         Args:
             members: The group's workers, each with the tasks that it currently holds.
             tasks: The tasks to assign, across all connectors.
-            has_stopped: Returns whether a task's previous worker has reported stopping it.
+            has_stopped: Returns whether a task's previous worker has reported that the task has stopped.
         """
         held = Counter(task for member in members for task in member.tasks)
         free = dict.fromkeys(task for task in tasks if task not in held)
@@ -79,7 +79,8 @@ class Assignor:
         lists = {member.member_id: [task for task in member.tasks if task in kept] for member in members}
         by_url = {member.url: member.member_id for member in members}
 
-        # Hand a departed member's tasks back if its worker has rejoined, or hold them if it crashed.
+        # If a departed member's worker has rejoined, give the tasks back to that worker. If the worker
+        # crashed, hold the tasks for it.
         waiting = []
         for share in () if previous is None else (*previous.shares, *previous.waiting):
             orphans = () if share.member_id in lists else tuple(task for task in share.tasks if task in free)
@@ -108,7 +109,8 @@ class Assignor:
 def _balance(lists: list[list[TaskId]], free: Iterable[TaskId], held: Counter[TaskId]) -> None:
     """Assign the free tasks to the least loaded workers, and balance the lists.
 
-    If a task has to move while a worker still holds it, it is revoked in this round and assigned in the next.
+    If a task has to move while a worker still holds it, the task is revoked in this round and assigned in the
+    next.
     """
     for task in free:
         min(lists, key=len).append(task)

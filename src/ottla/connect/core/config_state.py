@@ -118,7 +118,7 @@ class ConfigState:
     def apply(self, offset: int, key: bytes, value: bytes | None) -> Restart | LoggerLevel | None:
         """Apply a record.
 
-        Returns the request if the record is a restart or logger request. Raises ValueError if it is
+        Returns the request if the record is a restart or logger request. Raises ValueError if the record is
         malformed.
         """
         kind, name = _split_key(key.decode())
@@ -162,8 +162,8 @@ class ConfigState:
     def _commit(self, offset: int, name: str, count: int, made_for: object) -> None:
         """Apply a commit record, which replaces a connector's task set.
 
-        An incomplete or outdated set is discarded, and the leader then writes a new one. This can happen
-        because compaction removed part of the set, or because the connector changed while the set was being
+        An incomplete or outdated set is discarded, and the leader then writes a new one. A set is incomplete
+        if compaction removed part of it, and outdated if the connector changed while the set was being
         written.
         """
         tasks = self._uncommitted.pop(name, {})
@@ -201,8 +201,8 @@ def task_entries(name: str, tasks: Sequence[Properties], revision: int | None = 
 def fencing_entry(name: str, tasks: TaskSet) -> Entry:
     """Return the fencing record that allows `tasks` to start.
 
-    The record includes the task set's revision. If it arrives after a newer task set was committed, the
-    revisions won't match, so the newer tasks keep waiting for their own fencing.
+    The record includes the task set's revision. If the record arrives after a newer task set was committed,
+    the revisions won't match, so the newer tasks keep waiting for their own fencing.
     """
     return entry(f"tasks-fencing-{name}", {"task-count": len(tasks.tasks), "revision": tasks.revision})
 

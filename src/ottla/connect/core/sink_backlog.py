@@ -1,9 +1,9 @@
 """Decides which records a sink receives next while failed records wait to be retried.
 
-1. A failed record holds back later records with the same key. It holds back its whole partition if the sink
-   preserves partition order or raises `RetryInOrder`.
+1. A failed record holds back later records with the same key. The record holds back its whole partition if
+   the sink preserves partition order or raises `RetryInOrder`.
 2. When a batch fails, each of its records is retried in its own `write`. This isolates the record that caused
-   the error, and repeats records that the target has already accepted only once.
+   the error. Records that the target has already accepted are repeated only once.
 3. An outage slows down all records. After a failure, the next attempt goes to a different key or partition. A
    record that keeps hitting an outage waits at least as long as its attempt took, which leaves half of the
    time for other records.
@@ -90,7 +90,10 @@ class _Queue:
     running while the record is fetched again.
     """
     failures: dict[int, FailedAttempt] = field(default_factory=dict)
-    """The records that failed individually. They must all be in `begun`, or `finish` won't clean them up."""
+    """The records that failed individually.
+
+    Their offsets must all be in `begun`, or `finish` won't clean them up.
+    """
     skipped: set[int] = field(default_factory=set)
     """The records that an operator has skipped. These must all be in `begun` too."""
     is_postponed: bool = False
@@ -110,11 +113,15 @@ class SinkBacklog:
         self._sizes = BatchSizes(settings.batch_size_max, settings.first_batch_size)
         self._backoff = SharedBackoff()
         self._failed_s = 0.0
-        """When the shared back-off last increased. It delays records for at most `delay_ms_max` after this
-        time."""
+        """When the shared back-off last increased.
+
+        The back-off delays records for at most `delay_ms_max` after this time.
+        """
         self._successes = 0
-        """Incremented whenever records finish, so that `delay` can tell whether any succeeded between two
-        failures."""
+        """A counter that is incremented whenever records finish.
+
+        `delay` uses it to tell whether any record succeeded between two failures.
+        """
         self._batch_size = 0
         self._taken_s = 0.0
         """When `take` last returned records, which marks the start of the current attempt."""
@@ -173,7 +180,7 @@ class SinkBacklog:
         return record.offset in self._queues[partition_of(record)].skipped
 
     def filter_already_finished(self, records: Sequence[RawRecord]) -> list[RawRecord]:
-        """Return those of `records` that a previous task already finished."""
+        """Return the records in `records` that a previous task already finished."""
         finished: list[RawRecord] = []
         for partition, run in _by_partition(records):
             if (earlier := self._queues[partition].earlier).ranges:
@@ -192,7 +199,7 @@ class SinkBacklog:
 
         end = max(start, queue.finished_end)
         ranges.append(range(start, end))
-        # In a newer epoch, the offsets hold other records.
+        # After a change of leader epoch, the earlier ranges' offsets hold different records.
         if queue.leader_epoch <= queue.earlier.leader_epoch:
             ranges += [range(max(offsets.start, end), offsets.stop) for offsets in queue.earlier.ranges]
 
@@ -232,7 +239,7 @@ class SinkBacklog:
         return batch
 
     def begin(self, records: Sequence[RawRecord], now_s: float) -> None:
-        """Mark the start of an attempt. Each partition's first record represents the rest."""
+        """Mark the start of an attempt. Only the first record in each partition is tracked."""
         for partition, (first, *_) in _by_partition(records):
             assert first.offset in self._queues[partition].records, "a finished record is not tried again"
             self._queues[partition].begun.add(first.offset)
@@ -304,7 +311,10 @@ class SinkBacklog:
             self.watch.fail(partition, offset, error)
 
     def postpone(self, postponed: Sequence[RawRecord], error: Exception, now_s: float) -> None:
-        """Defer records that depend on other records. Retrying them takes at most half of the time."""
+        """Defer records that depend on other records.
+
+        The retries are spaced out so that they take up at most half of the task's time.
+        """
         self._fail(postponed, error, now_s)
         for partition, records in _by_partition(postponed):
             queue = self._queues[partition]
@@ -315,7 +325,10 @@ class SinkBacklog:
             self._postponed_due_s = max(self._postponed_due_s, now_s + (now_s - self._taken_s))
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        """Make `take` return a waiting record immediately, on its own. Does nothing if it isn't waiting."""
+        """Make `take` return a waiting record immediately, on its own.
+
+        Does nothing if the record isn't waiting.
+        """
         if self.watch.is_unfinished(partition, offset):
             self._queues[partition].skipped.add(offset)
 

@@ -12,7 +12,7 @@ class SourceOffset(NamedTuple):
 
     partition: Position | None
     offset: Position | None
-    """The offset, or None to delete it."""
+    """The offset, or None to delete the stored offset."""
 
 
 def encode_key(connector: str, partition: Position | None) -> bytes:

@@ -74,7 +74,10 @@ class SubmittedRecords:
         self.count += 1
 
     def advance(self) -> list[OnDurable]:
-        """Remove the acknowledged prefix of each partition, and return its callbacks in record order."""
+        """Remove the acknowledged records from the front of each partition's queue.
+
+        Returns the removed records' callbacks, in record order.
+        """
         callbacks = []
         for key, partition in list(self._waiting.items()):
             records = partition.records

@@ -81,7 +81,10 @@ class TaskProgress:
         return " ".join(filter(None, (returned, self.thread_warning, self.connector_warning))) or None
 
     def set_waiting_records(self, records: tuple[WaitingRecord, ...]) -> None:
-        """Update the waiting records, keeping known start times so rounding doesn't churn the status."""
+        """Update the waiting records.
+
+        Known start times are kept, so that rounding doesn't keep changing the status.
+        """
         start_times = {(record.partition, record.offset): record.since_ms for record in self.waiting_records}
         self.waiting_records = tuple(
             record._replace(since_ms=start_times.get((record.partition, record.offset), record.since_ms))

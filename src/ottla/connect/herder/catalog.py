@@ -19,8 +19,8 @@ _SEARCH_AGAIN_MS: Final = 60_000
 class Catalog(Plugins):
     """Finds plugins without importing third-party code.
 
-    For a plugin from `plugin.path` or an installed package, it returns a stand-in class with the same names
-    and settings.
+    For a plugin from `plugin.path` or an installed package, the catalogue returns a stand-in class with the
+    same names and settings.
     """
 
     def __init__(self, host: Host, changes: Changes, timeout_ms: int) -> None:

@@ -74,7 +74,7 @@ class ConnectorOffsets:
             await self._worker.host.call(jobs.check_offsets, properties, offsets)
 
         await self._worker.logs.configs.read_to_end()
-        await self._wait_until_stopped(name)  # it may have been resumed in the meantime
+        await self._wait_until_stopped(name)  # the connector may have been resumed in the meantime
         with as_connect_error():
             return await self._sources.store(name, properties, offsets)
 

@@ -154,7 +154,10 @@ class GroupMember:
         )
 
     def _check_accepted(self, error: Exception) -> None:
-        """Raise ConnectError if the group rejects a worker that has never joined, or else log a warning."""
+        """Handle an error with which the group rejected this worker.
+
+        Raises ConnectError if the worker has never joined the group, and logs a warning otherwise.
+        """
         if not isinstance(error, ApiError):
             return
 

@@ -137,7 +137,7 @@ class Herder:
             rebalancing.give_up()
             await state.changes.until(lambda: not self.supervisor.tasks)
 
-            with suppress(TimeoutError, KafkaError):  # on failure, the session just expires
+            with suppress(TimeoutError, KafkaError):  # on failure, the group session simply expires
                 async with asyncio.timeout(_LEAVE_TIMEOUT_S):
                     await writer.write_stopped(tasks, connectors)
                     await group.leave()
@@ -182,13 +182,19 @@ class Herder:
         return await self._offsets.read(name, self.properties_of(name))
 
     async def request_snapshot(self, name: str, request: SnapshotRequest) -> None:
-        """Store a snapshot request, and restart the source's task to apply it. Also raises ConnectError."""
+        """Store a snapshot request, and restart the source's task to apply it.
+
+        Can raise ConnectError in addition to the usual errors.
+        """
         await self.refresh()
         await self._offsets.store_request(name, self.properties_of(name), request)
         await self.restart(Restart(name, include_tasks=True))
 
     async def confirm_offsets(self, name: str) -> list[ConfirmedOffset]:
-        """Confirm the offsets in a sink's target, and restart its tasks. Also raises ConnectError."""
+        """Confirm the offsets in a sink's target, and restart the sink's tasks.
+
+        Can raise ConnectError in addition to the usual errors.
+        """
         await self.refresh()
         properties = self.properties_of(name)
         if not is_restored(self.cluster_id):
@@ -244,7 +250,7 @@ class Herder:
     async def change_offsets(self, name: str, offsets: Sequence[SourceOffset] | None) -> None:
         """Set a stopped connector's offsets.
 
-        If `offsets` is None, delete all offsets. Also raises ConnectError.
+        If `offsets` is None, delete all offsets. Can raise ConnectError in addition to the usual errors.
         """
         await self.check_leader()
         await self.refresh()

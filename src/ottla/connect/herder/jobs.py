@@ -93,7 +93,7 @@ async def check_offsets(
 async def rejection_reason(
     worker: WorkerConfig, properties: Mapping[str, str], request: SnapshotRequest
 ) -> str:
-    """Return the reason that a connector can't fulfil a request, or an empty string if it can."""
+    """Return why a connector can't fulfil a request, or an empty string if there is no obstacle."""
     connector = configure_connector(properties, worker).connector
     if not isinstance(connector, SnapshotSource):
         return "Only change data capture connectors support snapshots and their warnings."

@@ -27,7 +27,10 @@ from ottla.protocol.wire.messages.offset_for_leader_epoch_response import Offset
 
 
 async def confirm_offsets(worker: WorkerConfig, properties: Mapping[str, str]) -> list[ConfirmedOffset]:
-    """Confirm a sink's offsets, and return those that needed it. Raises ConnectError or KafkaError."""
+    """Confirm a sink's offsets, and return the ones that needed confirming.
+
+    Raises ConnectError or KafkaError.
+    """
     configured = configure_connector(properties, worker)
     sink, config, _ = configured
     if not isinstance(sink, Sink) or type(sink).stored_offsets is Sink.stored_offsets:
@@ -60,7 +63,10 @@ async def _partitions(cluster: Cluster, config: SinkConfig) -> list[TopicPartiti
 
 
 async def _restored_ends(cluster: Cluster, partition: TopicPartition) -> list[int]:
-    """Return the partition's end offset after each restore, or `[0]` if it is newer than all of them."""
+    """Return the partition's end offset after each restore.
+
+    Returns `[0]` if the partition was created after the last restore.
+    """
     leader = cluster.view.leader(partition)
     current = cluster.view.leader_epoch(partition)
     if leader == NO_LEADER:

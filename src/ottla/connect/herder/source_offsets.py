@@ -1,4 +1,4 @@
-"""Stores source offsets in the workers' shared log, and in a connector's own topic if any (KIP-618)."""
+"""Stores source offsets in the workers' shared log and, optionally, a connector's own topic (KIP-618)."""
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence

@@ -33,14 +33,18 @@ _log = logging.getLogger("ottla.connect")
 
 
 class StatusWriter:
-    """Writes only the statuses that differ from the stored ones, so nothing queues up in an outage."""
+    """Writes the statuses that differ from the stored ones.
+
+    Because only differences are written, nothing queues up during an outage.
+    """
 
     def __init__(self, worker: WorkerState, supervisor: Supervisor, leader: Leader) -> None:
         self._worker = worker
         self._supervisor = supervisor
         self._leader = leader
         self._repeats: dict[bytes, tuple[bytes, int]] = {}
-        """The last value that this worker wrote for each key, and how many times in a row."""
+        """For each key, the last value that this worker wrote, and how many times in a row it wrote that
+        value."""
 
     async def run(self) -> None:
         while True:

@@ -49,7 +49,7 @@ class SupervisedTask:
 
     @property
     def is_failing(self) -> bool:
-        """Whether the task has failed, and hasn't stayed up for long since it was automatically restarted."""
+        """Whether the task has failed, and hasn't yet run for long since its automatic restart."""
         return self._has_failed and not (self.is_running and self._has_run_long)
 
     @property
@@ -58,7 +58,10 @@ class SupervisedTask:
 
     @property
     def stall(self) -> str | None:
-        """A description of the stall if there was no progress for `task.stuck.timeout.ms`, or else None."""
+        """A description of the task's stall, or None if the task isn't stalled.
+
+        A task is stalled once it has made no progress for `task.stuck.timeout.ms`.
+        """
         if not self.is_running:
             return None
 
@@ -153,7 +156,10 @@ class SupervisedTask:
             await self._worker.changes.until(is_outdated, pause_s)
 
     async def _run_once(self, spec: TaskSpec, is_outdated: Callable[[], bool]) -> str | None:
-        """Run the task. Return why it failed, or None if it was stopped for being outdated."""
+        """Run the task once.
+
+        Returns why the task failed, or None if it was stopped because it was outdated.
+        """
         _log.info("Starting task %s", self._id)
         changes = self._worker.changes
         stop = asyncio.Event()

@@ -68,7 +68,7 @@ class WorkerState:
         )
 
     def needs_fencing(self, name: str) -> bool:
-        """Return whether this group fences sources, and this source's earlier tasks can still commit."""
+        """Return whether the group fences sources and this source's earlier tasks can still commit."""
         if not self.config.fences_sources or self.configs.is_fenced(name):
             return False
         connector_class = self.connector_class(name)

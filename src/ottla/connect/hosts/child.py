@@ -107,13 +107,17 @@ class _Worker:
         self.scrub: Callable[[str], str] = str
         """Masks the connector's secrets in a string.
 
-        This happens in the child because only it knows the values of the config provider variables.
+        The masking happens in the child, because only the child knows the values of the config provider
+        variables.
         """
         self._numbers = count()
         self._waiting: dict[int, asyncio.Future[tuple[Any, str | None]]] = {}
 
     def report(self, report: Report) -> None:
-        """Send a report. If the worker has frozen, exit, since the group will start this task elsewhere."""
+        """Send a report to the worker.
+
+        If the worker has frozen, exit instead, because the group will start this task elsewhere.
+        """
         progress = report.progress
         progress = replace(
             progress,

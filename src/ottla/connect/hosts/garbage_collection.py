@@ -6,9 +6,9 @@ collections by the number of new objects, regardless of their size. With large r
 memory limit before a collection ran.
 
 To prevent this, we also collect on a timer, within a CPU budget. For a task with a few large records,
-collections are cheap and run often. For a task with many small records they run rarely, but Python's own
-threshold takes over. Unlike collecting after each failed record, this also covers errors that a connector or
-its libraries handle internally.
+collections are cheap and run often. For a task with many small records, timed collections are rare, but
+Python's own threshold takes over. Unlike collecting after each failed record, the timer also covers errors
+that a connector or its libraries handle internally.
 """
 
 import asyncio

@@ -17,7 +17,7 @@ Job = Callable[..., Awaitable[Result]]
 """A module-level function that runs connector code.
 
 Its first argument is the `WorkerConfig`. If its second argument is a connector's properties, any secrets in
-them are masked in logs and error messages.
+those properties are masked in logs and error messages.
 """
 _REPORT_S: Final = 1.0
 _FIRST_REPORT_S: Final = 0.02

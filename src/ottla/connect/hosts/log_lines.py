@@ -16,7 +16,10 @@ class _ScrubbingFormatter(logging.Formatter):
 
 
 class _Handler(logging.StreamHandler[TextIO]):
-    """Drops lines that can't be written, which Python would otherwise dump with their secrets intact."""
+    """A handler that drops the lines that it can't write.
+
+    Python would otherwise print those lines with their secrets unmasked.
+    """
 
     # Overrides a standard library method.
     def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802

@@ -97,7 +97,10 @@ class ProcessHost:
                     raise _not_started(error) from None
 
     async def _receive(self, child: _Child) -> tuple[Any, ...]:
-        """Return the next message. Raises ConnectError if it reports a failure or the process exited."""
+        """Return the child's next message.
+
+        Raises ConnectError if the message reports a failure, or if the process has exited.
+        """
         with as_connect_error():  # unpickling fails if only the child can import a needed module
             message = await child.pipe.receive()
 
@@ -133,7 +136,7 @@ async def _respond(pipe: Pipe, number: int, call: Any) -> None:
 
 
 async def _kill(process: BaseProcess) -> None:
-    """Kill a process and its children, then wait, so that a task never overlaps with its successor."""
+    """Kill a process and its children, and wait for its exit, so that two runs of a task never overlap."""
     assert process.pid is not None, "the process must have been started"
     with suppress(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)

@@ -1,4 +1,4 @@
-"""Reports uncaught errors safely, since Python would print messages that may quote records."""
+"""Reports uncaught errors safely. Python's default would print messages that may quote records."""
 
 import asyncio
 import logging

@@ -12,7 +12,7 @@ connector."""
 
 
 def read_properties(given: object) -> tuple[dict[str, str], list[str]]:
-    """Convert a JSON object's values to strings, and separately return the keys that are null."""
+    """Convert a JSON object's values to strings, and separately return the keys whose value is null."""
     if not isinstance(given, dict):
         raise BadRequest('A configuration must be a JSON object, such as {"topic": "lines"}.')
     for key, value in given.items():

@@ -41,7 +41,10 @@ class Context:
         await self.wait_for_plugins()
 
     async def wait_for_plugins(self) -> None:
-        """Wait briefly for the connectors' plugins to be found. Their settings are masked until then."""
+        """Wait briefly for the connectors' plugins to be found.
+
+        A connector's settings are masked until its plugins have been found.
+        """
         state = self.state
         await state.changes.until(lambda: state.has_searched(state.configs.connectors), _REFRESH_S)
 
@@ -82,7 +85,7 @@ class Context:
     async def validate(self, properties: Properties, nulls: list[str]) -> dict[str, Any]:
         """Validate a configuration and return Kafka's `ConfigInfos`.
 
-        Raises BadRequest if the class is missing, or ConnectError.
+        Raises BadRequest if the class is missing. May also raise ConnectError.
         """
         async with self._validating:
             result = await self.state.host.call(validation.validate, dict(properties), nulls)

@@ -26,7 +26,7 @@ async def get_versions(context: Context, _: Request) -> Response:
 
 
 async def check_permission(_context: Context, _: Request) -> Response:
-    """Do nothing. Like any POST, this only succeeds if the user is allowed to change connectors."""
+    """Do nothing. Like any POST, the request only succeeds if the user may change connectors."""
     return json_response({})
 
 
@@ -52,7 +52,7 @@ async def find_problem(context: Context) -> str | None:
             await context.herder.refresh()
             await context.state.logs.offsets.check()
             await context.state.logs.statuses.check()
-    except TopicLost as error:  # the endpoint is unauthenticated, so only name the topic in the log
+    except TopicLost as error:  # the endpoint is unauthenticated, so name the topic only in the log
         _log.error("The worker is unhealthy: %s", error)
     except (TimeoutError, KafkaError):
         _log.debug("The worker has not joined a group, or no broker is responding.")

@@ -60,7 +60,7 @@ class Key(NamedTuple):
         }
 
 
-# Cached because it parses the class's source.
+# Cached, because `documentation` parses the class's source.
 _documentation: Callable[[type], dict[str, str]] = cache(documentation)
 
 

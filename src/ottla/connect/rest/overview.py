@@ -22,7 +22,7 @@ _Progress = dict[str, dict[str, Any]]
 async def get_overview(context: Context, request: Request) -> Response:
     """Return an overview of all workers, connectors and tasks.
 
-    With `?scope=worker`, which workers use to query each other, return only this worker's task progress.
+    With `?scope=worker`, return only this worker's task progress. Workers use that scope to query each other.
     """
     if request.parameter("scope") == "worker":
         return json_response(_progress_here(context))

@@ -54,7 +54,7 @@ def advertised_url(config: WorkerConfig, listeners: list[Listener]) -> str:
 
 
 def build_worker_client(config: WorkerConfig, service: Service) -> HttpClient:
-    """Return an HTTP client for other workers that uses the listener's key store and trust store."""
+    """Return an HTTP client for calling other workers, using the listener's key store and trust store."""
     tls = peer_context(tls_settings(config.properties, "listeners.https."))
     return HttpClient(tls, allows_plain=service.authenticator is None or config.rest_behind_proxy)
 

@@ -83,7 +83,7 @@ _FORWARD_S: Final = 85
 
 @asynccontextmanager
 async def serve_rest_api(herder: Herder) -> AsyncIterator[str]:
-    """Start listening, before the herder starts, and yield the advertised URL. Raises ConfigException."""
+    """Start listening and yield the advertised URL. Runs before the herder starts. Raises ConfigException."""
     config = herder.state.config
     service = rest_service(config)
     async with AsyncExitStack() as stack:
@@ -146,7 +146,7 @@ async def _authorize(context: Context, request: Request) -> None:
 
 
 async def _forward(context: Context, request: Request, url: str) -> Response:
-    """Forward a request with the user's credentials. As in Kafka, it travels at most two hops."""
+    """Forward a request with the user's credentials. As in Kafka, a request travels at most two hops."""
     forward = request.parameter("forward").lower()
     if forward not in ("", "true") or url == context.state.url:
         text = "Cannot complete request because of a conflicting operation (e.g. worker rebalance)"

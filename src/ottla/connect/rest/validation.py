@@ -1,7 +1,8 @@
 """Validates a connector's configuration. This runs plugin code, so it happens in a child process.
 
-Each setting is first checked on its own, so that the user sees all of the mistakes at once. If there are
-none, a task is created but never run, which ensures that validation rejects exactly what a task would reject.
+Each setting is first checked on its own, so that the user sees all of the mistakes at once. If there are no
+mistakes, a task is created but never run. This ensures that validation rejects exactly what a task would
+reject.
 """
 
 import re
@@ -192,7 +193,7 @@ class _Validation:
             self._refuse("name", str(invalid("name", name, text + ", ".join(codes))))
         elif name in (".", ".."):
             self._refuse("name", str(invalid("name", name, "This name can't be used in a URL")))
-        elif name is not None and name != self._properties["name"]:  # it would reuse `name`'s offsets
+        elif name is not None and name != self._properties["name"]:  # would reuse the offsets of `name`
             self._refuse("name", "The name must not start or end with a space.")
 
     def _check_chain(self, name: str, kind: Callable[..., Plugin]) -> None:
@@ -283,8 +284,8 @@ class _Validation:
     def _key_of(self, error: Exception, reason: str) -> str:
         """Return the setting that an error should be reported against.
 
-        This is the error's `key` if it has one, or else the first setting that its message mentions, or else
-        `connector.class`.
+        The setting is the error's `key`, if the error has one. Otherwise, it is the first setting that the
+        error's message mentions, falling back to `connector.class`.
         """
         if isinstance(error, ConfigException) and error.key is not None:
             return error.key

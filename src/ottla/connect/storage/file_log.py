@@ -1,7 +1,7 @@
 """A log backed by a standalone worker's offset file, like Kafka's `FileOffsetBackingStore`.
 
-Kafka writes this file as a Java-serialized `HashMap<byte[], byte[]>`, which is the only structure that this
-module can read.
+Kafka writes this file as a Java-serialized `HashMap<byte[], byte[]>`. This module can't read any other Java
+structure.
 """
 
 import asyncio
@@ -146,7 +146,10 @@ def decode(content: bytes) -> dict[bytes, bytes]:
 
 
 def _check_json(values: Mapping[bytes, bytes]) -> None:
-    """Raise ValueError if an entry is corrupt. Skipping it would make its source resend everything."""
+    """Raise ValueError if an entry is corrupt.
+
+    Skipping the entry would make its source resend everything.
+    """
     for key, value in values.items():
         json.loads(key)
         json.loads(value)

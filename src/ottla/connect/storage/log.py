@@ -52,7 +52,10 @@ class MemoryLog:
 
 
 def apply_or_skip(apply: Apply, place: str, offset: int, key: bytes | None, value: bytes | None) -> None:
-    """Apply a record, or skip it if it is malformed, as Kafka does, so that workers can still start."""
+    """Apply a record, or skip it if it is malformed.
+
+    Kafka also skips malformed records, so that workers can still start.
+    """
     try:
         apply(offset, key or b"", value)
     except (ValueError, RecursionError):

@@ -95,7 +95,10 @@ class TopicLog:
         await self._count_partitions()
 
     async def _count_partitions(self) -> int:
-        """Count the partitions. Raises TopicLost if the topic is gone, or an ordered log was recreated."""
+        """Return the number of partitions.
+
+        Raises TopicLost if the topic is gone, or if a topic that needs a single partition was recreated.
+        """
         name = self._topic.name
         if (described := await self._reader.describe()) is None:
             advice = _AFTER_DELETION if self._topic.needs_one_partition else _CREATE_AGAIN

@@ -157,7 +157,7 @@ class BaseRunner(ABC):
     async def _at_most(self, timeout_s: float, what: str) -> AsyncIterator[None]:
         """Run the block with a timeout.
 
-        An error raised in the block does not replace one that the task has already recorded.
+        An error raised in the block does not replace an error that the task has already recorded.
         """
         try:
             async with asyncio.timeout(timeout_s) as timeout:

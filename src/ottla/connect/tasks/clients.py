@@ -53,7 +53,7 @@ def producer_settings(
     )
     base = {**no_timeouts, "client.id": client_id, **(defaults or {})}
     properties = _properties("producer", base, configured.properties, worker)
-    # Only the worker may choose this id, because it needs the id to fence the task.
+    # Only the worker may choose the transactional id, because the worker needs that id to fence the task.
     properties.pop("transactional.id", None)
     return {"properties": properties}
 
@@ -137,7 +137,7 @@ def _properties(
         for key, text in resolve_variables(given).items()
         if not key.startswith(PROVIDERS)
     }
-    inherited = client_properties(inherited)  # the worker warned about the rest at startup
+    inherited = client_properties(inherited)  # the worker warned about the other settings at startup
 
     own = {_with_dots(key): text for key, text in with_prefix(connector, f"{client}.override.").items()}
     if not any(key.startswith(_CONNECTION) and text != inherited.get(key) for key, text in own.items()):

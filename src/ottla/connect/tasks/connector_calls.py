@@ -53,7 +53,10 @@ class ConnectorCalls:
             raise CallFailed(f"{self.kind}'s {name}", _first_error(error)) from error
 
     async def reopen(self, connector: Connector) -> None:
-        """Close and reopen the connector. Since `open` worked before, any error from it becomes Retry."""
+        """Close and reopen the connector.
+
+        Because `open` has worked before, any error that it raises now becomes Retry.
+        """
         if self.is_open:
             self.is_open = False
             with suppress(Retry, CallFailed):  # closing a broken connection may fail

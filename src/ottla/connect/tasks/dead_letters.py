@@ -1,7 +1,7 @@
 """Builds dead letters in Kafka's format for sinks (KIP-298), with extra headers for sources.
 
-A sink's dead letter contains the original record's bytes, and so does a source's if Kafka rejected the
-record. Other source records haven't been serialized yet, so the `key.format` and `value.format` headers
+A sink's dead letter contains the original record's bytes. So does a source's dead letter, if Kafka rejected
+the record. Other source records haven't been serialized yet, so the `key.format` and `value.format` headers
 specify how the dead letter encodes their key and value.
 """
 
@@ -50,8 +50,10 @@ class DeadLetters:
         self._has_context = config.errors_deadletterqueue_context_headers_enable
         self.reader = reader_name("sink" if isinstance(config, SinkConfig) else "source", spec.id.connector)
         self.has_replays = bool(self.topic) and self._has_context and config.errors_tolerance == "all"
-        """Whether a source accepts replays. This requires error tolerance, or a failed replay would stop the
-        task."""
+        """Whether a source accepts replays.
+
+        Replays require `errors.tolerance=all`, because a failed replay would otherwise stop the task.
+        """
         self._internal_topics = worker.internal_topics
         self._task = spec.id
         self._pipeline = pipeline
@@ -109,12 +111,18 @@ class DeadLetters:
     def for_oversized_record(
         self, partition: Position | None, offset: Position | None, error: StageError, start: bytes | None
     ) -> Encoded:
-        """Return an oversized record's dead letter, with its source offset and at most its first bytes."""
+        """Return the dead letter for an oversized record.
+
+        The dead letter holds the record's source offset, and its first bytes if `start` is given.
+        """
         headers = self._headers(None, _location(partition, offset), error, obstacle=ReplayObstacle.NO_CONTENT)
         return self.topic, start or None, None, headers, None, None
 
     def restore(self, letter: DeadLetter) -> SourceRecord | Encoded:
-        """Rebuild a source record from its dead letter. Raises ConnectError or ValueError if corrupt."""
+        """Rebuild a source record from its dead letter.
+
+        Raises ConnectError or ValueError if the dead letter is corrupt.
+        """
         topic = letter.origin.topic
         stored = letter.stored
         partition = letter.number("partition")
@@ -251,7 +259,7 @@ def as_json(value: object) -> bytes:
     """Serialize any value to JSON, falling back to a string for anything that JSON can't express."""
     with suppress(Exception):
         return msgspec.json.encode(value, enc_hook=repr)
-    with suppress(Exception):  # it may be too long or deep even for `ascii`
+    with suppress(Exception):  # the value may be too long or too deeply nested even for `ascii`
         return msgspec.json.encode(ascii(value))
     return msgspec.json.encode(f"a {type(value).__name__} that can't be printed")
 

@@ -63,7 +63,10 @@ class FailedRecords:
         *,
         is_requested: bool = False,
     ) -> None:
-        """Count and log a failed record. Raises ConnectError unless it is tolerated or `is_requested`."""
+        """Count and log a failed record.
+
+        Raises ConnectError unless the failure is tolerated or `is_requested` is true.
+        """
         config = self._config
         text = f"{location} failed in {sentence(str(error))}"
         if error.is_invalid_record and (fix := _FIXES.get(type(error.cause)) or _FIXES.get(error.stage)):

@@ -12,9 +12,9 @@ class OffsetStorage(Protocol):
     async def load(self) -> list[SourceOffset]:
         """Return all committed offsets.
 
-        An exactly-once task calls this after starting its producer, which fences the producers of earlier
-        tasks. Raises ConnectError if the offsets can't be read, or if the task has been replaced in the
-        meantime.
+        An exactly-once task calls this method after starting its producer, which fences the producers of
+        earlier tasks. Raises ConnectError if the offsets can't be read, or if the task has been replaced in
+        the meantime.
         """
 
     async def store(self, offsets: Sequence[SourceOffset]) -> None:

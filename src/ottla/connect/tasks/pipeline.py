@@ -317,7 +317,8 @@ def _unique(key: str, aliases: list[str]) -> list[str]:
 def _not_headers(headers: object) -> ConnectError | None:
     """Return an error if the headers have the wrong type, or else None.
 
-    This indicates a bug in the plugin. It is never tolerated, because every record would be dropped.
+    The wrong type indicates a bug in the plugin. The error is never tolerated, because every record would be
+    dropped.
     """
     if not headers or (
         isinstance(headers, tuple | list) and all(isinstance(header, Header) for header in headers)

@@ -27,7 +27,7 @@ from ottla.protocol.topics import topic_name_error
 
 
 class Reporter:
-    """Writes a task's reports, making each one durable before its record's offset is committed."""
+    """Writes a task's reports. Each report is durable before the record's offset is committed."""
 
     def __init__(
         self, spec: TaskSpec, configured: Configured, worker: WorkerConfig, steps: PendingOperations
@@ -46,7 +46,7 @@ class Reporter:
         self._creation = TopicCreation(clients, worker, steps)
 
     def check(self, consumed: list[str] | re.Pattern[str]) -> None:
-        """Raise ConfigException if the reports can't be written, or the sink would consume them."""
+        """Raise ConfigException if the reports can't be written, or if the sink would consume them."""
         for name, *_ in self._topics:
             is_consumed = name in consumed if isinstance(consumed, list) else consumed.fullmatch(name)
             if is_consumed or name in self._reserved or topic_name_error(name):

@@ -12,7 +12,7 @@ from ottla.net.sasl.jaas import parse_jaas
 
 
 def secret_parts(syntax: Syntax, text: str) -> list[str]:
-    """Return the secrets in a value. If it can't be parsed, the whole value counts as a secret."""
+    """Return the secrets in a value. A value that can't be parsed counts as a secret in its entirety."""
     try:
         return _PARSERS[syntax](text.strip())
     except (ValueError, ConfigException):

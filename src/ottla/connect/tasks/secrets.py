@@ -43,8 +43,11 @@ _CLIENT_SYNTAXES: Final[Mapping[str, Syntax]] = {
 _PLAIN_OAUTH: Final = tuple(
     f"sasl.oauthbearer.{start}" for start in ("scope", "client.credentials.client.id", "assertion.")
 )
-"""The OAuth settings that are safe to show. Clients accept any key under `sasl.oauthbearer.`, and the others
-may be secrets, as in librdkafka."""
+"""The OAuth settings that are safe to show.
+
+Clients accept any key under `sasl.oauthbearer.`, and the unlisted keys may hold secrets, as they do in
+librdkafka.
+"""
 _NUMBERS: Final = ("SHORT", "INT", "LONG", "DOUBLE")
 _SCRUBBED_LENGTH_MIN: Final = 4
 """The minimum length for a secret to be scrubbed from messages.
@@ -83,7 +86,10 @@ class Secrets:
         return any(set(secret_parts(declared.syntax, VARIABLE.sub(digit, text))) - {digit} for digit in "12")
 
     def values(self) -> Iterator[str]:
-        """Yield the secrets that a message could quote. Undeclared settings never reach a plugin."""
+        """Yield the secrets that a message could quote.
+
+        Undeclared settings are skipped, because they never reach a plugin.
+        """
         yield from (key.partition(SALT_MARK)[2] for key in self._salted)
         for key, text in self._secrets.items():
             if (declared := self._declaration(key)) is not None:
@@ -168,7 +174,7 @@ class Secrets:
 
     @cached_property
     def _classes(self) -> dict[str, type[Plugin]]:
-        """The installed plugin classes by prefix, even if `transforms` no longer lists them."""
+        """The installed plugin classes by prefix, including those that `transforms` no longer lists."""
         classes = {}
         for key, name in self._properties.items():
             if (named := _named_plugin(key)) is not None and name.strip():
@@ -227,7 +233,7 @@ class Secrets:
         return key.partition(".")[0] if is_new_link else owner
 
     def _stays_unread(self, key: str, given: Properties) -> bool:
-        """Return whether an installed plugin ignores a setting, and `given` uses the same plugins."""
+        """Return whether an installed plugin ignores a setting and `given` still uses the same plugins."""
         is_installed = f"{self._owner(key)}.".removeprefix(".") in self._classes
         are_same = all(given.get(name) == self._properties.get(name) for name in filter(_named_plugin, given))
         return is_installed and are_same and self._declaration(key) is None
@@ -243,12 +249,15 @@ class Secrets:
 
 
 def scrubber(properties: Properties, worker: WorkerConfig) -> Callable[[str], str]:
-    """Return a function that masks secrets in a message, and replaces values with their variables."""
+    """Return a function that masks the secrets in a message.
+
+    The function also replaces each resolved value with the variable that it came from.
+    """
     replacements = _replacements(Secrets(properties, worker.plugins).values())
     with suppress(ConfigException):  # the connector can't resolve the values either
         replacements |= _replacements(Secrets(worker.resolve(properties), worker.plugins).values())
         for variable, value in _values(properties.values(), worker).items():
-            replacements |= _replacements([value, *value.split(",")], variable)  # it may be a list
+            replacements |= _replacements([value, *value.split(",")], variable)  # the value may be a list
     return partial(_replace, replacements)
 
 
@@ -257,8 +266,8 @@ def with_variables(
 ) -> list[dict[str, str]]:
     """Return the task settings with resolved values replaced by their variables.
 
-    Only secrets are replaced inside longer strings: the user `admin` must not match the table `admin_log`.
-    Raises ConfigException.
+    Inside longer strings, only secrets are replaced, because the user name `admin` must not match the table
+    name `admin_log`. Raises ConfigException.
     """
     resolved = worker.resolve(properties)
     secrets = Secrets(properties, worker.plugins)

@@ -20,10 +20,10 @@ _MISSING_MAX: Final = 10_000
 class SenderTopics:
     """Waits a limited time for sender-chosen topics to appear.
 
-    Kafka's response is the same for a topic that it is still creating as for one that it will never create.
-    The source therefore waits 10 s for the first missing topic. If that topic doesn't appear, the source only
-    waits for 1 s, at most once a minute, and requests any other missing topics without waiting. This
-    continues until Kafka creates a topic again. Time during which no broker responds doesn't count.
+    Kafka's response is the same whether a topic is still being created or will never be created. The source
+    therefore waits 10 s for the first missing topic. If that topic doesn't appear, the source only waits for
+    1 s, at most once a minute, and requests any other missing topics without waiting. This continues until
+    Kafka creates a topic again. Time during which no broker responds doesn't count.
     """
 
     def __init__(self, cluster: Cluster, steps: PendingOperations) -> None:
@@ -33,8 +33,7 @@ class SenderTopics:
         self._next_wait_s: float | None = None
         """The earliest time at which to wait again. None unless Kafka failed to create the last topic."""
         self._found: dict[str, int] = {}
-        """For each topic that has existed, the number of consecutive checks that have since found it
-        missing."""
+        """For each topic that once existed, the number of consecutive checks in which it has been missing."""
 
     async def wait_for(self, topic: str) -> None:
         """Wait for a topic, or raise DataError if it stays missing. The producer reports other errors."""

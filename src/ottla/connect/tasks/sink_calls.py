@@ -80,8 +80,10 @@ class SinkCalls:
         self.may_reject_late = False
         self._is_reopened = not isinstance(sink, SelfReconnecting)
         self.needs_reopening = False
-        """Whether the sink's connection may be broken. If so, it is reopened before its next call, and loses
-        its buffer."""
+        """Whether the sink's connection may be broken.
+
+        If so, the sink is reopened before the next call, and loses its buffer.
+        """
 
     # --- for the sink ----------------------------------------------------------------------------
 

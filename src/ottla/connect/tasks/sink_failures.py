@@ -42,8 +42,8 @@ _FATAL_ERRORS: Final = (ConfigException, ImportError)
 class SinkFailures:
     """Applies a sink task's failure policy.
 
-    If the task gives up on a record and `errors.tolerance` doesn't allow that, the task fails. With a
-    dead-letter topic, however, the record waits instead, so that an operator can skip it.
+    If the task gives up on a record and `errors.tolerance` doesn't allow the record to be skipped, the task
+    fails. With a dead-letter topic, however, the record waits instead, so that an operator can skip it.
     """
 
     def __init__(
@@ -122,7 +122,10 @@ class SinkFailures:
         return is_skipped or is_failed_replay or self._failed_records.is_tolerated(error)
 
     async def has_dead_letter(self, record: RawRecord) -> bool:
-        """Return whether an earlier task already dead-lettered this record, past the stored offset."""
+        """Return whether an earlier task already wrote a dead letter for this record.
+
+        The record comes after the stored offset.
+        """
         if self.producer is None or record.is_replay:
             return False
 

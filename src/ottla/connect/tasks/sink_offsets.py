@@ -26,7 +26,7 @@ _PARTITION: Final = itemgetter(0, 1)
 
 
 class _Next(NamedTuple):
-    """The next offset to consume, and the id of its topic. Recreating the topic invalidates it."""
+    """The next offset to consume, and the topic's id. Recreating the topic invalidates the offset."""
 
     offset: int
     topic_id: bytes | None
@@ -88,7 +88,7 @@ class SinkOffsets:
             self._given_up.setdefault(partition_of(record), set()).add((record.offset, record.timestamp))
 
     def given_up(self, records: Iterable[RawRecord]) -> list[RawRecord]:
-        """Return those of `records` that this task has already given up on."""
+        """Return the records in `records` that this task has already given up on."""
         if not self._given_up:
             return []
         return [

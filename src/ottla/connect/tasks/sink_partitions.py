@@ -54,7 +54,7 @@ class SinkPartitions(RebalanceListener):
         self.open: set[TopicPartition] = set()
         """The assigned partitions that the sink is ready to write."""
         self.at_stored_offset: set[TopicPartition] = set()
-        """The partitions for which the sink has returned a stored offset, but has not written a record
+        """The partitions for which the sink has returned a stored offset and hasn't written a record
         since."""
         self.may_have_lost_records = False
         """Set after a call fails or is cancelled, since the sink may have dropped its buffer."""
@@ -90,7 +90,10 @@ class SinkPartitions(RebalanceListener):
         await self.offsets.commit()
 
     def needs_own_flush(self, records: Sequence[RawRecord]) -> bool:
-        """Return whether writing these records must include a `flush`, whose errors count against them."""
+        """Return whether the write of these records must include a `flush`.
+
+        An error from that `flush` is attributed to these records.
+        """
         if not self._has_buffer:
             return False
         ends = self._suspect_ends
@@ -169,7 +172,7 @@ class SinkPartitions(RebalanceListener):
         if not partitions or self._ended.is_set():
             return
         async with self.interrupt_and_lock():
-            pass  # interrupt any flush that is retrying; it will run again later
+            pass  # interrupt any flush that is retrying; the flush will run again later
         # Only a shutdown may interrupt this call, because without its stored offsets the sink could receive
         # records twice.
         async with self.lock:

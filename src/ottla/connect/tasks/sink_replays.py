@@ -38,7 +38,10 @@ class SinkReplays(ReplayTarget):
         return self._fetched.watch.waiting_records(*times) + self._replayed.watch.waiting_records(*times)
 
     def waiting_reason(self, records: Sequence[WaitingRecord]) -> str | None:
-        """Return the last error for the first record that stalls its partition, or else the first record."""
+        """Return the last error for the first record that stalls its partition.
+
+        If no record stalls its partition, return the last error for the first record.
+        """
         if not records:
             return None
         record = next((record for record in records if record.stalls_partition), records[0])
@@ -53,7 +56,7 @@ class SinkReplays(ReplayTarget):
                 self._parts.task.skip(partition, offset)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Write the replays that are due and send their receipts, stopping when one has to wait."""
+        """Write the replays that are due and send their receipts, stopping when a replay has to wait."""
         for replay in replays:
             self._replays[place_of(replay.record)] = replay
             self._replayed.add_replay(replay.record)

@@ -33,8 +33,10 @@ from ottla.java.regex import compile_java
 
 _TICK_S: Final = 1.0
 _START_S: Final = 5
-"""How long to wait for the consumer before reporting the task as started anyway, along with what it is
-waiting for."""
+"""How long to wait for the consumer before reporting the task as started anyway.
+
+The report then includes what the consumer is waiting for.
+"""
 _START_CHECK_S: Final = 0.05
 
 

@@ -36,7 +36,7 @@ _DELIBERATE_ERRORS: Final = (Retry, DataError, WriteRefused)
 
 
 class Postponed(DataError):
-    """A record can't be written until another record has been."""
+    """A record can't be written until another record has been written."""
 
 
 class SinkParts(NamedTuple):
@@ -63,7 +63,10 @@ class SinkWriter:
         self._backlog = backlog
 
     async def write_next(self) -> bool:
-        """Write the next batch. Return True if one was due and no record has to wait. Raises ConnectError."""
+        """Write the next batch.
+
+        Returns True if a batch was due and none of its records has to wait. Raises ConnectError.
+        """
         assert self._partitions.lock.locked(), "a rebalance must not change the backlog during an attempt"
         if not self._partitions.can_write or not (batch := self._backlog.take(_now_s())):
             return False
@@ -237,7 +240,7 @@ class SinkWriter:
 
         if skipped and self._task.is_hung:  # otherwise the next batch handles the skip
             await self._skip(skipped[0])
-        if was_flushed and not is_declared:  # dead letters need no flush and must not repeat
+        if was_flushed and not is_declared:  # dead letters don't need a flush, and must not be repeated
             self._partitions.offsets.mark_flushed()
 
         if self._task.is_hung:

@@ -35,13 +35,18 @@ _SHARE_OF_LAST_RECORDS: Final = 0.5
 """The fraction of `task.shutdown.graceful.timeout.ms` allowed for pending records. The rest is for storing
 offsets."""
 _NEVER_GIVE_UP: Final = dict.fromkeys(("delivery_timeout_ms", "max_block_ms", "retries"), 2**40)
-"""Producer settings for a source that can't re-read its records. As a timeout, the value is 34 years."""
+"""Producer settings for a source that can't re-read its records.
+
+Read as a timeout in milliseconds, 2**40 is 34 years.
+"""
 _BACKLOG_CHECK_S: Final = 0.2
 _CERTIFICATE_CHECK_S: Final = 5.0
 _RECOVERY_S: Final = 1.0
 _ATTEMPT_S_MAX: Final = 20.0
-"""Caps the attempt time that is used to detect recovery, so that detection stays within
-`task.stuck.timeout.ms`."""
+"""The cap on the attempt duration that is used to detect recovery.
+
+The cap ensures that recovery is detected within `task.stuck.timeout.ms`.
+"""
 
 
 @runtime_checkable
@@ -80,7 +85,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
         self._needs_drain = type(self._source).drain is not Source.drain
         self._transactions = _transaction_settings(configured, worker)
         if self._needs_drain and not self._source.can_resume_exactly:
-            self._transactions = None  # an outage would abort it and lose records
+            self._transactions = None  # an outage would abort the transaction and lose records
 
         defaults = {"linger.ms": "0"}  # `send` shouldn't wait; batches still fill during requests
         own: dict[str, Any] = dict(_NEVER_GIVE_UP) if self._needs_drain else {}
@@ -195,8 +200,8 @@ class SourceRunner(BaseRunner, ReplayTarget):
             failed_records=self._failed_records,
             dead_letters=self._dead_letters,
             topics=self._topics,
-            # Halting is unnecessary with transactions, which abort instead, and would lose the later records
-            # of a source that drains.
+            # With transactions, halting is unnecessary, because the transaction aborts instead. With a source
+            # that drains, halting would lose the later records.
             halts_at_refusal=is_strict and not self.is_exactly_once and not self._needs_drain,
         )
         if self._transactions is None:
@@ -232,7 +237,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
     async def _reopen(self) -> None:
         """Reopen the source once all pending `on_durable` callbacks have run.
 
-        If they ran on the new connection, they could acknowledge the wrong messages.
+        If the callbacks ran on the new connection, they could acknowledge the wrong messages.
         """
         await self._writer.finish()
         self._check_running()
@@ -283,7 +288,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
         while True:
             try:
                 self.progress.certificate_expiries = server.certificate_expiries()
-            except Exception as error:  # noqa: BLE001  # a metric must not interrupt the data
+            except Exception as error:  # noqa: BLE001  # a metric must not stop the data flow
                 # OpenSSL serves some certificates that the stricter parser in `cryptography` rejects.
                 if not has_warned:
                     self._steps.report_nonfatal_error(
@@ -337,7 +342,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
     # --- shutdown --------------------------------------------------------------------------------
 
     async def _finish(self) -> None:
-        """Write the accepted records while the source is still open, so that it can acknowledge them."""
+        """Write the accepted records while the source is still open and can acknowledge them."""
         if self._writing is None:
             return
 

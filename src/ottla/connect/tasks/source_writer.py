@@ -69,8 +69,10 @@ class Outgoing(Submitted):
     error: StageError | None = None
     """The reason that the record failed, if `encoded` is a dead letter."""
     is_isolated: bool = False
-    """Whether any error is attributed to this record directly, instead of first retrying it in a batch of its
-    own."""
+    """Whether any error is attributed directly to this record.
+
+    If not, the record is first retried in a batch of its own.
+    """
     number: int = 0
     """The record's sequence number, in the order that the source submitted it."""
     is_offered: bool = False
@@ -86,7 +88,7 @@ class Outgoing(Submitted):
     is_receipt: bool = False
     """Whether `encoded` is the receipt that marks a dead letter as replayed."""
     original: bytes | None = None
-    """The prefix of the record's `original` bytes to try to keep in the next truncated dead letter."""
+    """The first bytes of the record's `original`, which the next truncated dead letter will try to keep."""
 
 
 class SourceWriter:
@@ -117,8 +119,11 @@ class SourceWriter:
         self._sender_topics = SenderTopics(cluster_of(parts.producer), parts.steps)
         self._is_closed = False
         self._awaits_first_record = parts.halts_at_refusal
-        """Whether to flush the first record on its own. A rejected record comes first after a restart, and
-        any records that overtook it would be duplicated on every restart."""
+        """Whether to flush the first record on its own.
+
+        After a restart, a rejected record is the first to be sent. Any records that overtook it would be
+        duplicated on every restart.
+        """
         self._producer.buffer.deliveries.on_outcome = self._on_outcome
 
     # --- for the source --------------------------------------------------------------------------
@@ -138,7 +143,7 @@ class SourceWriter:
             try:
                 if offset is None:
                     outgoing = Outgoing(None, False, on_durable, False, partition, record)
-                else:  # copy it, because the source may reuse the mapping
+                else:  # copy the offset, because the source may reuse the mapping
                     outgoing = Outgoing({**offset}, True, on_durable, False, partition, record)
                 submit(partition, outgoing)
             except (TypeError, ValueError, AttributeError):
@@ -207,7 +212,10 @@ class SourceWriter:
             raise
 
     def _check_not_overrun(self) -> None:
-        """Raise Retry if cancelled calls, which bypass backpressure, have left too many records queued."""
+        """Raise Retry if cancelled calls have left too many records queued.
+
+        Cancelled calls bypass backpressure.
+        """
         if self._abandoned_bytes >= _ABANDONED_BYTES_MAX:
             raise Retry("The buffer is full, because Kafka has not acknowledged earlier records.")
 
@@ -244,7 +252,10 @@ class SourceWriter:
         return Outgoing(None, False, None, False, None, None, encoded=encoded, is_receipt=True)
 
     def _accept_own(self, batch: list[Outgoing]) -> asyncio.Event:
-        """Queue records that didn't come from the source. The event is set once they are durable."""
+        """Queue records that didn't come from the source.
+
+        Returns an event that is set once the records are durable.
+        """
         durable = asyncio.Event()
         batch[-1].on_durable = durable.set
         for outgoing in batch:
@@ -315,7 +326,7 @@ class SourceWriter:
         self._inbox = []
         self._inbox_bytes = 0
         self._has_progressed.set()
-        self._has_acknowledgements.set()  # wake `confirm` to show its step and handle drops
+        self._has_acknowledgements.set()  # wake `confirm` to report its step and handle dropped records
 
         encode = self._pipeline.encode
         append = self._producer.buffer.appender.append
@@ -342,7 +353,7 @@ class SourceWriter:
 
             try:
                 batch = append(*encoded)
-            except (TypeError, ValueError):  # `_append` reports it
+            except (TypeError, ValueError):  # `_append` reports the error
                 batch = None
             if batch is None:
                 await self._append(outgoing)
@@ -455,7 +466,7 @@ class SourceWriter:
             if outgoing.is_without_content or not isinstance(cause, RecordTooLarge):
                 message = f"{location} is invalid, and {dead_letters.topic} rejected its dead letter"
                 raise ConnectError(f"{message}: {explain(cause)}") from cause
-            if start:  # the topic's limit is unknown, so shrink and retry
+            if start:  # the topic's size limit is unknown, so truncate further and retry
                 outgoing.original = start[: len(start) * 7 // 8]
             else:
                 outgoing.is_without_content = True
@@ -501,7 +512,10 @@ class SourceWriter:
         self._has_acknowledgements.set()
 
     def _on_failure(self, failure: Failed, records: list[Outgoing]) -> None:
-        """Fail a batch's records. No later batch was sent, as a partition has only one in flight."""
+        """Fail the records in a batch.
+
+        No later batch has been sent, because each partition has only one batch in flight.
+        """
         error = failure.error
         is_final = self._parts.halts_at_refusal and not any(outgoing.is_offered for outgoing in records)
         if is_final:

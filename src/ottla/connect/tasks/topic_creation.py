@@ -102,7 +102,10 @@ def _group(name: str, settings: Mapping[str, str]) -> TopicCreationGroup:
 
 
 class TopicCreation:
-    """Creates a task's missing topics. `topic in self` means that brokers must not auto-create it."""
+    """Creates a task's missing topics.
+
+    If `topic in self` is true, the brokers must not auto-create that topic.
+    """
 
     def __init__(self, configured: Configured, worker: WorkerConfig, steps: PendingOperations) -> None:
         """Read the connector's creation groups. Raises ConfigException."""
@@ -168,7 +171,7 @@ class TopicCreation:
     async def _create(self, topic: str, group: TopicCreationGroup) -> None:
         async with Admin(**self._settings) as admin:
             try:
-                await admin.describe_topics([topic])  # this needs fewer permissions than creating it
+                await admin.describe_topics([topic])  # needs fewer permissions than creating the topic
             except UnknownTopicOrPartition:
                 factor = group.replication_factor or await capped_replication_factor(
                     cluster_of(admin), topic, 3

@@ -35,9 +35,9 @@ class TransactionSettings(NamedTuple):
 class TransactionalWriter(SourceWriter):
     """Delivers records exactly once.
 
-    Once Kafka has rejected a record, its transaction can only be aborted. The writer therefore keeps the
-    records that it has written, and rewrites them in a new transaction, with a dead letter in place of the
-    rejected record.
+    Once Kafka has rejected a record, the record's transaction can only be aborted. The writer therefore keeps
+    the records that it has written, and rewrites them in a new transaction, with a dead letter in place of
+    the rejected record.
     """
 
     def __init__(self, parts: Parts, stored: Iterable[SourceOffset], settings: TransactionSettings) -> None:

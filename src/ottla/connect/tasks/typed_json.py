@@ -1,4 +1,4 @@
-"""JSON that preserves Python types by tagging those that JSON lacks, as in `{"$decimal":"1.10"}`."""
+"""JSON that preserves Python types by tagging the types that JSON lacks, as in `{"$decimal":"1.10"}`."""
 
 import json
 import math

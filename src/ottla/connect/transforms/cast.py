@@ -29,7 +29,10 @@ _PURPOSE: Final = "cast types"
 
 
 def _parse_spec(spec: list[str]) -> dict[str | None, Type]:
-    """Parse `spec` into a target type per field, with None for the whole value. Raises ValueError."""
+    """Parse `spec` into a target type for each field.
+
+    The key None stands for the whole value. Raises ValueError.
+    """
     if not spec:
         raise ValueError("Must specify at least one field to cast.")
 

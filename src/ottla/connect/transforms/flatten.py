@@ -65,7 +65,7 @@ class Flatten(KeyOrValue):
         return struct_like(schema, self._leaves(schema, ""))
 
     def _leaves(self, parent: Schema, prefix: str) -> Iterator[tuple[str, Schema]]:
-        """Flatten a schema's fields. Each inherits `optional` and its default from its parent."""
+        """Flatten a schema's fields. Each field inherits `optional` and its default from the parent."""
         defaults = as_dict(parent.default) or {}
         for name, child in parent.fields.items():
             default = defaults.get(name) if child.default is None else child.default

@@ -35,7 +35,10 @@ _WORKER: Final = {
 
 
 class Driver(ABC):
-    """Runs a connector's first task on an event loop in a thread, and stands in for its `Task`."""
+    """Runs a connector's first task on an event loop in a thread.
+
+    The driver also serves as the connector's `task`.
+    """
 
     connector = "test"
     id = 0

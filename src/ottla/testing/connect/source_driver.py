@@ -126,7 +126,10 @@ class SourceDriver(Driver):
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
-        """Group records as an at-least-once worker would, which keeps them even if the block fails."""
+        """Group records as an at-least-once worker would.
+
+        Such a worker keeps the records even if the block fails.
+        """
         yield
 
     # --- the work --------------------------------------------------------------------------------
@@ -215,7 +218,7 @@ class SourceDriver(Driver):
         )
 
     def _round_trip_offset(self, offset: SourceOffset) -> SourceOffset:
-        """Return the offset as it would be read back from Kafka, raising ConnectError as a worker would."""
+        """Return the offset as it would be read back from Kafka. Raises ConnectError if a worker would."""
         check_positions(*offset)
         _, copy = decode_offset(*encode_offset("", offset))
         self._latest[encode_key("", copy.partition)] = copy

@@ -1,9 +1,9 @@
 """Tracks changes to one resource type by `_lastUpdated`, without doing any I/O.
 
 When a resource changes, it moves to the end of the search results and shifts the later pages. To avoid
-missing anything, each page is fetched with a new search that starts at the last timestamp read. If more
-resources share one timestamp than fit on a page, the cursor follows the `next` links instead, and repeats
-that pass until two passes return the same resources, which proves that no page has shifted.
+missing anything, each page is fetched with a new search that starts at the last timestamp read. If the
+resources that share one timestamp don't fit on a page, the cursor follows the `next` links instead. The
+cursor repeats that pass until two passes return the same resources, which proves that no page has shifted.
 """
 
 from datetime import UTC, datetime
@@ -17,7 +17,7 @@ from ottla.connect.connectors.fhir.resources import Resource, objects
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 _STORED_MAX: Final = 20
-"""How many of the resources that share the latest timestamp an offset can list.
+"""The maximum number of resources that an offset lists for the latest timestamp.
 
 Any further resources with that timestamp are read again after a restart.
 """
@@ -53,7 +53,7 @@ class Cursor:
         self.resource_type = resource_type
         self._query = query
         self._text: str = offset.get("last_updated", "")
-        """The last timestamp in the server's own notation, because its precision affects a search."""
+        """The last timestamp, kept in the server's own notation because its precision affects a search."""
         self._time = parse_instant(self._text) if self._text else _BEGINNING
         self._seen = dict.fromkeys(offset.get("seen", "").split())
         """The ids and versions of the resources already read at the latest timestamp."""
@@ -96,7 +96,7 @@ class Cursor:
         for time, resource in self._timestamped_resources(page):
             is_too_recent = time > horizon
             if self._time == start <= time and not is_too_recent:
-                # This includes the first newer resource, since a page shift could skip it too.
+                # The pass includes the first newer resource, since a page shift could skip that resource too.
                 self._pass.add(_version_key(resource))
             if time > start and is_following and self._pass != self._last_pass:
                 self._repeat_pass()
@@ -125,7 +125,7 @@ class Cursor:
 
     def _finish(self) -> None:
         # In a search, a timestamp without a fraction covers the whole second, so `gt` would skip the rest of
-        # that second. Only use it once the second is behind the horizon.
+        # that second. Only use `gt` once the whole second is behind the horizon.
         self._is_time_complete = self._time.timestamp() + 1 <= self._horizon_s
         self.restart()
         self.has_more = False

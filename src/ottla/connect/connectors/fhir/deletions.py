@@ -42,7 +42,7 @@ class Deletions:
             self.next_page = self._first_page()
 
     async def read(self) -> list[str]:
-        """Fetch the next page of the history, and return references to the resources that it deletes.
+        """Fetch the next page of the history, and return references to the deleted resources on it.
 
         Raises Retry or ConnectError if a request fails.
         """
@@ -65,7 +65,7 @@ class Deletions:
 
         self.warning = None
         candidates = dict.fromkeys(map(self._deleted_by, reversed(objects(response.resource, "entry"))))
-        # Check that each one is still gone, since it may have been recreated after its deletion.
+        # Check that each resource is still gone, since it may have been recreated after its deletion.
         deleted = [
             reference
             for reference in candidates

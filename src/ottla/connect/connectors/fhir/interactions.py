@@ -19,7 +19,7 @@ def to_record(
 
 
 def check_write(method: object, url: str) -> None:
-    """Raise DataError unless the request is a create, or an update or delete with a clear target."""
+    """Raise DataError unless the request is a create, or is an update or delete with a clear target."""
     path, _, query = url.partition("?")
     segments = without_version(path).strip("/").split("/")
     if method not in ("POST", "PUT", "DELETE") or segments[-1].startswith(("$", "%24", "_")):

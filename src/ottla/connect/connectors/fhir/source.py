@@ -127,7 +127,8 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
 
         if not cursor.has_more:
             self._due_s[cursor] = _now_s() + self.search_interval_ms / 1000
-            if self.read_deletions and cursor.offset["last_updated"]:  # else nothing was read yet
+            # An empty `last_updated` means that no resource has been read yet.
+            if self.read_deletions and cursor.offset["last_updated"]:
                 self._deletions[cursor].start_pass()
         return changes
 

@@ -90,7 +90,7 @@ def _is_transaction_or_batch(resource: Resource) -> bool:
 def _request_to_forward(request: Request, resource: Resource | None) -> ForwardedRequest:
     """Build the request to forward.
 
-    A notification, whose URL doesn't name its resource, becomes an update.
+    A notification's URL doesn't name its resource, so a notification is forwarded as an update.
     """
     method = request.method
     path = "/".join(request.parts[name] for name in ("type", "id") if name in request.parts)
@@ -117,7 +117,10 @@ def _request_to_forward(request: Request, resource: Resource | None) -> Forwarde
 
 
 def _key_of(request: ForwardedRequest) -> str:
-    """Return the id or condition as the key. Other requests get a unique key, so they block nothing else."""
+    """Return the record key for a request, which is the resource's id or the request's condition.
+
+    A request with neither gets a unique key, so that it doesn't block any other request.
+    """
     if request.method != "POST":
         reference = request.path.partition("?")[0]
         return reference if "/" in reference else request.path

@@ -1,1 +1,1 @@
-"""A source that reads all files of a directory."""
+"""A source that reads all the files in a directory."""

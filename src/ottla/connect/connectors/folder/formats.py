@@ -83,7 +83,7 @@ class Csv(Lines):
 
 
 def _unique_names(header: list[str]) -> list[str]:
-    """Return unique field names, by appending the column number to empty or repeated names."""
+    """Return unique field names by appending the column number to empty or repeated names."""
     names: dict[str, None] = {}
     for number, name in enumerate(header, 1):
         unique = name

@@ -14,7 +14,10 @@ _HAS_NUL: Final = (
     "The line contains a NUL character. If the file is in UTF-16, set encoding to utf-16-le or utf-16-be."
 )
 _ATTEMPTS_PER_RECORD_MAX: Final = 1_000
-"""Limits quadratic work: a row is parsed again after each line that may close its open quote."""
+"""The limit on attempts to parse one record.
+
+A row with an open quote is parsed again after each line that may close the quote, which takes quadratic time.
+"""
 
 
 class ParsedRange(NamedTuple):
@@ -59,9 +62,10 @@ class Reader:
         yield from self._ranges(position, is_in_line=is_in_line, is_finished=is_finished)
 
     def _find_content(self) -> int | None:
-        """Return the position after the byte order mark and skipped lines, or None if they're incomplete.
+        """Return the position after the byte order mark and the skipped lines.
 
-        Skipped lines aren't parsed, because a title can contain a stray quote.
+        Returns None if the mark or those lines are still incomplete. Skipped lines aren't parsed, because a
+        title can contain a stray quote.
         """
         position = len(self._mark)
         remaining = self._skipped_lines

@@ -120,7 +120,10 @@ class FolderSource(Source, PatientKey):
         self._tracker = Tracker(self.folder, self.task.offsets())
         self._unread: deque[TrackedFile] = deque()
         self._unfinished: TrackedFile | None = None
-        """The file whose last record is waiting out `last.line.wait.ms`. Newer files must not overtake it."""
+        """The file whose last record is held back until `last.line.wait.ms` has passed.
+
+        Newer files must not overtake this file.
+        """
         self._growing: set[TrackedFile] = set()
         """The files that changed while they still had unread bytes."""
         self._changed_s: dict[TrackedFile, tuple[os.stat_result, float]] = {}

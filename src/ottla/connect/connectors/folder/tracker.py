@@ -5,8 +5,8 @@ a renamed file is resumed, while a new file with an old name is read from the st
 partition is a random id.
 
 A missing file is remembered for a day, in case it comes back. However, once different content has been read
-under its name, the missing version is no longer the latest one in the topic, so it is forgotten, and is read
-again if it returns.
+under the same name, the missing version is no longer the latest one in the topic. The tracker then forgets
+the missing file, and reads it again if it returns.
 """
 
 import os
@@ -23,8 +23,10 @@ from ottla.connect.api.records import Position
 _CHUNK_BYTES: Final = 2**20
 _EDGE_BYTES: Final = 4096
 _FULL_CHECK_BYTES_MAX: Final = 4 * 2**20
-"""When a file above this size grows, only its edges are compared, to avoid rereading a whole log each
-time."""
+"""The size above which only a growing file's first and last bytes are compared.
+
+This avoids rereading a whole log file every time it grows.
+"""
 _FORGET_AFTER_S: Final = 86_400
 """How long to keep a missing file's offset, since a network mount may appear empty for a while."""
 _UPLOAD_S_MAX: Final = 60
@@ -50,7 +52,7 @@ class TrackedFile:
     seen: os.stat_result | None = None
     """The file's status when its checksum was last verified. None if the file is missing."""
     edges: bytes = b""
-    """The first and last bytes read. When a large file grows, they stand in for the checksum."""
+    """The first and last bytes read. When a large file grows, these bytes stand in for the checksum."""
     missing_since_s: float | None = None
 
     @property
@@ -125,7 +127,10 @@ class Tracker:
         return [files_by_name[name] for name in unread]
 
     def pop_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
-        """Return the offsets that changed without any data being read. An offset of None means delete it."""
+        """Return the offsets that changed even though no data was read.
+
+        An offset of None means that the stored offset must be deleted.
+        """
         cutoff_s = now_s - _FORGET_AFTER_S
         self._forget({file for file in self._files if (file.missing_since_s or now_s) < cutoff_s})
         self._files = [file for file in self._files if file.position or file.seen]
@@ -147,7 +152,8 @@ class Tracker:
     ) -> dict[str, TrackedFile]:
         """Drop any match in which a backup, such as `a.csv.bak`, has replaced a file that we have read.
 
-        Rotation only moves files away from the watched names, so this is a new version, not a rename.
+        Rotation only moves files away from the watched names, so such a file is a new version rather than a
+        renamed file.
         """
         read_names = self._read_names()
         return {
@@ -192,7 +198,7 @@ class Tracker:
             if file.seen is None or (file.name in listed and os.path.samestat(file.seen, listed[file.name])):
                 continue
             if (name := names.pop(_inode(file.seen), None)) is not None:
-                match(name, [file])  # match it first: its successor may start with the same bytes
+                match(name, [file])  # match this file first, as its successor may start with the same bytes
 
         for name in (listed.keys() - files_by_name.keys()) & same_name.keys():
             match(name, same_name[name])

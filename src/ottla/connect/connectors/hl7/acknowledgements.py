@@ -24,8 +24,10 @@ class Acknowledgement(NamedTuple):
     code: str
     control_id: str
     error_code: str
-    """The code from the ERR segment. Only codes in HL7 table 0357 are shown, as free text could name a
-    patient."""
+    """The code from the ERR segment.
+
+    Only the codes in HL7 table 0357 are shown, because free text could name a patient.
+    """
     data: bytes
 
     @property
@@ -49,7 +51,7 @@ class Acknowledgement(NamedTuple):
 
 
 def parse_partial_header(data: bytes) -> Message:
-    """Parse as much of an MSH segment as possible. Its fields encode back to the original bytes."""
+    """Parse as much of an MSH segment as possible. Encoding the fields reproduces the original bytes."""
     line = _FIRST_LINE.search(data, 0, 4096)
     if line is None:
         return _UNKNOWN

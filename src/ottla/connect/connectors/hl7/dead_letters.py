@@ -1,10 +1,10 @@
-"""Dead-letter queue defaults for the MLLP connectors, which can't run without one."""
+"""Dead-letter queue defaults for the MLLP connectors, which can't run without such a queue."""
 
 from ottla.config.config_exception import ConfigException
 
 
 def with_dead_letters(properties: dict[str, str], topic: str, reason: str) -> dict[str, str]:
-    """Return the settings with dead letters enabled, using `topic` unless another is configured.
+    """Return the settings with dead letters enabled. `topic` is the default dead-letter topic.
 
     Raises ConfigException, citing `reason`, if the settings disable dead letters.
     """

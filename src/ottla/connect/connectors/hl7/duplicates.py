@@ -16,7 +16,10 @@ def digest_of(data: bytes) -> str:
 
 
 def position_of(digest: str, now_ms: int) -> tuple[Position, Position]:
-    """Return the source partition and offset used to store a digest. Up to 256 survive a restart."""
+    """Return the source partition and the offset under which a digest is stored.
+
+    Up to 256 digests survive a restart.
+    """
     return {"slot": digest[:2]}, {"digest": digest, "time": now_ms}
 
 

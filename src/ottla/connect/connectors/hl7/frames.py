@@ -41,7 +41,10 @@ class FrameDecoder:
     """Splits a connection's byte stream into frames, truncating any that exceed `bytes_max`."""
 
     def __init__(self, bytes_max: int, *, needs_cr: bool = True) -> None:
-        """If `needs_cr` is false, 0x1C alone ends a frame, as some receivers' acknowledgements require."""
+        """Create a decoder.
+
+        If `needs_cr` is false, 0x1C alone ends a frame. Some receivers end their acknowledgements that way.
+        """
         self._bytes_max = bytes_max
         self._mark = _MARK if needs_cr else _MARK_WITHOUT_CR
         self._input = bytearray()
@@ -96,7 +99,10 @@ class FrameDecoder:
         return Frame(data)
 
     def rest(self) -> Frame | None:
-        """Return the leftover bytes that don't form a complete frame, once the connection has closed."""
+        """Return the leftover bytes that don't form a complete frame.
+
+        Call this after the connection closes.
+        """
         data = bytes(self._body + self._input)
         error = Hl7Error(_NO_END if self.is_in_frame else _NO_START, SEGMENT_SEQUENCE_ERROR)
         return Frame(data, error) if data else None

@@ -1,4 +1,4 @@
-"""A connection from a sender, which keeps every byte received even if the sender resets it.
+"""A connection from a sender, which keeps every byte received even after a TCP reset.
 
 A reset happens when a sender closes its socket without reading the acknowledgements. Normally, asyncio would
 then drop the unread bytes in both its own buffer and the operating system's.
@@ -31,7 +31,10 @@ def inbound_protocol(
 
 
 class Inbound(Connection):
-    """An accepted connection. It duplicates the socket, so it can read after asyncio closes the original."""
+    """An accepted connection.
+
+    It duplicates the socket, so that it can keep reading after asyncio closes the original socket.
+    """
 
     def __init__(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, decoder: FrameDecoder

@@ -33,7 +33,8 @@ class Session:
         self._connection = connection
         self._matches_ids = matches_ids
         self._sent_ids: set[int] = set()
-        """Hashes of the control ids sent on this connection. Each may still get a second acknowledgement."""
+        """Hashes of the control ids sent on this connection. Each id may still get a second
+        acknowledgement."""
         self._waiting: tuple[Outbound, asyncio.Future[Acknowledgement]] | None = None
         self._undecided: dict[str, Outbound] = {}
         """Recent messages that have received `CA` and are still awaiting an application acknowledgement."""
@@ -79,8 +80,8 @@ class Session:
     async def hand_over(self, message: Outbound) -> None:
         """Send a message without waiting for an acknowledgement.
 
-        If the receiver does send a negative one, the message is still rejected. Raises OSError if the message
-        can't be sent.
+        If the receiver sends a negative acknowledgement anyway, the message is still rejected. Raises OSError
+        if the message can't be sent.
         """
         await self._send(message)
         self._keep(message)
@@ -103,7 +104,7 @@ class Session:
                     text = "The receiver %s returned %s, but its MSA-2 doesn't match any known message."
                     _log.warning(text, self._connection.peer, ack.code)
                     if not ack.control_id:
-                        return  # on a new connection, the rejection can't be for an earlier message
+                        return  # reconnect, so that the next rejection can't be for an earlier message
             self.problem = "closed the connection before acknowledging the message"
         except OSError:
             self.problem = "dropped the connection"

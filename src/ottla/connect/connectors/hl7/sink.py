@@ -183,7 +183,9 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
                 problem = f"dropped the connection: {_reason(error)}"
 
             await self._disconnect()
-            if not session.is_reused:  # many receivers close the connection after each message
+            # Many receivers close the connection after each message, so resend at once if the session was
+            # reused.
+            if not session.is_reused:
                 raise Retry(f"{self.host}:{self.port} {problem}.")
 
     async def _connect(self, message: Outbound) -> Session:

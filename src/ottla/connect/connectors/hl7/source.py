@@ -129,7 +129,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         self._unproven: dict[Inbound, None] = {}
         """Idle connections that have not delivered an accepted message.
 
-        They can evict connections in `_feeds` only until they hold half of `max.connections`.
+        These connections can evict the ones in `_feeds` only until they make up half of `max.connections`.
         """
 
         self._failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -182,7 +182,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         return f"The connector {self.task.connector}"
 
     async def _accept_all(self, listening: socket.socket, *, has_tls: bool) -> None:
-        """Accept connections forever. At the limit, the operating system queues new ones and their data."""
+        """Accept connections forever.
+
+        At the connection limit, the operating system queues new connections and their data.
+        """
         while True:
             try:
                 accepted, peer = await asyncio.get_running_loop().sock_accept(listening)
@@ -271,7 +274,8 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     async def _store(self, data: bytes, error: Hl7Error | None) -> tuple[Message, Hl7Error | None]:
         """Write a message to Kafka, or to the dead-letter queue if it is invalid.
 
-        Returns the message (just its header if it can't be parsed), and the reason if it was rejected.
+        Returns the message and, if it was rejected, the reason. If the message can't be parsed, only its
+        header is returned.
         """
         await asyncio.sleep(0)  # a flood of duplicates must not starve other senders
         if error is not None:
@@ -341,7 +345,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
 
 
 def _response(frame: Frame, acks: list[bytes], message_count: int) -> bytes:
-    """Build the response to a frame. If it held several messages, their acknowledgements share one frame."""
+    """Build the response to a frame.
+
+    If the frame held several messages, their acknowledgements are sent together in a single frame.
+    """
     if frame.is_stray or (message_count and not acks):
         return b""
 

@@ -12,7 +12,8 @@ from ottla.client.runtime.ports import wall_ms
 
 ASSERTION_TYPE: Final = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 _LIFETIME_S: Final = 240
-"""SMART allows at most five minutes. We leave a margin, because the server's clock may be behind ours."""
+"""How long an assertion is valid. SMART allows at most five minutes, and we leave a margin because the
+server's clock may be behind ours."""
 _BY_CURVE: Final = {"secp256r1": "ES256", "secp384r1": "ES384", "secp521r1": "ES512"}
 
 

@@ -21,8 +21,10 @@ from ottla.web.users import Credentials
 _RESPONSE_BYTES_MAX: Final = 2**26
 _RETRY_AFTER_S_MAX: Final = 3_600
 _SLEEP_S_MAX: Final = 10
-"""The longest back-off that the client waits out itself. Longer ones are left to the task, so that a call
-doesn't look overdue."""
+"""The longest back-off that the client waits out itself.
+
+Longer back-offs are left to the task, so that the call doesn't look overdue.
+"""
 _RENEWAL_SHARE: Final = 0.8
 """The fraction of a token's lifetime after which it is renewed."""
 _NO_ACCESS: Final = (401, 403, 407)
@@ -79,7 +81,7 @@ class Client:
         """Send a request.
 
         Raises Retry or ConnectError for connection failures, redirects, denied access and the statuses in
-        `retry.on.status.codes`, unless the status is in `expected`. Any other response is returned, even an
+        `retry.on.status.codes`. A status in `expected` never raises. Any other response is returned, even an
         error such as 400.
         """
         response = await self._attempt(method, target, headers, body)

@@ -1,4 +1,4 @@
-"""The record headers that describe an HTTP request, which the HTTP sink can then forward."""
+"""The record headers that describe an HTTP request, so that the HTTP sink can forward it."""
 
 import re
 from collections.abc import Mapping
@@ -15,7 +15,7 @@ _STRING: Final = Schema(Type.STRING)
 
 
 class ForwardedRequest(NamedTuple):
-    """An HTTP request apart from its body, which travels as the record value."""
+    """An HTTP request without its body. The body travels as the record value."""
 
     method: str
     path: str

@@ -109,7 +109,7 @@ class ListeningSource(Source, TlsServerConfig):
 
     @abstractmethod
     def receive(self, request: Request) -> tuple[list[SourceRecord], Response]:
-        """Convert a request into records, and the response to send once they are durable.
+        """Convert a request into records, and build the response to send once they are durable.
 
         Raises DataError if the request is invalid.
         """

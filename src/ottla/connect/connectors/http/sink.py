@@ -166,7 +166,7 @@ class HttpSink(ReportingSink, ClientConfig):
         """Return a value that is equal for records that can share a request."""
         try:
             return object() if record.value is None else fill(self._url.target, record)
-        except DataError:  # `write` will raise it again
+        except DataError:  # `write` will raise the same error
             return object()
 
     def _should_skip(self, record: SinkRecord) -> bool:

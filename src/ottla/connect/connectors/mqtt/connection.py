@@ -36,7 +36,7 @@ _ADVICE_BY_REFUSAL: Final = {
 
 
 class Closed(Retry):
-    """The server closed the connection, either without a reason or because a packet was too large."""
+    """The server closed the connection, either without giving a reason or because a packet was too large."""
 
 
 class TooLarge(Closed):
@@ -101,7 +101,7 @@ class _Client(Client):
 
 
 class _TlsSocket(ssl.SSLSocket):
-    """A TLS socket that closes itself after a failed handshake, because Paho would leave it open."""
+    """A TLS socket that closes itself after a failed handshake, because Paho doesn't close it."""
 
     def do_handshake(self, block: bool = False) -> None:
         try:
@@ -131,7 +131,7 @@ class Connection:
             manual_ack=True,
         )
         self.has_session: bool | None = None
-        """Whether the server resumed an earlier session. None until it has accepted the connection."""
+        """Whether the server resumed an earlier session. None until the server accepts the connection."""
         self.limits: Properties | None = None
         """The limits that an MQTT 5 server has announced."""
         self.error: ConnectError | None = None
@@ -326,7 +326,7 @@ async def connect(
     """Try each configured server in turn, and return the first connection that succeeds.
 
     Args:
-        prepare: Installs the callbacks before connecting. This can't wait until afterwards, because the
+        prepare: Installs the callbacks before connecting. They can't be installed afterwards, because the
             server starts sending a resumed session's messages immediately.
 
     Raises:

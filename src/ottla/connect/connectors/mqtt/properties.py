@@ -36,7 +36,10 @@ _PROPERTIES: Final[dict[int, tuple[str, Callable[[bytes], int]]]] = {
 
 
 def without_unreadable_properties(packet: bytes, *, has_packet_id: bool) -> tuple[bytes, set[str]]:
-    """Return the cleaned packet and the removed properties' names. `packet` starts at the topic."""
+    """Return the cleaned packet and the names of the removed properties.
+
+    `packet` must begin with the topic field.
+    """
     length_position = _string_size(packet) + (2 if has_packet_id else 0)
     length, length_size = _decode_varint(packet[length_position:])
     start = length_position + length_size

@@ -14,7 +14,7 @@ from ottla.connect.connectors.mqtt.connection import PACKET_TOO_LARGE, Closed, C
 
 _IN_FLIGHT_MAX: Final = 500
 _IN_FLIGHT_MAX_QOS_2: Final = 20
-"""Mosquitto's default in-flight limit. We assume it because an MQTT 3.1.1 server can't announce its own."""
+"""Mosquitto's default in-flight limit, which we assume because MQTT 3.1.1 servers can't announce a limit."""
 _PACKET_BYTES_MAX: Final = 268_435_455
 _HEADER_BYTES: Final = 10
 _FILTER_BYTES_MAX: Final = 65_000
@@ -34,7 +34,8 @@ class Publisher:
     since packet ids from an old session could make new messages look like duplicates.
 
     Some servers respond to an oversized message by simply closing the connection. To tell which message was
-    responsible, the publisher sends a message on its own whenever it is the largest so far on the connection.
+    responsible, the publisher sends a message on its own if that message is larger than any sent so far on
+    the connection.
     """
 
     def __init__(
@@ -101,7 +102,10 @@ class Publisher:
         return self._refused
 
     async def _publish_alone(self, index: int, topic: str, payload: bytes, size: int) -> None:
-        """Publish a message on its own, and reject it if its size keeps making the server disconnect."""
+        """Publish a message on its own.
+
+        The message is rejected if the server keeps disconnecting because of the message's size.
+        """
         await self._wait_for_acks()
         for pause_s in _PAUSES_S:
             self._send(index, topic, payload, self._qos_alone)

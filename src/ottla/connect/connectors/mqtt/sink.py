@@ -85,7 +85,7 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
         self._publisher.close()
 
     def _name(self, record: SinkRecord, cache: dict[tuple[str, str], str]) -> str:
-        """Return the MQTT topic for a record, using `cache` to remember it by Kafka topic and key."""
+        """Return the MQTT topic for a record. `cache` holds earlier results, by Kafka topic and key."""
         key = _key_text(record.key) if "key" in self._template.names else ""
         name = cache.get((record.topic, key))
         if name is None:

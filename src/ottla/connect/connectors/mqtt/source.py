@@ -23,8 +23,10 @@ _TEXT: Final = Schema(Type.STRING)
 _BYTES: Final = Schema(Type.BYTES)
 _SCHEMAS: Final = {"bytes": _BYTES, "text": _TEXT, "json": None}
 _OWN_HEADERS: Final = frozenset({"mqtt.topic", "mqtt.qos", "mqtt.retained", "mqtt.duplicate"})
-"""Headers that a device isn't allowed to set. A forged `mqtt.topic` would let it impersonate another
-device."""
+"""Headers that a device isn't allowed to set.
+
+By forging `mqtt.topic`, one device could impersonate another.
+"""
 _CACHED_TOPICS_MAX: Final = 1_024
 _QUIET_S: Final = 2.0
 """A session without subscriptions is considered drained once the server has been silent for this long."""
@@ -117,7 +119,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
     async def _subscribe(self, client_id: str, filters: list[str]) -> Subscriber:
         """Connect, subscribe, and remove obsolete subscriptions.
 
-        MQTT has no way to list a session's subscriptions, so we keep them in its source offset.
+        MQTT has no way to list a session's subscriptions, so we keep the list in the session's source offset.
         """
         subscriber = Subscriber()
         is_clean = self.mqtt_clean_session_enabled

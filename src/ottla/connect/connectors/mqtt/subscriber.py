@@ -31,7 +31,10 @@ class Subscriber:
         self.connection = await connect(config, client_id, is_clean=is_clean, prepare=self._prepare)
 
     def subscribe(self, filters: Sequence[str], qos: int, *, obsolete: Collection[str]) -> None:
-        """Change the subscriptions without waiting, as the response may be stuck behind a message backlog."""
+        """Change the subscriptions, without waiting for the server's response.
+
+        The response may be stuck behind a backlog of messages.
+        """
         client = self.connection.client
         for topic_filter in filters:
             if self.connection.is_version_5:
@@ -61,7 +64,11 @@ class Subscriber:
         return messages
 
     async def receive_remaining(self, quiet_s: float) -> list[MQTTMessage]:
-        """Like `take`, but return an empty list after `quiet_s` of silence with everything acknowledged."""
+        """Like `take`, but return an empty list once the session is drained.
+
+        The session is drained when every message has been acknowledged and the server has been silent for
+        `quiet_s`.
+        """
         while True:
             was_settled = not self._unacknowledged_count
             with suppress(TimeoutError):

@@ -23,7 +23,10 @@ from ottla.web.http_client import HttpClient, PeerUnreachable
 from ottla.web.messages import Response
 
 _RENEWAL_MARGIN: Final = timedelta(minutes=10)
-"""This must exceed 5 minutes, which is how long before expiry `obstore` asks for new credentials."""
+"""How long before their expiry the credentials are renewed.
+
+The margin must exceed 5 minutes, because `obstore` asks for new credentials 5 minutes before they expire.
+"""
 _TIMEOUT_S: Final = 30
 _RESPONSE_BYTES_MAX: Final = 2**16
 _ELEMENTS: Final = {

@@ -1,4 +1,4 @@
-"""Publishes a partition's objects exactly once, even after a crash or while an old owner still runs.
+"""Publishes a partition's objects exactly once, even after a crash or while a former owner is running.
 
 Each partition has a folder of numbered commits. A writer takes these steps:
 
@@ -77,9 +77,10 @@ class CommitLog:
         return offset
 
     async def replace_offset(self, replace: Callable[[StoredOffset], StoredOffset | None]) -> None:
-        """Commit the offset that `replace` returns, or leave the current owner in place if it returns None.
+        """Commit the offset that `replace` returns.
 
-        May raise Fenced or Retry.
+        If `replace` returns None, nothing is committed and the current owner stays in place. May raise Fenced
+        or Retry.
         """
         for _ in range(_REPLACE_RETRIES):
             with suppress(Fenced, Retry):  # a task that rejects the offset takes over again on every restart
@@ -97,7 +98,10 @@ class CommitLog:
             await self.complete()
 
     async def prepare(self, objects: Mapping[str, bytes], offset: StoredOffset | None) -> None:
-        """Stage objects, keyed by final path (step 1). `complete` must succeed before the next call."""
+        """Stage objects, keyed by final path (step 1).
+
+        `complete` must succeed before this method is called again.
+        """
         await gather_all(self._check_is_free(path) for path in objects)
         commit = Commit(f"{current_ports().entropy.below(2**128):032x}", offset, list(objects), self.lost_end)
         staged = zip(_staged_names(self._number + 1, commit), objects.values(), strict=True)
@@ -116,7 +120,8 @@ class CommitLog:
         commit_name = _commit_name(number)
         is_created = await self._store.create(self._path(commit_name), msgspec.json.encode(commit))
         names = await self._store.names(self.folder)
-        # Creating the commit isn't proof of ownership: an old one with this number may have been deleted.
+        # Creating the commit doesn't prove ownership, because an older commit with this number may have been
+        # deleted.
         if not is_created or _last_number(names) != number:
             raise Fenced(self.folder)
 
@@ -174,7 +179,7 @@ class CommitLog:
 async def gather_all(calls: Iterable[Awaitable[Result]]) -> list[Result]:
     """Run calls concurrently until all have finished, and return their results.
 
-    If any failed, raise one error, preferring errors other than Retry.
+    If any calls failed, raise one of their errors, preferring an error other than Retry.
     """
     results = await asyncio.gather(*calls, return_exceptions=True)
     if errors := [result for result in results if isinstance(result, BaseException)]:

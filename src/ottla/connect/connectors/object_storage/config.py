@@ -348,8 +348,8 @@ class StorageConfig(Configurable):
         if key and not role:
             config["access_key_id"], config["secret_access_key"] = key
 
-        # Leave retries to the task, so that an outage shows up in its status and a rebalance doesn't have to
-        # wait for them.
+        # Leave retries to the task, so that an outage shows up in the task's status and a rebalance doesn't
+        # have to wait for the retries.
         bucket = S3Store(
             self.s3_bucket_name,
             config=config,

@@ -23,7 +23,10 @@ _ADVICE: Final = "Check the bucket or folder, store.url, the region, the credent
 
 
 def translated(error: Exception, action: str) -> ConnectError:
-    """Return a Connect error that states just the cause, as the original quotes the request and response."""
+    """Return a Connect error that states only the cause of an `obstore` error.
+
+    The original error quotes the request and the response.
+    """
     text = str(error)
     if match := re.search(r"InvalidCertificate\(\s*(\w+)", text):
         return ConnectError(

@@ -15,7 +15,10 @@ _GZIP_LEVEL: Final = 6
 
 
 class Format(Protocol):
-    """A file format. It validates records as they arrive, so that an invalid one can't fail an upload."""
+    """A file format.
+
+    A format validates records as they arrive, so that an invalid record can't make an upload fail.
+    """
 
     extension: str
 
@@ -28,7 +31,7 @@ class Format(Protocol):
     def content(self, parts: Sequence[Any]) -> bytes:
         """Serialize rows into the content of one object.
 
-        Each of `parts` is a slice of the rows that `rows` returned, and all have the same layout.
+        Each item in `parts` is a slice of the result of `rows`. All the slices have the same layout.
         """
 
 

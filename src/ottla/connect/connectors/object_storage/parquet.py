@@ -30,7 +30,10 @@ _PLAIN: Final = {
     Type.BYTES: pa.binary(),
 }
 _FREE_SCALE: Final = 20
-"""The scale to use for decimals whose schema doesn't specify one. It matches PostgreSQL's result for 1/3."""
+"""The scale to use for decimals whose schema doesn't specify one.
+
+PostgreSQL uses the same scale for the result of 1/3.
+"""
 _LAST_PLACE: Final = Decimal(1).scaleb(-_FREE_SCALE)
 _ROUNDING: Final = Context(prec=_DIGITS_MAX, rounding=ROUND_HALF_UP)
 _INFINITE: Final = {"infinity": 2**63 - 1, "-infinity": -(2**63) + 1}
@@ -120,7 +123,10 @@ def _logical_name(schema: Schema) -> str:
 
 
 def _converter(schema: Schema | None) -> Convert | None:
-    """Return a function that converts the values Arrow can't accept, or None if the schema needs none."""
+    """Return a function that converts the values that Arrow can't accept.
+
+    Returns None if the schema's values don't need converting.
+    """
     if schema is None:
         return None
     if (logical := _logical_name(schema)) == "zoned":

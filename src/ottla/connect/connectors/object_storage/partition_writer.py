@@ -76,7 +76,10 @@ class PartitionWriter:
             start = end
 
     async def upload(self, *, is_flush: bool) -> None:
-        """Publish the complete batches, or everything if `is_flush`. Call it again if it raises Retry."""
+        """Publish the complete batches, or all batches if `is_flush` is true.
+
+        If this method raises Retry, call it again.
+        """
         await self._log.complete()
         if is_flush and self._open:
             self._end_batch()
@@ -90,7 +93,10 @@ class PartitionWriter:
         self.is_due = False
 
     def build_objects(self, runs: Sequence[Run], suffix: str = "") -> dict[str, bytes]:
-        """Build one object per view, keyed by path, from runs that share a folder and layout."""
+        """Build one object per view, and return the objects by path.
+
+        The runs must share a folder and layout.
+        """
         first = runs[0]
         if first.offsets[0] < self._log.lost_end:  # the plain name may have been used before the restore
             suffix = f"+{self._cluster_id[-_CLUSTER_TAG_LENGTH:]}{suffix}"

@@ -43,7 +43,10 @@ class Store:
             await self._sync(path)
 
     async def create(self, path: str, content: bytes) -> bool:
-        """Write an object unless it already exists, and return whether it now has this content."""
+        """Write an object unless it already exists.
+
+        Returns whether the stored object now holds `content`.
+        """
         async with self._request("write"):
             await self._make_top_folder(path)
             with suppress(AlreadyExistsError):
@@ -83,7 +86,10 @@ class Store:
                 await self._store.delete_async(paths)
 
     async def _make_top_folder(self, path: str) -> None:
-        """Create a path's top-level folder, because `obstore` would leave it accessible to other users."""
+        """Create a path's top-level folder.
+
+        If `obstore` created the folder, other users would have access to it.
+        """
         top, slash, _ = path.partition("/")
         if self._folder is not None and slash:
             await asyncio.to_thread((self._folder / top).mkdir, DATA_DIRECTORY_MODE, exist_ok=True)

@@ -1,4 +1,4 @@
-"""A separate connection for queries about a batch of changes, which a streaming connection can't run."""
+"""A separate connection for queries about a batch of changes. A streaming connection can't run them."""
 
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.session import Session

@@ -19,7 +19,8 @@ _COLUMNS: Final = """
     FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
     WHERE attrelid = %s AND attnum > 0
 """
-"""`pg_get_expr` is passed 0, because with the table's oid it would wait for a lock on the table."""
+"""This query passes 0 to `pg_get_expr`, which would wait for a lock on the table if it were given the table's
+oid."""
 _KEY: Final = """
     SELECT attname FROM pg_index, unnest(indkey) WITH ORDINALITY AS k (number, place), pg_attribute
     WHERE indrelid = %s AND CASE WHEN %s THEN indisreplident ELSE indisprimary END
@@ -50,7 +51,8 @@ class Catalog:
     async def table(self, session: Session, relation: Relation, known: Inventory) -> Table:
         current_columns = {name: rest for name, *rest in await session.query(_COLUMNS, relation.oid)}
         if state := known.get(relation.oid):
-            # A schema registry won't let a field become required, as earlier records lack its value.
+            # A schema registry won't let a field become required, because earlier records lack a value for
+            # it.
             required = {column.name for column in state.columns.values() if column.is_required}
             current_columns = {name: rest for name, rest in current_columns.items() if name in required}
 

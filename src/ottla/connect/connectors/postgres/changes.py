@@ -1,7 +1,8 @@
 """Decides which records and warnings a streamed change produces.
 
-An interrupted snapshot resumes with a newer view of the tables, so the rows it has already read may be out of
-date. A stream therefore runs first, up to the newer view, and shares the work with the snapshot.
+An interrupted snapshot resumes with a newer view of the tables, so the rows that it has already read may be
+out of date. A stream therefore runs first, up to the position of the newer view, and shares the work with the
+snapshot.
 
 Invariants:
 
@@ -48,7 +49,10 @@ class ChangeHandler:
     async def handle(
         self, streamed: StreamedTable, change: TableChange, *, place: Place, progress: CaptureProgress
     ) -> tuple[list[SourceRecord], CaptureProgress]:
-        """Return the records for a change, and the progress updated with any warning or snapshot request."""
+        """Return the records for a change, together with the updated progress.
+
+        The progress includes any new warning or snapshot request.
+        """
         name = streamed.name
         if streamed.is_signal_table and change.op == "c":
             progress = apply_signal(change.new or [], progress)

@@ -24,7 +24,8 @@ _ALGORITHMS: Final = {
     **{f"SHA3-{bits}": f"sha3_{bits}" for bits in (224, 256, 384, 512)},
 }
 _KEY_DIGITS_MIN: Final = 16
-"""With a shorter hash, two rows would soon end up with the same key."""
+"""The minimum length of a hash in a key. With a shorter hash, two rows would soon end up with the same
+key."""
 _MODIFIER_OFFSET: Final = 4
 """PostgreSQL adds this number to the length in the type modifier of `varchar` and `char`."""
 
@@ -128,7 +129,8 @@ def _parse(key: str, columns: list[str]) -> ColumnMask:
 
 def _masked(field: EventField, mask: Callable[[str | None], str | None]) -> EventField:
     """Return a field that holds masked strings, regardless of the column's type."""
-    default = None if field.schema.default is None else ""  # the real default would reveal many rows' value
+    # The real default would reveal the value in many rows.
+    default = None if field.schema.default is None else ""
     schema = Schema(
         Type.STRING, optional=field.schema.optional, default=default, parameters={"masked": "true"}
     )

@@ -42,7 +42,7 @@ class Events:
         self.partition: Position = {"server": prefix}
         self.now_us = 0
         self.tables: dict[str, Table] = {}
-        """The table that most recently wrote a change to each topic."""
+        """For each topic, the table whose change was most recently written to it."""
 
         context = {"connectorLogicalName": prefix, "taskId": "0", "connectorName": "postgresql"}
         headers = (Header(f"__debezium.context.{name}", text, _STRING) for name, text in context.items())

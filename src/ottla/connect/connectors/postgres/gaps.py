@@ -10,7 +10,7 @@ from ottla.ottla_command import portable_command
 
 _SHOWN_MAX: Final = 5
 _NAMED_MAX: Final = 100
-"""How many more tables the warning lists by name only, without their reasons."""
+"""The limit on the additional tables that the warning lists by name only, without their reasons."""
 
 
 class Gap(NamedTuple):
@@ -29,7 +29,10 @@ def with_gaps(gaps: Sequence[Gap], new: Sequence[Gap]) -> tuple[Gap, ...]:
 
 
 def format_gap_warning(connector: str, gaps: Sequence[Gap], problems: Sequence[str] = ()) -> str | None:
-    """Build the warning for the task's status. Unlike gaps, `problems` clear once their cause is gone."""
+    """Build the warning for the task's status.
+
+    Unlike gaps, `problems` disappear from the warning once their cause is gone.
+    """
     sentences = list(problems[:_SHOWN_MAX])
     if len(problems) > _SHOWN_MAX:
         sentences.append(f"The worker's log lists {len(problems) - _SHOWN_MAX} more problems.")

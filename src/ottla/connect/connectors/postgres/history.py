@@ -1,23 +1,24 @@
 """Detects when the database's history has diverged from the one that the connector has read.
 
 After a restore, or the promotion of a lagging standby, PostgreSQL reuses LSNs for new transactions. Resuming
-at the offset would silently skip them. As in Raft's log matching, we therefore compare the last entry: the
-offset remembers the last commit, and when the server's start time has changed, we stream from that commit.
+at the offset would silently skip those transactions. As in Raft's log matching, we therefore compare the last
+entry: the offset remembers the last commit, and when the server's start time has changed, we stream from that
+commit.
 
 Invariants:
 
 - Up to the offset, the stream must contain that commit and no other. The commit itself isn't expected if the
-  slot has been confirmed past it, because the server then won't resend it.
+  slot has been confirmed beyond that point, because the server then won't resend the commit.
 - Until the check passes, the stream emits nothing, confirms nothing and keeps the old start time. A failed
   check therefore fails again on the next attempt, and the slot keeps the new transactions.
 
 For example, the last commit is at LSN 500 and the offset is 800. After a normal restart, the server resends
-500 with the same commit time, and then reaches 800. A standby promoted at 400 doesn't have that commit. One
-promoted at 600 does, but may follow it with a new commit at 700. Both fail the check.
+500 with the same commit time, and then reaches 800. A standby promoted at 400 doesn't have that commit. A
+standby promoted at 600 does, but may follow it with a new commit at 700. Both standbys then fail the check.
 
-The shortcuts don't work. Comparing the WAL's length with the offset is a race against the applications.
+Simpler checks don't work. Comparing the WAL's length with the offset is a race against the applications.
 Neither the timeline nor the system identifier changes when a disk is restored. And checking on every
-reconnect fails healthy tasks: if a table joins the publication while a transaction is writing to it,
+reconnect fails healthy tasks: if a table joins the publication while a transaction is writing to the table,
 PostgreSQL may send that transaction the first time and omit it the second time.
 """
 
@@ -80,7 +81,9 @@ class HistoryCheck:
         self._expects_commit = last.committed_us is not None and confirmed_lsn <= last.lsn
 
     def observe(self, message: Message | Keepalive) -> None:
-        """Check the next message. The caller handles the one that sets `has_passed`, and all later ones.
+        """Check the next message.
+
+        Once a message sets `has_passed`, the caller must handle that message and all later ones.
 
         Raises:
             ConnectError: The histories differ.

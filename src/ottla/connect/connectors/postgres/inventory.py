@@ -1,7 +1,7 @@
 """The inventory of tables and columns that the records in Kafka reflect.
 
-PostgreSQL's log doesn't contain events for schema migrations. To detect them, we store an inventory of the
-tables in the offset, and `review.py` periodically compares it with the catalog.
+PostgreSQL's log doesn't contain events for schema migrations. To detect migrations, we store an inventory of
+the tables in the offset, and `review.py` periodically compares the inventory with the catalog.
 """
 
 import zlib
@@ -27,7 +27,7 @@ PARENTS: Final = """ARRAY(
     SELECT nspname || '.' || p.relname
     FROM up JOIN pg_class p USING (oid) JOIN pg_namespace n ON n.oid = p.relnamespace ORDER BY depth, p.oid
 )"""
-"""Selects the names of the tables that table `c` is a partition of, or inherits from, with the root last."""
+"""Selects the names of table `c`'s ancestors, through partitioning or inheritance, with the root last."""
 _TYPE_PARTS: Final = """
     WITH RECURSIVE part (oid, fact) AS (
         SELECT a.atttypid, NULL::text COLLATE "C"
@@ -101,7 +101,8 @@ _TABLES: Final = f"""
         ) AS oids OFFSET 0) down
     WHERE c.oid = ANY(%s::oid[])
 """  # noqa: S608
-"""This query avoids `pg_partition_tree`, which locks tables, so that a migration can't block it."""
+"""This query avoids `pg_partition_tree`, because that function locks tables and a migration could block
+it."""
 _ALL_TABLES: Final = """
     SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND relpersistence <> 't' AND oid >= 16384 ORDER BY 1
 """
@@ -118,7 +119,10 @@ class PublicationState(NamedTuple):
     """The publication's options."""
 
     version: str
-    """The transaction that last wrote the options. It reveals an option that was turned off and on again."""
+    """The transaction that last wrote the options.
+
+    A new version reveals that an option was turned off and on again.
+    """
     owner: int
     has_inserts: bool
     has_updates: bool
@@ -146,7 +150,10 @@ class ColumnState(msgspec.Struct, array_like=True, kw_only=True):
     has_missing_value: bool
     """Whether rows that predate the column were given its default value."""
     type_parts: list[str]
-    """The enum labels and composite layouts in the column's type. If one disappears, values have changed."""
+    """The enum labels and composite layouts in the column's type.
+
+    If a label or layout disappears, the column's values have changed.
+    """
     is_required: bool
     """Whether the column has been NOT NULL ever since capture began. If not, its field is optional."""
     is_captured: bool
@@ -163,7 +170,7 @@ class TableState(msgspec.Struct, array_like=True, kw_only=True):
     """The catalog rows that put the table in the publication. If one is removed or replaced, changes may have
     been missed."""
     is_listed: bool
-    """Whether the publication lists the table explicitly, which prevents it from being made unlogged."""
+    """Whether the publication lists the table explicitly. A listed table can't be made unlogged."""
     key: list[int]
     """The column numbers of the primary key or replica identity."""
     generated: list[str]
@@ -210,8 +217,8 @@ def decode(text: str) -> Inventory:
 async def read_inventory(session: Session, config: CaptureConfig, earlier: Inventory) -> Inventory:
     """Read the tables' current state. Columns dropped since `earlier` are kept, marked as not captured.
 
-    If all of a table's partitions have been dropped, one of them is kept, because the log may still contain
-    their rows.
+    If all of a table's partitions have been dropped, one partition stays in the inventory, because the log
+    may still contain rows from the dropped partitions.
     """
     published = await published_tables(session, config)
     captured = {table.oid: table for table in published if config.captures_table(table.schema, table.name)}
@@ -265,12 +272,12 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
 def former_parents(
     oid: int, columns: Iterable[str], known: Inventory, *, is_dropped: bool = False
 ) -> list[str]:
-    """Work out the parents of a table for which the catalog doesn't list any.
+    """Work out a table's parents when the catalog doesn't list any.
 
-    The log doesn't name a table's parents, and by the time we read a partition's rows, it may be detached,
-    dropped or not yet attached. A known table therefore keeps the parents that it had, and an unknown one is
-    given the parents of partitions with the same columns. A dropped table may lack columns that were added to
-    its siblings later.
+    The log doesn't name a table's parents, and by the time we read a partition's rows, the partition may be
+    detached, dropped or not yet attached. A known table therefore keeps the parents that it had, and an
+    unknown table is given the parents of partitions with the same columns. A dropped table may lack columns
+    that were added to its siblings later.
     """
     if table := known.get(oid):
         return table.parents
@@ -313,8 +320,8 @@ def describe_unsafe_rename(
 def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
     """Return the mask and exclusion patterns that don't match any column.
 
-    They may be meant for tables that don't exist yet. However, if such a pattern names a visible column with
-    too few or too many parts, it is a mistake, and we raise ConnectError.
+    Such patterns may be meant for tables that don't exist yet. However, a pattern that refers to a visible
+    column by a name with too few or too many parts is a mistake, and raises ConnectError.
     """
     hidden: list[str] = []
     visible: list[str] = []

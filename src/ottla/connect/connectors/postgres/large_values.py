@@ -29,7 +29,10 @@ def lacks_values(table: Table, change: TableChange) -> bool:
 
 
 async def with_current_values(session: Session, table: Table, change: TableChange, xid: int) -> TableChange:
-    """Fill in the omitted values from the table. If the row has changed again, a later event corrects it."""
+    """Fill in the omitted values by reading them from the table.
+
+    If the row has changed again in the meantime, a later event corrects the values.
+    """
     await check_visible(session, xid)
 
     row = list(change.new or ())

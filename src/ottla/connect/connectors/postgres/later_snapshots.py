@@ -85,7 +85,10 @@ def with_request(progress: CaptureProgress, is_wanted: Callable[[str], bool]) ->
 
 
 def apply_signal(signal: Row, progress: CaptureProgress) -> CaptureProgress:
-    """Handle a row in Debezium's signal table: request a snapshot of its tables and clear their warnings."""
+    """Handle a row in Debezium's signal table.
+
+    Requests a snapshot of the tables that the row names, and clears their warnings.
+    """
     with suppress(ValueError, TypeError, msgspec.DecodeError):
         _, kind, data = signal[:3]
         if kind == "execute-snapshot":

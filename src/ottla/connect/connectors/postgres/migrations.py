@@ -117,14 +117,17 @@ class Migrations:
         return False
 
     async def _has_old_row(self, part: Storage, added_columns: Iterable[str]) -> bool:
-        """Return whether any row is unchanged since the last check, meaning a rewrite only moved the rows."""
+        """Return whether any row is unchanged since the last check.
+
+        An unchanged row shows that a rewrite only moved the rows.
+        """
         is_old = f"age(xmin) > age('{self._checked_xid % _XIDS}'::xid)"
         nulls = "".join(f" AND num_nulls({identifier(name)}) = 1" for name in added_columns)
         sample = f"SELECT {is_old}{nulls} AS is_old FROM ONLY {part.name} LIMIT {_SAMPLE_ROWS}"
         return await self._returns_rows(f"SELECT 1 FROM ({sample}) s WHERE is_old LIMIT 1", if_unknown=False)
 
     async def _has_earlier_rows(self, oid: int, part: Storage, entries: list[Entry]) -> bool:
-        """Return whether rows may have been written before one of these entries."""
+        """Return whether rows may have been written before one of `entries` was added to the catalog."""
         try:
             rows = await self._session.probe(_CREATION, oid) if entries else []
         except TableUnavailable:
@@ -175,5 +178,5 @@ def _has_other_publication(old: TableState, table: TableState) -> bool:
 
 
 def _xids(*entries: Entry | None) -> set[int]:
-    """Return just the entries' transaction ids, because their command ids differ on a standby."""
+    """Return only the entries' transaction ids, because command ids differ on a standby."""
     return {entry.xid for entry in entries if entry}

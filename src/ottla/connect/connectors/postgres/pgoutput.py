@@ -80,7 +80,10 @@ Message = Begin | Commit | Origin | Relation | TableChange
 
 
 def parse(data: bytes, at: int = 0) -> list[Message]:
-    """Parse the message at index `at`. Truncate yields one change per table, and Type yields nothing."""
+    """Parse the message that starts at index `at`.
+
+    A Truncate message produces one change per table, and a Type message produces nothing.
+    """
     kind = chr(data[at])
     at = at + 1
     match kind:

@@ -95,7 +95,10 @@ class CaptureProgress(NamedTuple):
         )
 
     def at(self, position: int, changes: int) -> "CaptureProgress":
-        """Return a copy at another position. This runs for every change, so it avoids the slow `_replace`."""
+        """Return a copy at another position.
+
+        This method runs for every change, so it avoids the slow `_replace`.
+        """
         return CaptureProgress(position, changes, *self[2:])
 
     def has_passed(self, oid: int) -> bool:
@@ -103,7 +106,10 @@ class CaptureProgress(NamedTuple):
         return oid < (self.table_oid or 0) or (bool(self.only) and oid not in self.only)
 
     def with_table(self, oid: int, *, is_repeat: bool) -> Self:
-        """Return a copy that adds a table to the upcoming snapshot, which must not have started yet."""
+        """Return a copy with a table added to the upcoming snapshot.
+
+        The snapshot must not have started yet.
+        """
         repeated = (*self.repeated, oid) if is_repeat else self.repeated
         return self._replace(table_oid=0, only=(*self.only, oid), repeated=repeated)
 

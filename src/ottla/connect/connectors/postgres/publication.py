@@ -73,8 +73,10 @@ _PUBLISHED: Final = """
     END
     ORDER BY c.oid
 """
-"""Selects the same tables as `pg_publication_tables`, without waiting for each table's lock as that view
-would."""
+"""Selects the same tables as `pg_publication_tables`.
+
+Unlike that view, this query doesn't wait for each table's lock.
+"""
 _ROW_FILTER: Final = "SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE oid = %s"
 
 
@@ -84,7 +86,7 @@ class _Table(NamedTuple):
     name: str
     is_unlogged: bool
     is_plain: bool
-    """Whether it is neither partitioned nor a partition."""
+    """Whether the table is neither partitioned nor a partition."""
 
 
 class Published(NamedTuple):
@@ -97,7 +99,7 @@ class Published(NamedTuple):
     is_partitioned: bool
     columns: list[str] | None
     filter_oid: int | None
-    """The oid of the table's row in `pg_publication_rel`, if it has a row filter."""
+    """The oid of the table's row in `pg_publication_rel`, if the table has a row filter."""
     has_identity: bool
 
 
@@ -186,7 +188,10 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
 
 
 async def log_unmatched_exclusions(session: Session, config: CaptureConfig) -> None:
-    """Log exclusions that match nothing. This isn't an alert, as they may be meant for future tables."""
+    """Log the exclusions that don't match anything.
+
+    They don't trigger an alert, because they may be meant for future tables.
+    """
     tables = await _tables(session)
     for problem in _unmatched("exclude", config.schema_exclude_list, config.table_exclude_list, tables):
         _log.warning("%s", problem)
@@ -195,8 +200,8 @@ async def log_unmatched_exclusions(session: Session, config: CaptureConfig) -> N
 async def _may_add_tables(session: Session, config: CaptureConfig) -> bool:
     """Return whether we may add tables to the publication.
 
-    If an administrator created it, we need an explicit `filtered` mode, because a new table can break its
-    subscribers.
+    If an administrator created the publication, the mode must be set to `filtered` explicitly, because a new
+    table can break the publication's subscribers.
     """
     mode = config.publication_autocreate_mode
     for has_all_tables, comment in await session.query(_PUBLICATION, config.publication_name):
@@ -210,7 +215,7 @@ async def _tables(session: Session) -> list[_Table]:
 
 
 async def _unpublished_partitions(session: Session, published: list[Published]) -> set[int]:
-    """Return the oids of the partitions whose changes aren't published, along with their ancestors."""
+    """Return the oids of the partitions whose changes aren't published, and of their ancestors."""
     oids = {table.oid for table in published}
     return {
         oid for (lineage,) in await session.query(_LINEAGES) if oids.isdisjoint(lineage) for oid in lineage
@@ -220,7 +225,7 @@ async def _unpublished_partitions(session: Session, published: list[Published]) 
 def _unmatched(
     kind: str, schema_patterns: list[str], table_patterns: list[str], tables: list[_Table]
 ) -> Iterator[str]:
-    """Yield a warning for each of the two lists that contains patterns matching nothing."""
+    """Yield one warning for the schema patterns that match nothing, and one for such table patterns."""
     schemas = {table.schema for table in tables}
     names = [f"{table.schema}.{table.name}" for table in tables]
     if patterns := ", ".join(pattern for pattern in schema_patterns if not matches([pattern], *schemas)):
@@ -251,7 +256,7 @@ async def _define(session: Session, config: CaptureConfig, statement: str) -> No
         await session.query(statement)
     except ConnectError as error:
         if isinstance(error, Retry) or str(error).endswith(("23505).", "42710).")):
-            raise Retry(str(error)) from None  # another connector created it at the same time
+            raise Retry(str(error)) from None  # another connector created the publication concurrently
         raise ConnectError(
             f"{error} Ask an administrator to create the publication {config.publication_name}, and set "
             "publication.autocreate.mode=disabled."

@@ -1,4 +1,4 @@
-"""Turns the stream's Relation messages into what we need to know to handle a table's changes.
+"""Turns the stream's Relation messages into the table definitions needed to handle changes.
 
 A change identifies its table only by oid. PostgreSQL describes the table in a Relation message before its
 first change on a connection, and again after a migration.
@@ -6,7 +6,7 @@ first change on a connection, and again after a migration.
 Invariants:
 
 - A change is decoded with the columns from the latest Relation message, not those in today's catalog.
-- A name that the inventory doesn't know triggers a catalog review before any change that uses it is emitted.
+- If a change uses a name that isn't in the inventory, the catalog is reviewed before the change is emitted.
 
 For example, the masked column `ssn` is renamed to `tax_id`, and a row is inserted. The unknown name triggers
 a review, which finds the rename and rejects the table's changes. If we waited for the periodic review
@@ -58,7 +58,7 @@ class Relations:
         """A catalog review made after the current batch's messages arrived, if one was needed."""
 
     def start_batch(self) -> None:
-        """Discard the last review, because the next batch's messages may be newer than it."""
+        """Discard the last review, because it may predate the next batch's messages."""
         self._review = None
 
     async def apply(self, relation: Relation, xid: int, progress: CaptureProgress) -> CaptureProgress:
@@ -95,7 +95,10 @@ class Relations:
     async def _compare_with_inventory(
         self, relation: Relation, xid: int, progress: CaptureProgress
     ) -> CaptureProgress:
-        """Warn about table or column names that existed only between two reviews, and so only in the log."""
+        """Warn about table or column names that existed only between two reviews.
+
+        Such names appear in the log, but never in the inventory.
+        """
         oid = relation.oid
         known = inventory.decode(progress.inventory)
         state = known.get(oid)

@@ -1,7 +1,7 @@
 """The replication connection: reads from the slot, and tells the server which WAL it may delete.
 
-PostgreSQL uses one status message both as a sign of life and as a confirmation. We have to send it even while
-Kafka is slow and the stream isn't being read, so a background task does that.
+PostgreSQL uses the same status message both as a sign of life and as a confirmation. We have to send this
+message even while Kafka is slow and the stream isn't being read, so a background task sends it.
 
 Invariants:
 
@@ -34,8 +34,10 @@ _EPOCH_MS: Final = 946_684_800_000
 _TIMEOUT: Final = "SELECT setting::int / 1000.0::float8 FROM pg_settings WHERE name = 'wal_sender_timeout'"
 """Reads `wal_sender_timeout`. Even a busy server responds within this time."""
 _UNREAD_MS_MAX: Final = 30_000
-"""How long a connection may go unread before we close it, since a server can't shut down while it has changes
-to send."""
+"""How long a connection may go unread before we close it.
+
+A server can't shut down while it still has changes to send.
+"""
 
 
 class Replication:
@@ -108,7 +110,7 @@ class Replication:
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """Mark the enclosed block as waiting for Kafka. If it takes too long, the connection is closed."""
+        """Mark the enclosed block as waiting for Kafka. If the wait is too long, the connection is closed."""
         self._unread_since_ms = wall_ms()
         try:
             yield
@@ -133,8 +135,9 @@ class Replication:
         with suppress(Retry):  # the next read will fail too
             while self._unread_since_ms is None or wall_ms() - self._unread_since_ms <= _UNREAD_MS_MAX:
                 self._send_status(self._released_lsn())
-                # Follow up with LSN 0. The slot keeps the LSN above, but a client whose last LSN is 0 can't
-                # be made a synchronous standby if synchronous_standby_names changes before the next review.
+                # Follow up with LSN 0. The slot keeps the LSN that we just confirmed. However, a client whose
+                # last LSN is 0 can't be made a synchronous standby, even if synchronous_standby_names changes
+                # before the next review.
                 self._send_status(0)
                 await asyncio.sleep(self._config.status_update_interval_ms / 1000)
             await self._session.aclose()

@@ -56,7 +56,10 @@ class TableUnavailable(ConnectError):
 
 
 class Session:
-    """A connection whose methods raise Retry if PostgreSQL is down or hung, and ConnectError otherwise."""
+    """A PostgreSQL connection.
+
+    Its methods raise Retry if PostgreSQL is down or hung, and ConnectError for any other failure.
+    """
 
     def __init__(self, connection: psycopg.AsyncConnection[Any], arguments: Mapping[str, Any]) -> None:
         self._connection = connection
@@ -93,7 +96,7 @@ class Session:
             watching.cancel()
 
     async def probe(self, statement: str, *parameters: Any) -> list[Any]:
-        """Run a statement on one table, with a short lock timeout so that it can't delay other tables.
+        """Run a statement on one table, using a short lock timeout so that other tables aren't delayed.
 
         Raises TableUnavailable if the statement fails.
         """

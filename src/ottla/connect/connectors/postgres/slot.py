@@ -49,7 +49,7 @@ class Retention:
     def released_lsn(self, stored_lsn: int, now_ms: int) -> int:
         """Return the LSN to confirm, or 0 to confirm nothing.
 
-        It only advances when the stored LSN does, so it stays put during an outage.
+        The result only advances when the stored LSN does, so it doesn't change during an outage.
         """
         if not self._held or stored_lsn > self._held[-1][1]:
             self._held.append((now_ms, stored_lsn))
@@ -117,7 +117,10 @@ async def wal_ends_before(session: Session, position: int) -> bool:
 
 
 async def create_slot(config: CaptureConfig, *, is_temporary: bool, reader: Session | None) -> int:
-    """Create a slot and return its LSN. If given, `reader` starts a transaction as of that LSN."""
+    """Create a slot and return its LSN.
+
+    If `reader` is given, that session starts a transaction that sees the database as of the slot's LSN.
+    """
     async with aclosing(await Session.connect(config.libpq_options(), is_replication=True)) as session:
         slot = f"ottla_snapshot_{session.pid} TEMPORARY" if is_temporary else identifier(config.slot_name)
         export = "NOEXPORT_SNAPSHOT" if reader is None else "EXPORT_SNAPSHOT"

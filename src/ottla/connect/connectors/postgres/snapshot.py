@@ -9,7 +9,7 @@ Invariants:
   missing or masked, or its sort order has changed, an interrupted table is read again from the start.
 - PostgreSQL compares the keys, using each column's type and collation, so that "already read" agrees with
   `ORDER BY`. Comparing their text in Python would put 10 before 9.
-- Tables are locked before they are read. If one was rewritten before we got the lock, we retry with a new
+- Tables are locked before they are read. If a table was rewritten before we got the lock, we retry with a new
   view.
 - When we can't tell whether a row was read, its change is emitted. A duplicate is better than a loss.
 
@@ -71,8 +71,10 @@ _END_IF_BLOCKING: Final = """
 _LOCK_CHECK_S: Final = 1.0
 _log: Final = logging.getLogger("ottla.connect")
 _UNDIVIDED_BYTES_MAX: Final = 4 * 1024 * 1024
-"""A table without a key is read in a single batch, and so in a single Kafka transaction, if it is no larger
-than this."""
+"""The size up to which a table without a key is read in a single batch.
+
+The batch is written in a single Kafka transaction.
+"""
 
 
 class _Part(NamedTuple):
@@ -147,11 +149,11 @@ class Snapshot:
             return await inventory.read_inventory(session, self._config, known)
 
     async def give_way_to_migrations(self) -> None:
-        """Terminate the snapshot's session if a statement is waiting for its locks, and resume later.
+        """Terminate the snapshot's session if a statement is waiting for the snapshot's locks.
 
-        Otherwise, every query on the table would queue up behind a waiting ALTER TABLE. The exception is a
-        snapshot that includes a large table without a key: it keeps its locks, because that table would have
-        to be read again from the start.
+        The snapshot resumes later. If it didn't give way, every query on the table would queue up behind a
+        waiting ALTER TABLE. The exception is a snapshot that includes a large table without a key. Such a
+        snapshot keeps its locks, because that table would have to be read again from the start.
         """
         pid = self._session.pid
         can_resume = all(part.key or part.is_undivided for part in self._parts)

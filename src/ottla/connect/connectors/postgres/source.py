@@ -48,7 +48,10 @@ _REVIEW_INTERVAL_MS: Final = 5_000
 """How often the catalog is checked for new tables and for migrations."""
 _REVIEW_INTERVAL_MS_MAX: Final = 60_000
 _REVIEW_SHARE_MAX: Final = 0.02
-"""The fraction of the time that catalog checks may take up, so a large catalog is checked less often."""
+"""The maximum fraction of the time to spend on catalog checks.
+
+Because of this limit, a large catalog is checked less often.
+"""
 _PATIENCE_S: Final = 5.0
 """How long to go without a batch before reporting which transactions are blocking capture."""
 _ACTIVITY_INTERVAL_MS: Final = 5_000
@@ -95,7 +98,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
 
     async def check_request(self, request: SnapshotRequest) -> None:
         unknown = {name for name in request.tables if "." not in name}
-        # Only a snapshot needs captured tables. A table that is no longer captured can still have a warning.
+        # Only a snapshot request must name captured tables. A table that is no longer captured can still have
+        # a warning to dismiss.
         if request.action == "snapshot" and not unknown:
             async with aclosing(await Session.connect(self.libpq_options())) as session:
                 published = await published_tables(session, self)
@@ -161,7 +165,10 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         return progress
 
     async def _report_blockers(self) -> None:
-        """Report the transactions that block us, since a snapshot waits for every open write transaction."""
+        """Report the transactions that are blocking capture.
+
+        A snapshot has to wait for every open write transaction.
+        """
         task = asyncio.current_task()
         while task and not task.cancelling():  # psycopg can swallow a cancellation
             await asyncio.sleep(_PATIENCE_S)
@@ -224,7 +231,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 yield batch
 
     async def _after_requests(self, progress: CaptureProgress | None) -> CaptureProgress | None:
-        """Apply any operator requests, or failing that, `snapshot.mode=always`.
+        """Apply any operator requests. If there are none, apply `snapshot.mode=always`.
 
         If there is no progress yet, the initial snapshot satisfies every request.
         """
@@ -307,8 +314,9 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         check_no_gap(self.slot_name, confirmed, progress.position)
         if await wal_ends_before(session, progress.position):
             if progress.last_commit is not None:
-                # The WAL may soon grow past the offset. Force a history check then, even if the start time
-                # hasn't changed, as after restoring a VM together with its memory.
+                # The WAL may soon grow past the offset. Force a history check at that point, even if the
+                # server's start time hasn't changed, which happens when a VM is restored together with its
+                # memory.
                 progress = progress._replace(last_commit=progress.last_commit._replace(server_started=None))
                 await self.task.advance(self._events.partition, progress.offset())
             raise ConnectError(DIFFERENT_HISTORY)

@@ -20,7 +20,8 @@ _NAMES: Final = """
     SELECT current_setting('synchronous_standby_names'), current_setting('application_name')
     WHERE NOT pg_is_in_recovery()
 """
-"""Returns no rows on a server that is itself a standby, because such a server ignores the setting."""
+"""This query returns no rows on a server that is itself a standby, because such a server ignores the
+setting."""
 _TOKEN: Final = re.compile(r'"((?:[^"]|"")*)"|([^\s,()"]+)', re.ASCII)
 """Matches one word, quoted or not, in `[FIRST | ANY] COUNT (NAME, ...)` or `NAME, ...`."""
 
@@ -31,6 +32,6 @@ async def is_standby_candidate(session: Session) -> bool:
 
 
 def _matches(setting: str, application_name: str) -> bool:
-    """Compare as the server does: even within quotes, case is ignored and `*` matches all names."""
+    """Match a name as the server does. Even within quotes, case is ignored and `*` matches any name."""
     words = {(quoted or plain).lower() for quoted, plain in _TOKEN.findall(setting)}
     return "*" in words or application_name.lower() in words

@@ -1,8 +1,9 @@
 """Detects that a standby in `synchronized_standby_slots` is blocking capture.
 
-PostgreSQL holds changes back until those standbys have confirmed them. It keeps answering keepalives in the
-meantime, so a stopped standby looks just like a quiet database. The server's wait event alone isn't enough to
-tell, because a healthy standby causes short waits all the time. The position must also have stopped moving.
+PostgreSQL holds changes back until those standbys have confirmed them. The server keeps answering keepalives
+in the meantime, so a stopped standby looks just like a quiet database. The server's wait event alone doesn't
+prove that capture is blocked, because a healthy standby causes short waits all the time. The position must
+also have stopped moving.
 """
 
 from contextlib import aclosing
@@ -28,7 +29,7 @@ _WARNING: Final = (
 class StandbyWait:
     """Periodically checks whether a standby is blocking capture.
 
-    It outlives any single stream, so that its warning stays visible while a snapshot is waiting.
+    This object outlives any single stream, so that its warning stays visible while a snapshot is waiting.
     """
 
     def __init__(self, config: CaptureConfig) -> None:

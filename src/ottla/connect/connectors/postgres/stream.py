@@ -60,7 +60,7 @@ class Stream:
     """Streams the changes that follow an offset.
 
     Args:
-        snapshot: A snapshot that is about to run, at whose position the stream will end.
+        snapshot: A snapshot that is about to run. The stream ends at this snapshot's position.
     """
 
     def __init__(
@@ -88,7 +88,7 @@ class Stream:
         self._transaction: _Transaction | None = None
         self._previous_commit_lsn: int | None = None
         self._advanced_ms = 0
-        self._heartbeat_ms = wall_ms()  # none at startup: a rejected change must be the first record
+        self._heartbeat_ms = wall_ms()  # no heartbeat at startup: a rejected change must come first
 
     async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
         """Yield batches of change records."""
@@ -130,7 +130,8 @@ class Stream:
                 self._remember(self._history.last_commit)
                 return messages[index:]
             if isinstance(message, Relation):
-                # It may predate a migration, so applying it now could bring back a dismissed warning.
+                # The message may predate a migration, so applying it now could bring back a dismissed
+                # warning.
                 self._held_relations[message.oid] = message
         return []
 
@@ -208,7 +209,7 @@ class Stream:
         commit_lsn, committed_us, xid = transaction.begin
         transaction.changes += 1
         if (commit_lsn, transaction.changes) <= (self.progress.position, self.progress.changes):
-            return []  # an earlier stream already handled it
+            return []  # an earlier stream already handled this change
 
         if change.oid in self._held_relations:
             await self._on_message(self._held_relations[change.oid])

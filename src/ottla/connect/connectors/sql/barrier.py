@@ -1,8 +1,8 @@
 """Decides when it is certain that no more rows can be committed below a position.
 
 Suppose that transaction A takes id 7, and then B takes id 8 and commits. A source that read 8 now would never
-see 7. To prevent this, the source first notes the highest position, and then lists the open transactions.
-Only once all of those have committed or rolled back does it read up to the position that it noted.
+see 7. To prevent this, the source first notes the highest position, and then lists the open transactions. The
+source reads up to the noted position only after all of those transactions have committed or rolled back.
 """
 
 from dataclasses import dataclass

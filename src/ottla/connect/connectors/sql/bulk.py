@@ -1,8 +1,8 @@
 """Offsets for `mode=bulk`, which let an interrupted pass over a table resume.
 
 Rows don't have a position in this mode, so the offset holds the number of rows written to Kafka and their
-checksum. If the query starts with the same rows next time, they are skipped. Otherwise, the pass starts again
-from the beginning.
+checksum. If the query's next result starts with the same rows, those rows are skipped. Otherwise, the pass
+starts again from the beginning.
 """
 
 from collections.abc import Callable, Generator, Iterator

@@ -1,7 +1,7 @@
 """Makes a delete treat `ON DELETE CASCADE`, `SET NULL` and `SET DEFAULT` like `RESTRICT`.
 
-There is no ordering between topics, so a row's children can be newer than its delete. They must be left alone
-until their own records change them.
+There is no ordering between topics, so a row's children can be newer than the event that deletes the row. The
+children must be left alone until their own records change them.
 """
 
 from collections.abc import Collection
@@ -36,8 +36,10 @@ _CASCADES: Final = {
         ORDER BY 1, 2, 4
     """,
 }
-"""Each query returns one row per foreign key column. SQLite needs none, as its foreign keys aren't
-enforced."""
+"""Each query returns one row per foreign key column.
+
+SQLite doesn't need a query, because its foreign keys aren't enforced.
+"""
 
 
 class Cascade(NamedTuple):
@@ -75,7 +77,7 @@ class Cascade(NamedTuple):
 def find_cascades(
     connection: sa.Connection, table: TableName, allowed: Collection[str]
 ) -> tuple[Cascade, ...]:
-    """Return the cascades that a delete from `table` could trigger, except into the `allowed` tables."""
+    """Return the cascades that a delete from `table` could trigger, except those into `allowed` tables."""
     query = _CASCADES.get(connection.dialect.name)
     rows = connection.execute(sa.text(query), {"quoted": table.quoted(), **table._asdict()}) if query else ()
     quote = connection.dialect.identifier_preparer.quote_identifier

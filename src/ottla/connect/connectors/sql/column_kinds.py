@@ -9,7 +9,8 @@ Kind = Literal[
     "boolean", "integer", "year", "float32", "float64", "decimal", "money", "text", "binary", "bits", "date",
     "time", "timestamp", "interval", "json", "hstore", "array", "untyped", "other",
 ]  # fmt: skip
-"""`untyped` is an SQLite column with no declared type. `other` is read and written as text."""
+"""The kinds of column. `untyped` is an SQLite column with no declared type, and `other` is read and written
+as text."""
 _KINDS: Final[tuple[tuple[Any, Kind], ...]] = (
     (sa.Boolean, "boolean"),
     (sa.Integer | postgresql.OID, "integer"),
@@ -35,7 +36,7 @@ def kind_of(sql_type: Any, dialect: str) -> Kind:
     """Return the kind of a SQLAlchemy type."""
     if isinstance(sql_type, mysql.FLOAT) or (dialect == "postgresql" and isinstance(sql_type, sa.REAL)):
         return "float32"
-    if getattr(sql_type, "varying", False):  # `bit varying` needs a length, which bits in a record lack
+    if getattr(sql_type, "varying", False):  # `bit varying` needs a length, which records don't carry
         return "other"
     unknown: Kind = "untyped" if dialect == "sqlite" else "other"
     return next((kind for classes, kind in _KINDS if isinstance(sql_type, classes)), unknown)

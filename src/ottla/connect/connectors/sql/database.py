@@ -102,7 +102,7 @@ class Database:
         connection = self._connection
         self._connection = None
         if connection is not None:
-            with suppress(exc.DBAPIError):  # it may already be broken
+            with suppress(exc.DBAPIError):  # the connection may already be broken
                 connection.close()
 
     def _connect(self) -> sa.Connection:
@@ -156,7 +156,10 @@ def _open_sqlite(path: Path, is_source: bool) -> sqlite3.Connection:
 
 
 def _text_or_bytes(data: bytes) -> str | bytes:
-    """Decode UTF-8, or return invalid data as bytes, so that one record fails instead of the whole query."""
+    """Decode UTF-8, returning invalid data as bytes.
+
+    This way, only one record fails instead of the whole query.
+    """
     try:
         return data.decode()
     except UnicodeDecodeError:

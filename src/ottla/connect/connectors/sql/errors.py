@@ -16,7 +16,7 @@ _INVALID_DATA_MYSQL: Final = (1118, 1153, 1265, 1292, 1364, 1366, 1644, 3140, 38
 _ABOUT_NAMES: Final = re.compile(r"(no such (table|column)|table \S+ has no column|ON CONFLICT clause).*")
 _FOREIGN_KEY_MYSQL: Final = (1216, 1217, 1451, 1452)
 _UNIQUE_MYSQL: Final = (1062, 1242)
-"""An upsert raises 1242 on purpose: see `statements.py`."""
+"""MySQL's error codes for a unique violation. An upsert raises 1242 on purpose (see `statements.py`)."""
 _NAME_IN_MYSQL: Final = re.compile(
     r"(?:Data too long for|Out of range value for|Data truncated for) column '(\w+)' at row \d+"
     r"|(?:Column|Field) '(\w+)' (?:cannot be null|doesn't have a default value)"
@@ -69,8 +69,8 @@ def _describe_postgres(cause: Any) -> tuple[str, bool, bool]:
     parts += [f"column {details.column_name}"] if details.column_name else []
     parts += [f"constraint {details.constraint_name}"] if details.constraint_name else []
     # Messages in these SQLSTATE classes are safe to show, as they describe the statement and not its values.
-    # The exception is a trigger, which can raise any class with any text, and whose errors come with a
-    # context.
+    # The exception is an error from a trigger, which can have any class and any text. We recognize such
+    # errors because they come with a context.
     if (state or "").startswith(("42", "3F")) and not details.context:
         parts.append(details.message_primary)
     return ", ".join(parts), is_invalid_data, is_retriable(state)

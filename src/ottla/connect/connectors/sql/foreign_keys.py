@@ -1,9 +1,9 @@
 """Reorders writes until the target database's foreign keys and unique indexes accept them.
 
 Kafka doesn't preserve order between topics, so a child row can arrive before its parent, or after its parent
-has been deleted. Likewise, a snapshot can deliver a row before another row in the same table that it refers
-to. Finally, a change that is repeated after a crash can contain a unique value that has since moved to
-another row.
+has been deleted. Likewise, a snapshot can deliver a row that refers to a later row in the same table.
+Finally, a change that is repeated after a crash can contain a unique value that has since moved to another
+row.
 """
 
 from collections.abc import Container, Hashable, Iterator, Sequence
@@ -65,10 +65,10 @@ class _Attempts:
 def execute_reordered(
     connection: sa.Connection, writes: Sequence[Write], *, conflicts: Conflicts, may_overtake: bool
 ) -> Reasons:
-    """Execute writes, retrying any that conflict at the end. Return those that still conflict.
+    """Execute writes, and return the ones that can't be executed because of a conflict.
 
-    A later write to the same row is merged into the waiting one, so a child that is inserted and then deleted
-    doesn't need a parent.
+    A write that conflicts is retried after all the others. A later write to the same row is merged into the
+    waiting write, so a child that is inserted and then deleted doesn't need a parent.
 
     Raises:
         Blocked: If a write still conflicts, and writes to other rows aren't allowed to overtake it.
@@ -89,7 +89,7 @@ def execute_reordered(
             moved.append(merged.record)
 
         if action == "truncate":
-            if reason:  # it can't be deferred, or it would delete newer rows
+            if reason:  # a deferred truncate would delete newer rows
                 raise Blocked([(write.record, reason)], moved)
             waiting = {row: entry for row, entry in waiting.items() if entry[0].statement.table != table}
 
@@ -116,7 +116,10 @@ def _with_merged(writes: Sequence[Write], reasons: dict[int, str]) -> Iterator[t
 def _execute_chunks(
     attempts: _Attempts, writes: Sequence[Write], waiting: Container[Hashable]
 ) -> Iterator[Write]:
-    """Execute writes in chunks, yielding back any chunk that fails or may affect a waiting row."""
+    """Execute writes in chunks.
+
+    If a chunk fails or may affect a waiting row, its writes are yielded for the caller to execute.
+    """
     for start in range(0, len(writes), _CHUNK_SIZE):
         chunk = writes[start : start + _CHUNK_SIZE]
         may_affect = any(_row_id(write) in waiting or write.statement.action == "truncate" for write in chunk)
@@ -130,7 +133,7 @@ def _row_id(write: Write) -> Hashable:
 
 
 def _merged(first: Write, second: Write) -> Write:
-    """Merge two writes to the same row into one equivalent write, which keeps the first one's record."""
+    """Merge two writes to the same row into one equivalent write, keeping the record from `first`."""
     if second.statement.action == "delete":
         return second._replace(record=first.record)
     if (first.statement.action, second.statement.action) == ("delete", "update"):

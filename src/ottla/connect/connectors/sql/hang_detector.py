@@ -61,7 +61,10 @@ class WatchedConnection(psycopg.Connection[Any]):
 
     @classmethod
     def open(cls, arguments: Mapping[str, Any], timeout_s: int | None) -> Self:
-        """Connect. A `timeout_s` replaces hang detection with a fixed timeout, and 0 disables both."""
+        """Open a connection.
+
+        If `timeout_s` is given, that fixed timeout replaces hang detection. A value of 0 disables both.
+        """
         connection = cls.connect(**arguments)
         connection.backend = Backend(connection, arguments)
         connection.timeout_s = timeout_s
@@ -100,6 +103,6 @@ def has_input(descriptor: int) -> bool:
 
 
 def disconnect(descriptor: int) -> None:
-    """Make every call that is waiting on a socket fail, but leave the socket for its owner to close."""
+    """Interrupt every call that is waiting on a socket with an error. The socket's owner still closes it."""
     with socket.socket(fileno=os.dup(descriptor)) as copy, suppress(OSError):  # may be disconnected already
         copy.shutdown(socket.SHUT_RDWR)

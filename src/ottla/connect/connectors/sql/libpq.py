@@ -66,7 +66,7 @@ def _is_permanent(error: BaseException) -> bool:
 
 
 def server_responds(error: BaseException) -> bool:
-    """Return whether the server that we failed to connect to responds to a client without credentials."""
+    """Return whether the server that we failed to connect to will respond to a client without credentials."""
     options = _options_of(error)
     address: dict[str, str] = {
         name: options[name] for name in ("host", "hostaddr", "port", "user", "dbname") if name in options
@@ -83,8 +83,8 @@ def _options_of(error: BaseException) -> dict[str, str]:
 def _attempt(options: Mapping[str, str]) -> str | None:
     """Try to connect, and return the SQLSTATE that the server sent, or None if it didn't send one.
 
-    We drive libpq directly, because it only reveals a rejection's SQLSTATE at a verbosity that psycopg can't
-    set before connecting.
+    We drive libpq directly, because libpq only reveals a rejection's SQLSTATE at a particular verbosity, and
+    psycopg can't set the verbosity before connecting.
     """
     from psycopg import conninfo, pq  # an optional dependency
 

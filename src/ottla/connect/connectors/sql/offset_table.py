@@ -35,8 +35,10 @@ class OffsetTable:
             schema=name.schema,
         )
         self._expected: dict[TopicPartition, int] = {}
-        """The offsets that we expect the table to hold, unless another task or an unconfirmed commit has
-        changed them."""
+        """The offsets that we expect the table to hold.
+
+        The table may differ if another task or an unconfirmed commit has changed it.
+        """
 
     def load(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, StoredOffset]:
         """Return the stored offsets for newly assigned partitions, creating the table if necessary."""

@@ -25,13 +25,13 @@ _ON_TABLE: Final = """
         OR pg_get_serial_sequence(:name, :id) IS NULL AND l.relation IN (SELECT seqrelid FROM pg_sequence)
     )
 """
-"""This includes the table's sequence, because a transaction can take an id from it and insert the row
-later."""
+"""This condition includes the table's sequence, because a transaction can take an id from the sequence and
+insert the row later."""
 _PREPARED: Final = "SELECT transaction::text FROM pg_prepared_xacts WHERE database = current_database()"
 
 
 def can_list_transactions(connection: sa.Connection) -> bool:
-    """Return whether the database can list its open transactions, which a PostgreSQL standby can't."""
+    """Return whether the database can list its open transactions. A PostgreSQL standby can't."""
     if connection.dialect.name == "postgresql":
         return not connection.scalar(sa.text("SELECT pg_is_in_recovery()"))
     return connection.dialect.name == "sqlite"
@@ -40,10 +40,10 @@ def can_list_transactions(connection: sa.Connection) -> bool:
 def open_transactions(
     connection: sa.Connection, quoted_table: str | None, id_column: str | None
 ) -> OpenTransactions:
-    """Return the transactions that may hold an uncommitted id, or a timestamp if there is no `id_column`.
+    """Return the transactions that may hold an uncommitted id or timestamp.
 
-    A timestamp is usually the time at which its transaction started, so in that case we also include
-    transactions that haven't written anything yet.
+    Timestamps apply if there is no `id_column`. A timestamp is usually the time at which its transaction
+    started, so in that case we also include transactions that haven't written anything yet.
     """
     if connection.dialect.name == "postgresql":
         query = _RUNNING + (_WRITING if id_column else "") + (_ON_TABLE if id_column and quoted_table else "")

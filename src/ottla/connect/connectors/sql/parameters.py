@@ -133,7 +133,7 @@ def _number(value: Any) -> Decimal:
     if isinstance(value, Bits):
         return Decimal(int.from_bytes(value, "little"))
     value = _NOT_FINITE.get(value, value)
-    if isinstance(value, str) and ("_" in value or not value.isascii()):  # only Python accepts these
+    if isinstance(value, str) and ("_" in value or not value.isascii()):  # only Python accepts such numbers
         raise ValueError
     number = Decimal(repr(value) if isinstance(value, float) else value)
     if abs(number.adjusted()) > DIGITS_MAX:  # expanding 1e999999999 would exhaust memory
@@ -236,7 +236,10 @@ def _date(value: Any, binding: Binding) -> str:
 
 
 def _time(value: Any, binding: Binding) -> str:
-    """Convert a time of day. As it has no date, we use the `db.timezone` offset for 1 January 1970."""
+    """Convert a time of day.
+
+    Because the value has no date, we use the UTC offset that `db.timezone` had on 1 January 1970.
+    """
     if value == "24:00:00":
         return str(value)
     moment = _in_column(datetime.combine(EPOCH, parse_iso_time(str(value))), binding)
@@ -253,7 +256,7 @@ def _timestamp(value: Any, binding: Binding) -> str:
 
 
 def _in_column(moment: datetime, binding: Binding) -> datetime:
-    """Add or remove the time zone to suit the column, using `db.timezone` where one is missing."""
+    """Add or remove the time zone to suit the column. A missing zone defaults to `db.timezone`."""
     binding.reject_rounding(moment.microsecond % binding.resolution_us)
     if binding.sql_type.timezone:
         return moment if moment.tzinfo else moment.replace(tzinfo=binding.zone)
@@ -301,7 +304,10 @@ def _for_json(value: Any) -> Any:
 
 
 def _hstore(value: Any, binding: Binding) -> str:
-    """Convert an hstore, validating it here because PostgreSQL's own error would fail the task."""
+    """Convert an hstore.
+
+    We validate the value here, because PostgreSQL's own error would fail the task.
+    """
     if isinstance(value, str) and _HSTORE.fullmatch(value):
         return value
     pairs = msgspec.json.decode(value, type=dict) if isinstance(value, str) else value

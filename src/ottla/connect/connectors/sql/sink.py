@@ -258,8 +258,8 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     def _write(self, records: Sequence[SinkRecord], writes: list[Write]) -> None:
         """Commit the writes that no other row blocks, and postpone the rest.
 
-        The records that follow a postponed record are redelivered after a restart, so they are postponed too,
-        unless writing them twice is harmless.
+        The records that follow a postponed record are redelivered after a restart. We therefore postpone
+        those records too, unless writing them twice is harmless.
         """
         is_copy = self.insert_mode == "upsert" and self.delete_enabled
         conflicts = (ForeignKeyViolation, UniqueViolation) if is_copy else (ForeignKeyViolation,)
@@ -283,8 +283,8 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
                     self.task.postpone(record, reason)
                 break
             except Blocked as blocked:
-                # Postponing some records can block others, so cut more generously the second time to keep the
-                # number of rounds low.
+                # Postponing some records can block others. To keep the number of rounds low, later rounds
+                # postpone every record that failed on its first attempt.
                 for record in blocked.moved if reasons else [record for record, _ in blocked.reasons]:
                     ends[_partition(record)] = min(ends[_partition(record)], record.offset)
                 reasons = reasons or {id(record): reason for record, reason in blocked.reasons}

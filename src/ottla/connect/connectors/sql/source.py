@@ -130,8 +130,8 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
     def _completed_ms(self, reader: TableReader) -> int:
         """Return when `bulk` mode last finished reading a table.
 
-        We read the least recently completed table first, so that restarts caused by one failing table don't
-        keep repeating the others.
+        We read the least recently completed table first. Otherwise, one failing table could keep restarting
+        the task, and the other tables would be read again every time.
         """
         return int((self.task.offset(reader.partition) or {}).get("completed", 0))
 
@@ -175,7 +175,8 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
 
         types = {table_type.upper() for table_type in self.table_types}
         for schema in schemas:
-            # Without a schema, PostgreSQL lists its whole search path, which would repeat the other schemas.
+            # Without a schema, PostgreSQL lists the tables on its whole search path, so the other schemas'
+            # tables would appear twice.
             listed = schema or (inspector.default_schema_name if len(schemas) > 1 else None)
             names = inspector.get_table_names(listed) if types != {"VIEW"} else []
             names += inspector.get_view_names(listed) if "VIEW" in types else []

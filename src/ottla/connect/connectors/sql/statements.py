@@ -1,4 +1,7 @@
-"""Builds and runs the sink's SQL statements. Parameters are untyped, as a cast could truncate a value."""
+"""Builds and runs the sink's SQL statements.
+
+Parameters are untyped, because a cast could truncate a value.
+"""
 
 from collections.abc import Sequence
 from itertools import chain, groupby
@@ -15,7 +18,7 @@ Row = tuple[Any, ...]
 
 
 class Statement(NamedTuple):
-    """An action to perform on a set of columns, of which the first `key_size` are the key."""
+    """An action to perform on a set of columns. The first `key_size` columns form the key."""
 
     table: TableName
     action: Action
@@ -71,9 +74,9 @@ class _Executor:
 
     def upsert(self, rows: list[Row]) -> None:
         if self._dialect == "mysql":
-            # MySQL treats a match in any unique index as a duplicate, so the row might belong to another key,
-            # and we must fail instead of updating it. An expression can't raise an error directly, but a
-            # subquery that returns two rows fails when it is evaluated.
+            # MySQL treats a match in any unique index as a duplicate, so the matching row might have a
+            # different key. In that case, we must fail instead of updating the row. An expression can't raise
+            # an error directly, but a subquery that returns two rows fails when it is evaluated.
             is_same = " AND ".join(f"{name} = VALUES({name})" for name in self._key)
             check = f"{self._key[0]} = IF({is_same}, {self._key[0]}, (SELECT NULL UNION ALL SELECT NULL))"
             changes = "".join(f", {name} = VALUES({name})" for name in self._updated.values())
@@ -103,8 +106,8 @@ class _Executor:
             self._run(f"DELETE FROM {self._table} WHERE {self._has_key}", keys)
 
     def truncate(self, _: list[Row]) -> None:
-        # Use DELETE, because TRUNCATE rejects tables that foreign keys refer to, and ends the transaction in
-        # MariaDB.
+        # Use DELETE, because TRUNCATE rejects tables that foreign keys refer to. In MariaDB, TRUNCATE also
+        # ends the transaction.
         self._delete_where("1 = 1", ())
 
     def _delete_where(self, condition: str, parameters: Row) -> None:

@@ -70,8 +70,7 @@ class TableReader:
         self._transaction_warning: str | None = None
         self._future_warning: str | None = None
         self._below: tuple[int, Any] | None = None
-        """The offset and the table's highest id, as of the last time that the id was found to be below the
-        offset."""
+        """The offset and the table's highest id from the last check, if that id was below the offset."""
         self._order: Order | None = None
 
         self._topic = config.topic_prefix + ("" if table is None else table.name)
@@ -84,7 +83,7 @@ class TableReader:
 
     @property
     def warning(self) -> str | None:
-        """Why new rows have been held back for a long time, or None if they haven't."""
+        """Why new rows have been held back for a long time, or None if there is no such delay."""
         return self._transaction_warning or self._future_warning
 
     def read(self, connection: sa.Connection, offset: Position, now_s: float) -> Iterator[list[SourceRecord]]:
@@ -324,7 +323,10 @@ def _with_offsets(order: Order, query: Callable[[], Rows]) -> Rows:
 def _value(
     names: list[str], row: Sequence[Any], conversions: list[tuple[str, Any]]
 ) -> tuple[Any, str | None]:
-    """Return `(value, None)` for a valid row, or the row as JSON and the reason for an invalid one."""
+    """Return a row's record value, and the reason if the row is invalid.
+
+    For a valid row, the reason is None. For an invalid row, the value is the row as JSON.
+    """
     value = dict(zip(names, row, strict=False))
     for name, convert in conversions:
         try:

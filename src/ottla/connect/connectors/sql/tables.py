@@ -187,7 +187,10 @@ class Tables:
         return self._known[table]
 
     def _missing(self, change: RowChange, columns: Columns) -> list[str]:
-        """Return the fields that lack a column. Schemaless nulls are skipped, as their type is unknown."""
+        """Return the fields that lack a column.
+
+        Null fields without a schema are skipped, because their type is unknown.
+        """
         return [
             name
             for name, value in change.values.items()

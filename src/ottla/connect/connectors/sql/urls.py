@@ -37,7 +37,8 @@ _RULES: Final[KeyRules] = {
     **applied(["user", "password"]),
     **ignored(["*timeout", "*cache*", "*prep*", "*fetchsize", "*reconnect*", "tcp*", "logger*", "loglevel"]),
 }
-"""The option rules for all drivers. Unknown options are rejected, because many of them change values."""
+"""The option rules for all drivers. Unknown options are rejected, because many options change the data's
+values."""
 _POSTGRES_RULES: Final[KeyRules] = {
     **applied([*_LIBPQ_OPTIONS, "ssl", "currentschema", "sockettimeout"]),
     **ignored(["stringtype", "rewritebatchedinserts", "binarytransfer", "assumeminserverversion"]),
@@ -102,11 +103,11 @@ def parse_url(url: str) -> Address:
 
 
 def _parse_query(query: str, rules: KeyRules) -> tuple[dict[str, str], list[str]]:
-    """Return the options to apply, by lowercase name, and the ignored ones. May raise ValueError."""
+    """Return the options to apply, keyed by lowercase name, and the ignored options. May raise ValueError."""
     applied_options = {}
     unused = []
     for name, value in parse_qsl(re.sub(r"(?<![^&])ssl(?![^&])", "ssl=true", query)):  # `?ssl` turns TLS on
-        shown = name if re.fullmatch(r"[A-Za-z1_.]{1,40}", name) else HIDDEN  # it may be part of a password
+        shown = name if re.fullmatch(r"[A-Za-z1_.]{1,40}", name) else HIDDEN  # may be part of a password
         match rule_for(name.lower(), value, _RULES | rules):
             case Accepted.APPLIED:
                 applied_options[name.lower()] = value

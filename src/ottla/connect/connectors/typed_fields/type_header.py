@@ -33,7 +33,10 @@ def type_headers(record: Record) -> tuple[Header, ...]:
 
 
 def field_types(record: Record, schema: Schema | None, header_name: str) -> Types:
-    """Return the types in a record's key or row, from its schema if it has one, or else its header."""
+    """Return the types in a record's key or row.
+
+    The types come from the schema if there is one, and otherwise from the record's header.
+    """
     if schema is not None:
         return _TYPES.get(schema)
     for name, text, _ in record.headers:

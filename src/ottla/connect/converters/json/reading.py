@@ -31,7 +31,7 @@ class Rules:
     """How much more the current record may grow, roughly in characters.
 
     Each record brings its own schema. Without a limit, that schema's defaults and optional fields could
-    expand a small record until it exhausts memory.
+    expand a small record until the task runs out of memory.
     """
     fractions: type[float] | type[Decimal] = float
     """The type to use for fractional numbers in schemaless data."""
@@ -141,7 +141,10 @@ def _struct_reader(schema: Schema, rules: Rules) -> Reader:
 
 
 def _passthrough_values(schema: Schema) -> tuple[Any, int]:
-    """Return the class of JSON values that need no conversion, and the range limit if they're integers."""
+    """Return the class of the JSON values that don't need converting.
+
+    For integers, also return their range limit.
+    """
     if schema.name:
         return None, 0
     if schema.type in BITS:

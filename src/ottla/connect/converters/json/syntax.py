@@ -63,7 +63,10 @@ def _escape(match: re.Match[bytes]) -> bytes:
 
 
 def _read_leniently(data: bytes, fractions: Callable[[str], Any]) -> Any:
-    """Parse the extras that Kafka accepts: a byte order mark, UTF-16, leading zeros and huge exponents."""
+    """Parse the non-standard JSON that Kafka accepts.
+
+    This covers byte order marks, UTF-16, leading zeros and huge exponents.
+    """
     try:
         text = _STRING_OR_ZEROS.sub(r"\1", data.decode(json.detect_encoding(data)))
         return json.loads(

@@ -27,8 +27,10 @@ class DatumReaders:
 
     def __init__(self) -> None:
         self._readers: dict[Type, Convert] = {}
-        """The readers for record types. Each is cached before its fields are compiled, to allow recursive
-        types."""
+        """The readers for record types.
+
+        To allow recursive types, each reader is cached before the record's fields are compiled.
+        """
 
     def reader_of(self, type_: Type) -> Convert:
         """Return the function that converts an Avro datum to a Connect value."""

@@ -53,8 +53,10 @@ _NAMED: Final = {
 """Logical types that Connect lacks, by Avro kind. Their values stay plain, and the schema's name records the
 type."""
 BIG_DECIMAL: Final = Schema(Type.STRING, name=f"{_NAMED_PREFIX}big-decimal", version=1)
-"""Represented as a string of digits, because each value has its own scale, which Connect's Decimal can't
-express."""
+"""The schema for Avro's `big-decimal`, whose values are strings of digits.
+
+Each value has its own scale, which Connect's Decimal can't express.
+"""
 _PRECISION: Final = "connect.decimal.precision"
 _TYPES_MAX: Final = 100_000
 """The limit on a schema's expanded size, where a named type is counted each time it is used."""
@@ -73,7 +75,10 @@ def logical_schema(type_: avro.Type) -> Schema | None:
 
 
 def members_of(union: avro.Type) -> dict[str, avro.Type]:
-    """Return a union's non-null branches by name. If there are several, they become a struct's fields."""
+    """Return a union's non-null branches by name.
+
+    If there are several branches, they become the fields of a struct.
+    """
     branches = [branch for branch in union.inner if branch.kind != "null"]
     has_clash = len({branch.simple_name or branch.kind for branch in branches}) < len(branches)
     return {(branch.name if has_clash else branch.simple_name) or branch.kind: branch for branch in branches}

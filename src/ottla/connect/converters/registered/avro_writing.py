@@ -1,8 +1,8 @@
 """Converts Connect values to the Avro data that `PlainAvro` encodes.
 
-An Avro type's `origin` is the Connect schema that it was generated from. Given an origin, a writer applies
-its defaults and validates against it during the conversion, so that each value is traversed only once.
-Without one, only Avro's own rules and defaults apply.
+An Avro type's `origin` is the Connect schema that the type was generated from. Given an origin, a writer
+applies the origin's defaults and validates the value during the conversion, so that each value is traversed
+only once. Without an origin, only Avro's own rules and defaults apply.
 """
 
 from collections.abc import Mapping
@@ -38,11 +38,15 @@ class DatumWriters:
     """Compiles a writer function for each type in an Avro schema. Writers raise DataError."""
 
     def __init__(self, branch_names: Mapping[Type, Mapping[Type, str]] | None = None) -> None:
-        """Pass `branch_names` to write unions as `(name, datum)`, which saves fastavro a search."""
+        """Create the writers.
+
+        Pass `branch_names` to write unions as `(name, datum)`, so that fastavro doesn't have to search for
+        the branch.
+        """
         self._branch_names = branch_names or {}
         self._default_of = DatumReaders().default_of
         self._records: dict[Type, Convert] = {}
-        """The writers for record types without an origin, which are the only ones that can be recursive."""
+        """The writers for record types without an origin. Only these types can be recursive."""
 
     def writer_of(self, type_: Type, origin: Schema | None = None) -> Convert:
         """Return the function that converts a Connect value to an Avro datum."""
@@ -107,7 +111,8 @@ class DatumWriters:
 
         if is_missing:
             return self._default_of(field)
-        # Null means "unknown". Substituting the default would turn it into a claim, such as "no allergies".
+        # Null means "unknown". Substituting the default would turn an unknown value into a claim, such as "no
+        # allergies".
         branches = field.type.inner if field.type.kind == "union" else [field.type]
         if all(branch.kind != "null" for branch in branches):
             raise InvalidValue(_NOT_NULLABLE)

@@ -168,7 +168,7 @@ class RegisteredConverter(Converter):
 
     @abstractmethod
     def _encoder(self, registered: ResolvedSchema, schema: Schema | None) -> Encoder:
-        """Return an encoder for values of the Connect `schema`, which can differ from `registered`."""
+        """Return an encoder for values of the Connect `schema`. That schema can differ from `registered`."""
 
     @abstractmethod
     def _decoder(self, registered: ResolvedSchema) -> Decoder:
@@ -220,7 +220,7 @@ class RegisteredConverter(Converter):
 
 
 def _readable(registered: ResolvedSchema) -> ResolvedSchema:
-    """Fail the task if a registered schema can't be parsed, since its records may well be valid."""
+    """Fail the task if a registered schema can't be parsed, since the records themselves may be valid."""
     try:
         parsed(registered)
     except InvalidData as error:

@@ -1,4 +1,4 @@
-"""Fills in a schema's defaults in a value. Nulls are preserved wherever the schema allows them."""
+"""Applies a schema's defaults to a value. Nulls are preserved wherever the schema allows them."""
 
 from copy import deepcopy
 from typing import Any
@@ -14,8 +14,8 @@ def has_defaults(schema: Schema) -> bool:
 def with_defaults(value: Any, schema: Schema, source: Any) -> Any:
     """Return a copy of `value` with the schema's defaults filled in.
 
-    `source` is either the value itself or the JSON that it was read from. A field takes its default if it is
-    missing from `source`, or if it is required and null.
+    `source` is either the value itself or the JSON that the value was read from. A field takes its default if
+    the field is missing from `source`, or is required but null.
     """
     if value is None:
         return None if schema.optional else deepcopy(schema.default)

@@ -68,7 +68,10 @@ class ProtobufConverter(RegisteredConverter):
         return self._successors[subject, alone]
 
     def _previous(self, subject: str, alone: ResolvedSchema) -> Any:
-        """Return the descriptor of the subject's latest version, unless `alone` is already registered."""
+        """Return the descriptor of the subject's latest version.
+
+        Returns None if `alone` is already registered.
+        """
         try:
             self._look_ups.register_blocking(subject, alone)
         except RegistryError as error:
@@ -87,7 +90,7 @@ class ProtobufConverter(RegisteredConverter):
                 return b"\0" + bytes(
                     class_(**_arguments(value, class_.DESCRIPTOR)).SerializeToString(deterministic=True)
                 )
-            except (TypeError, ValueError, EncodeError, json_format.Error):  # their messages quote the value
+            except (TypeError, ValueError, EncodeError, json_format.Error):  # these errors quote the value
                 raise InvalidValue(f"A field has the wrong type for {class_.DESCRIPTOR.full_name}.") from None
 
         return encode
@@ -115,7 +118,7 @@ def _schema_of(message: Any) -> Schema | None:
 
 @lru_cache(1_000)
 def _field_layout(message: Any) -> list[tuple[Any, str, str | None]]:
-    """Return each field with its Connect name and, if it is in a oneof, the name of the oneof's struct."""
+    """Return each field with its Connect name and, for a field in a oneof, the name of the oneof's struct."""
     return [(field, key_of(field), oneof_name(field)) for field in fields_of(message)]
 
 

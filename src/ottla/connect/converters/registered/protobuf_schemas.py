@@ -80,7 +80,10 @@ def parameters_of(field: Any) -> dict[str, str]:
 
 
 def declared_scale(field: Any) -> int | None:
-    """Return a decimal field's declared scale. Without one, the Connect value is a string of digits."""
+    """Return a decimal field's declared scale.
+
+    If the field doesn't declare a scale, its Connect value is a string of digits.
+    """
     scale = parameters_of(field).get("scale", "")
     return int(scale) if scale.removeprefix("-").isdecimal() else None
 
@@ -238,7 +241,10 @@ class ProtobufReader:
         )
 
     def _item(self, field: Any, owner: Any, entered: tuple[str, ...]) -> Schema:
-        """Convert a field's type, reading options from `owner`, which is the field itself or its map."""
+        """Convert a field's type.
+
+        Options are read from `owner`, which is either the field itself or the map that contains the field.
+        """
         parameters = parameters_of(owner)
         message = field.message_type
         if message is None:
@@ -257,7 +263,7 @@ class ProtobufReader:
 
 
 def _named(schema: Schema, parameters: dict[str, str]) -> Schema:
-    """Restore a name such as `io.debezium.time.Date`, without which a sink sees only a number."""
+    """Restore a schema name such as `io.debezium.time.Date`. Without the name, a sink sees only a number."""
     version = parameters.get(_VERSION, "")
     return replace(
         schema,

@@ -67,7 +67,7 @@ def _struct(class_: type, outer: tuple[type, ...]) -> Schema | None:
                 f"The type of {class_.__name__}.{name} has no schema. Choose another type, or add a schema, "
                 "as in Annotated[Decimal, decimal_schema(2)]."
             )
-        # Optional fields get no default, because converters would write it in place of None.
+        # Optional fields never get a default, because converters would write the default in place of None.
         has_default = not schema.optional and isinstance(default, (*PRIMITIVES, Enum))
         schemas[name] = replace(schema, default=as_connect_value(default)) if has_default else schema
     return Schema(Type.STRUCT, name=class_.__name__, fields=schemas)

@@ -69,7 +69,7 @@ def format_integer(number: int) -> str:
 
 
 def decimal_to_bytes(number: Decimal, schema: Schema) -> bytes:
-    """Encode the unscaled value in two's complement. Raises DataError if it would need rounding."""
+    """Encode the unscaled value in two's complement. Raises DataError if the number would need rounding."""
     scale = _schema_scale(schema)
     scale_of(number)
     unscaled = _limited(number.scaleb(scale, _EXACT))

@@ -26,7 +26,7 @@ _TEMPORAL: Final = re.compile(r"(\d{4}-\d\d-\d\d)?(T?)(\d\d:\d\d:\d\d\.\d{3}Z)?"
 
 
 def parse_string(text: str) -> Typed:
-    """Infer a string's schema and value. If it can't be parsed in full, it stays a string."""
+    """Infer a string's schema and value. A string that can't be parsed in full stays a string."""
     trimmed = text.strip(BLANKS)
     try:
         typed = _Parser(trimmed).parse_all() if trimmed.startswith(("[", "{")) else _scalar(trimmed)

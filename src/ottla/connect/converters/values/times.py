@@ -1,4 +1,4 @@
-"""Converts dates, times and timestamps to epoch milliseconds, as Java's `Date` stores all three."""
+"""Converts dates, times and timestamps to epoch milliseconds, which is how Java's `Date` stores them."""
 
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Final

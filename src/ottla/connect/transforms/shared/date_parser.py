@@ -94,7 +94,7 @@ def _number(text: str, start: int, end: int | None) -> tuple[int, int]:
 
 
 def _word(field: PatternField, text: str, start: int) -> tuple[int, int]:
-    """Parse a name or time zone, returning its number (minutes for a zone) and its end position."""
+    """Parse a name or a time zone, and return its numeric value (minutes for a zone) and its end position."""
     letter = _SAME_AS.get(field.letter, field.letter)
     offset = _ISO_OFFSETS[field.width - 1] if field.letter == "X" else _OFFSET
     if letter == "z" and (match := offset.match(text, start)):

@@ -24,8 +24,7 @@ class KeyOrValue(Transformation):
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         """Transform the record's key or value, which is passed as `value`.
 
-        Returns the new schema and the transformed data, and must not modify `value` in place. Raises
-        DataError.
+        Returns the new schema and the transformed data. Must not modify `value` in place. Raises DataError.
         """
 
     def apply(self, record: Record) -> Record:
