@@ -124,7 +124,7 @@ def streams_driver(_ottla_seed: int | None) -> Iterator[Callable[[App], Driver]]
 
 @contextmanager
 def _fails_without(extra: str) -> Iterator[None]:
-    """Fail the test with a one-line message if the block needs Unix or a package that isn't available."""
+    """Fail the test with a one-line message if a required package is missing, or the OS must be Unix."""
     try:
         with needs_extra(extra):
             yield

@@ -26,7 +26,7 @@ class ConfirmedOffset(NamedTuple):
 
 @dataclass
 class Confirmation:
-    """Computes a sink's replacement offsets, and stands in for the sink's task while storing them."""
+    """Computes a sink's replacement offsets, and stands in for the task while the sink stores them."""
 
     connector: str
     cluster_id: str

@@ -199,7 +199,7 @@ class SinkBacklog:
 
         end = max(start, queue.finished_end)
         ranges.append(range(start, end))
-        # After a change of leader epoch, the earlier ranges' offsets hold different records.
+        # Drop the earlier ranges if the leader epoch has advanced, as their offsets may hold other records.
         if queue.leader_epoch <= queue.earlier.leader_epoch:
             ranges += [range(max(offsets.start, end), offsets.stop) for offsets in queue.earlier.ranges]
 

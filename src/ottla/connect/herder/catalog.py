@@ -19,7 +19,7 @@ _SEARCH_AGAIN_MS: Final = 60_000
 class Catalog(Plugins):
     """Finds plugins without importing third-party code.
 
-    For a plugin from `plugin.path` or an installed package, the catalogue returns a stand-in class with the
+    For a plugin from `plugin.path` or an installed package, the catalog returns a stand-in class with the
     same names and settings.
     """
 

@@ -116,7 +116,7 @@ class _Worker:
     def report(self, report: Report) -> None:
         """Send a report to the worker.
 
-        If the worker has frozen, exit instead, because the group will start this task elsewhere.
+        If the worker has frozen, exit afterwards, because the group will start this task elsewhere.
         """
         progress = report.progress
         progress = replace(

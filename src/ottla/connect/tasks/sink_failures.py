@@ -124,7 +124,7 @@ class SinkFailures:
     async def has_dead_letter(self, record: RawRecord) -> bool:
         """Return whether an earlier task already wrote a dead letter for this record.
 
-        The record comes after the stored offset.
+        Call this only for records past the sink's stored offset, which dead letters don't advance.
         """
         if self.producer is None or record.is_replay:
             return False

@@ -64,8 +64,8 @@ class Reader:
     def _find_content(self) -> int | None:
         """Return the position after the byte order mark and the skipped lines.
 
-        Returns None if the mark or those lines are still incomplete. Skipped lines aren't parsed, because a
-        title can contain a stray quote.
+        Returns None if those lines are still incomplete. Skipped lines aren't parsed, because a title can
+        contain a stray quote.
         """
         position = len(self._mark)
         remaining = self._skipped_lines

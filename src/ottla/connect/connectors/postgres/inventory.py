@@ -121,7 +121,7 @@ class PublicationState(NamedTuple):
     version: str
     """The transaction that last wrote the options.
 
-    A new version reveals that an option was turned off and on again.
+    The version changes even if an option is turned off and then on again.
     """
     owner: int
     has_inserts: bool

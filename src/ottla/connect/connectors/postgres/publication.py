@@ -225,7 +225,7 @@ async def _unpublished_partitions(session: Session, published: list[Published]) 
 def _unmatched(
     kind: str, schema_patterns: list[str], table_patterns: list[str], tables: list[_Table]
 ) -> Iterator[str]:
-    """Yield one warning for the schema patterns that match nothing, and one for such table patterns."""
+    """Yield up to two warnings: one for unmatched schema patterns, and one for unmatched table patterns."""
     schemas = {table.schema for table in tables}
     names = [f"{table.schema}.{table.name}" for table in tables]
     if patterns := ", ".join(pattern for pattern in schema_patterns if not matches([pattern], *schemas)):

@@ -103,6 +103,6 @@ def has_input(descriptor: int) -> bool:
 
 
 def disconnect(descriptor: int) -> None:
-    """Interrupt every call that is waiting on a socket with an error. The socket's owner still closes it."""
+    """Shut a socket down, so that every call waiting on it fails. Its owner must still close it."""
     with socket.socket(fileno=os.dup(descriptor)) as copy, suppress(OSError):  # may be disconnected already
         copy.shutdown(socket.SHUT_RDWR)

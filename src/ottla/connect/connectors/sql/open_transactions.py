@@ -42,8 +42,8 @@ def open_transactions(
 ) -> OpenTransactions:
     """Return the transactions that may hold an uncommitted id or timestamp.
 
-    Timestamps apply if there is no `id_column`. A timestamp is usually the time at which its transaction
-    started, so in that case we also include transactions that haven't written anything yet.
+    Without an `id_column`, rows are tracked by timestamp. A timestamp is usually the time at which its
+    transaction started, so in that case we also include transactions that haven't written anything yet.
     """
     if connection.dialect.name == "postgresql":
         query = _RUNNING + (_WRITING if id_column else "") + (_ON_TABLE if id_column and quoted_table else "")

@@ -70,7 +70,7 @@ class ProtobufConverter(RegisteredConverter):
     def _previous(self, subject: str, alone: ResolvedSchema) -> Any:
         """Return the descriptor of the subject's latest version.
 
-        Returns None if `alone` is already registered.
+        Returns None if `alone` is already registered, or if the subject is missing or uses another format.
         """
         try:
             self._look_ups.register_blocking(subject, alone)
