@@ -235,11 +235,11 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
         The function takes newly assigned partitions, and returns the offset of the next record to read for
         each partition that it knows. The other partitions start at `auto_offset_reset`. A plain function runs
-        in a thread. `process` then handles the records of each partition strictly in order.
+        in a thread. When this property is set, `process` handles each partition's records strictly in order.
 
         Store `cluster_id` with each offset, and return the pair `(offset, cluster_id)`. An offset with a
         different id raises `ClusterRestored`. If the cluster was restored from a backup, an offset without an
-        id raises it too.
+        id also raises that error.
         """
         return self._stored_offsets
 
@@ -320,8 +320,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     ) -> None:
         """Call `handler` for each record or batch, until `stop` is called.
 
-        While a record waits for a retry, it blocks only later records with the same key (with
-        `stored_offsets`, its whole partition). The consumer stays in its group, however long the delays are.
+        While a record waits for a retry, it blocks only later records with the same key. With
+        `stored_offsets`, it blocks its whole partition. The consumer stays in its group, however long the
+        delays are.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
@@ -340,7 +341,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             dead_letter_topic: Receives the records that fail after all retries. If an operator replays such a
                 record, `handler` receives it again, with `is_replay` set.
             accepts_replays: Only needed with `stored_offsets`. Confirms that `handler` does not store the
-                offset of a record with `is_replay`, which would move the stored offset back.
+                offset of a record that has `is_replay` set. Storing that offset would move the stored
+                position back.
 
         Raises:
             Exception: A failed record's last error, if there is no `dead_letter_topic`. The group will read
@@ -405,10 +407,10 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             producer: A started producer with a `transactional_id`. Only `handler` may write with it.
             max_records: The maximum number of records per transaction. A transaction also stops taking
                 records after 100 ms.
-            retry_delays_ms: The delay before each retry of a failed record. Its partition is blocked in the
-                meantime. Required with `dead_letter_topic`: use `[]` for pure computation, or
+            retry_delays_ms: The delay before each retry of a failed record. The record's partition is blocked
+                in the meantime. Required with `dead_letter_topic`: use `[]` for pure computation, or
                 `[100, 1000, 10000]` if the handler calls other systems. Without a dead-letter topic, the
-                latter is the default.
+                default is `[100, 1000, 10000]`.
             outage_errors: Exception classes to treat as outages in addition to connection errors, or a
                 function that replaces the default check. Retries during an outage are unlimited, and do not
                 count as attempts.
@@ -429,7 +431,6 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             ```python
             async def bill(record):
                 await producer.enqueue("bills", record.value, key=record.key)
-
 
             await consumer.process_in_transactions(bill, producer)
             ```

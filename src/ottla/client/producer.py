@@ -83,7 +83,8 @@ class Producer(TransactionMethods):
 
         self._starting = asyncio.Lock()
         self._registering = defaultdict[str, asyncio.Lock](asyncio.Lock)
-        """One FIFO lock per topic, so that records stay in order while its schemas are being registered."""
+        """One FIFO lock per topic, which keeps records in order while the topic's schemas are being
+        registered."""
         self._registering_calls = 0
         """The number of calls that hold or are waiting for a lock in `_registering`. Later calls must not
         overtake them."""
@@ -296,7 +297,8 @@ class Producer(TransactionMethods):
 
         Raises:
             EarlierRecordFailed: An earlier record without `on_delivery` could not be written.
-            RequestTimedOut: The buffer was full, or the topic missing, for `max_block_ms`.
+            RequestTimedOut: The buffer stayed full for `max_block_ms`, or the topic was missing for that
+                long.
 
         Example:
             ```

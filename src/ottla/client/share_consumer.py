@@ -175,7 +175,7 @@ class ShareConsumer(Generic[Key, Value]):
     async def poll(
         self, *, max_records: int = 500, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records. Records from the previous call are accepted, unless you acknowledged them.
+        """Return the next records, and accept the unacknowledged records from the previous call.
 
         Java: `KafkaShareConsumer.poll`.
 
@@ -187,7 +187,8 @@ class ShareConsumer(Generic[Key, Value]):
             At least one record, or [] after the timeout.
 
         Raises:
-            UndecodableRecord: The next record can't be decoded to its `Topic`'s types, and is rejected.
+            UndecodableRecord: The next record can't be decoded to its `Topic`'s types. The record is
+                rejected.
 
         Example:
             ```python
@@ -287,7 +288,8 @@ class ShareConsumer(Generic[Key, Value]):
                 carries HTTP status 429, 502 or 503.
             handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 five minutes.
-            dead_letter_topic: Receives the records that fail after all retries. They are then rejected.
+            dead_letter_topic: Receives the records that fail after all retries. The original records are then
+                rejected.
 
         Raises:
             Exception: A failed record's last error, if there is no `dead_letter_topic`. The record is
@@ -328,8 +330,8 @@ class ShareConsumer(Generic[Key, Value]):
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                     raise
                 finally:
-                    # Releasing a replayed record would end its replay request. Put it back instead, so that
-                    # the next member receives it after this one stops.
+                    # Releasing a replayed record would end its replay request. Put the record back instead,
+                    # so that the next member receives it after this member stops.
                     pending = filter(self._deliveries.owns, processor.pending_records())
                     self._deliveries.requeue([record for record in pending if record.is_replay])
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)

@@ -139,7 +139,7 @@ RecordDeserializer = Callable[[RawRecord], ConsumerRecord[Key, Value]]
 
 
 class SchemaMissing(Exception):
-    """Raised when a record can't be decoded until its schema has been loaded."""
+    """Raised when a record can't be decoded because its schema hasn't been loaded yet."""
 
 
 async def load_and_deserialize(topic: Topic[Key, Value], record: RawRecord) -> ConsumerRecord[Key, Value]:

@@ -236,7 +236,9 @@ class ConnectionFailed(ApiError, codes="NETWORK_EXCEPTION"):
 
 
 class AuthenticationFailed(ApiError, codes="SASL_AUTHENTICATION_FAILED"):
-    """The client or node rejected the credentials or a certificate. The same settings would fail again.
+    """The client or node rejected the credentials or a certificate.
+
+    Another attempt with the same settings would fail again.
 
     Java: `AuthenticationException`.
     """

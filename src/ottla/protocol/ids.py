@@ -9,8 +9,8 @@ ProducerId = NewType("ProducerId", int)
 Ticket = NewType("Ticket", int)
 """Identifies a waiting request within its list."""
 EPOCHS_PER_RESTORE: Final = 1_000_000
-"""Restoring a backup raises every leader epoch to the next multiple of this number, so that they exceed the
-lost cluster's epochs."""
+"""Restoring a backup raises every leader epoch to the next multiple of this number, so that the new epochs
+exceed the lost cluster's epochs."""
 
 
 class ProducerIdAndEpoch(NamedTuple):
@@ -52,5 +52,8 @@ class TopicIdPartition(NamedTuple):
 
 
 def epoch_of_restore(leader_epoch: int) -> int:
-    """Return the first leader epoch after the latest restore that precedes `leader_epoch`, or 0."""
+    """Return the leader epoch at which the most recent restore before `leader_epoch` started.
+
+    Returns 0 if no restore precedes `leader_epoch`.
+    """
     return max(leader_epoch, 0) // EPOCHS_PER_RESTORE * EPOCHS_PER_RESTORE

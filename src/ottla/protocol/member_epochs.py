@@ -9,5 +9,6 @@ LEAVING: Final = -1
 LEAVING_FOR_RESTART: Final = -2
 """The epoch that a static member sends in its last heartbeat if it intends to return.
 
-The group keeps the member at this epoch, along with its assignment, until it returns or its session expires.
+The group keeps the member at this epoch, along with its assignment, until the member returns or its session
+expires.
 """

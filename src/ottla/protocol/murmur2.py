@@ -35,7 +35,7 @@ def partition_for_key(key: bytes, partitions: int) -> int:
 
 
 def key_hash(key: bytes) -> int:
-    """Return a key's non-negative hash. Its partition is this hash modulo the partition count."""
+    """Return a key's non-negative hash. The key's partition is this hash modulo the partition count."""
     return murmur2(key) & _POSITIVE
 
 

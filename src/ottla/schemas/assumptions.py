@@ -1,4 +1,7 @@
-"""Compares recursive schemas by assuming that a pair under comparison is compatible (coinduction)."""
+"""Compares recursive schemas using coinduction.
+
+While a pair of schemas is being compared, we assume that the pair is compatible.
+"""
 
 from collections.abc import Callable, Hashable, Iterable
 from itertools import islice
@@ -29,6 +32,6 @@ class ComparisonCache:
         conflicts = list(dict.fromkeys(islice(compare(), CONFLICTS_MAX)))
         if conflicts:
             self._conflicts[pair] = conflicts
-            while len(self._compatible) > count:  # later results may rest on that false assumption
+            while len(self._compatible) > count:  # later results may have assumed this pair is compatible
                 self._compatible.popitem()
         return conflicts

@@ -7,8 +7,8 @@ from ottla.schemas.errors import InvalidSchema, shown
 _STEPS_MAX: Final = 300_000
 """The maximum number of comparison steps per request. That many steps take about two seconds."""
 PATH_LENGTH_MAX: Final = 250
-"""The maximum length of a path, which is more than a message shows. Without a limit, a recursive schema could
-produce very long paths."""
+"""The maximum length of a path, which is longer than any error message displays. Without a limit, a recursive
+schema could produce very long paths."""
 
 
 class Rule(NamedTuple):

@@ -62,8 +62,8 @@ async def capped_replication_factor(cluster: Cluster, topic: str, wanted: int) -
     """Return the replication factor for a new topic: `wanted`, capped at the number of brokers.
 
     Stopped brokers count too. Because the metadata omits them, we ask the controller to validate each factor
-    that exceeds the number of running brokers. Raises AuthorizationFailed if that validation isn't allowed,
-    or CallTimedOut.
+    that exceeds the number of running brokers. Raises CallTimedOut, or AuthorizationFailed if that validation
+    isn't allowed.
     """
     running = len((await cluster.refresh([])).nodes)
 

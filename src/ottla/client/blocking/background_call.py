@@ -56,7 +56,8 @@ class BackgroundCall(Generic[Result]):
             self._task.cancel()
 
     def _on_done(self, task: "asyncio.Task[Result]") -> None:
-        # Free the task here: a thread that is freeing one would swallow a KeyboardInterrupt.
+        # Free the task here, because the calling thread would swallow a KeyboardInterrupt that arrived while
+        # it was freeing the task.
         self._task = None
         self._error = CancelledError() if task.cancelled() else task.exception()
         if self._error is None:

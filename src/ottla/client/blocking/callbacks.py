@@ -33,7 +33,10 @@ thread.
 
 
 class Callbacks(Executor):
-    """Runs callbacks from the background thread in the application's thread, while it waits in `run`."""
+    """Runs the background thread's callbacks in the application's thread.
+
+    The callbacks run while the application's thread is waiting in `run`.
+    """
 
     _due = LazyQueue[Callable[[], None] | None]()
     """The pending callbacks. A None entry just wakes the waiting thread."""
@@ -43,7 +46,8 @@ class Callbacks(Executor):
         self._callback_thread: int | None = None
         """The id of the thread that is currently running a callback, if any."""
         self._handler_calls = deque[Callable[[], None]]()
-        """The pending handler calls. Unlike callbacks, they only run in the thread that called `process`."""
+        """The pending handler calls. Unlike callbacks, handler calls only run in the thread that called
+        `process`."""
 
     def run(self, work: Callable[[], Awaitable[Result]]) -> Result:
         """Run `work` in the background thread, and run its callbacks in this thread until it is done."""

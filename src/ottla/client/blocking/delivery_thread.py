@@ -32,8 +32,8 @@ class DeliveryThread:
         self._has_ended = False
         """Whether the thread has exited.
 
-        `Thread.is_alive` is not used, because it keeps returning False once a KeyboardInterrupt has
-        interrupted it.
+        `Thread.is_alive` is not used, because once a KeyboardInterrupt has interrupted that method, it keeps
+        returning False.
         """
 
     def prepare(self) -> None:

@@ -79,7 +79,10 @@ class Producer(BlockingClient[producer.Producer]):
         return self._client.health
 
     def start(self, *, wait: bool = True) -> None:
-        """Connect, like `ottla.client.Producer.start`. If still open, the producer is closed at exit."""
+        """Connect, like `ottla.client.Producer.start`.
+
+        If the producer is still open when the process exits, it is closed automatically.
+        """
         self._caller.run(partial(self._client.start, wait=wait))
         _open_producers.add(self)
 
@@ -236,7 +239,10 @@ class Producer(BlockingClient[producer.Producer]):
         self._callbacks.wait()
 
     def _complete(self, work: Callable[[], Awaitable[Result]]) -> Result:
-        """Run `work`, then wait for the delivery callbacks of the records that it wrote or failed."""
+        """Run `work`, then wait for the delivery callbacks that it triggered.
+
+        This covers both the records that were written and the records that failed.
+        """
         try:
             result = self._caller.run(work)
         except KafkaError:

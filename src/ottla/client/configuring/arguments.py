@@ -86,7 +86,10 @@ def check_offsets(offsets: Mapping[Any, int | CommittedOffset]) -> None:
 
 
 def _describe_mismatch(value: object, annotation: Any) -> str | None:
-    """Describe the type of `value`, as in "a list with int", or return None if it matches."""
+    """Return None if `value` matches `annotation`, or else describe the value's type.
+
+    An example of a description is "a list with int".
+    """
     if isinstance(annotation, TypeVar):
         annotation = annotation.__bound__ or Any
 

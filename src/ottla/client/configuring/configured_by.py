@@ -47,8 +47,8 @@ def _with_keywords(initialize: Callable[..., None], settings_class: Any) -> Call
             raise TypeError(
                 f"Pass the {positional[-1].name} as the first positional argument. For example: {example}"
             )
-        # Other client libraries take their configuration as a mapping. Reject one here, so that its keys
-        # aren't mistaken for topic names.
+        # Other client libraries take their configuration as a mapping. Reject a mapping here, so that its
+        # keys aren't mistaken for topic names.
         if len(args) > len(positional) or any(isinstance(value, Mapping) for value in args[1:]):
             raise TypeError(
                 "Pass settings as keyword arguments, or pass a dictionary of Kafka properties as "

@@ -127,7 +127,10 @@ def _is_known(key: str) -> bool:
 
 
 def _parse(key: str, text: str, annotation: Any) -> object:
-    """Parse a property value. An invalid choice stays a string, for the settings class to reject."""
+    """Parse a property value.
+
+    An invalid choice is returned as a string, so that the settings class rejects it.
+    """
     word = text.strip()
     kinds = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
     choices = [choice for kind in kinds if get_origin(kind) is Literal for choice in get_args(kind)]

@@ -64,7 +64,7 @@ class Cluster:
 
         The active controller then handles all calls.
 
-        If `notify` is given, lost connections are reported to it instead of being logged. `kind` selects the
+        If `notify` is given, it is called for lost connections, which are then not logged. `kind` selects the
         `TRAFFIC` entry that the connections count towards.
         """
         self.settings = settings
@@ -74,8 +74,8 @@ class Cluster:
         self.bootstrap = [NodeAddress(-1 - index, host, port) for index, (host, port) in enumerate(bootstrap)]
         self.notify = notify or self._log_notice
         self.on_refused_credentials: Callable[[AuthenticationFailed], None] | None = None
-        """An optional callback for authentication failures. If it is set, the node is treated as
-        unreachable."""
+        """An optional callback for authentication failures. If a callback is set, a node that fails
+        authentication is treated as unreachable."""
         self.never_created: Container[str] = frozenset()
         """Topics that a metadata request must not auto-create, because they need special configuration."""
 
@@ -360,7 +360,7 @@ class Cluster:
                 if not existing.closed:
                     return existing
 
-            if was_listed:  # fail fast if it has left, or each waiting call would time out in turn
+            if was_listed:  # fail fast if the node has left, or each call would time out in turn
                 self._node(node.id)
             channel = self._new_channel(node)
             if not self.uses_controllers:
@@ -386,7 +386,10 @@ class Cluster:
         return channel
 
     def _disconnect_unlisted(self, gone: Container[int]) -> None:
-        """Abort the connections to removed brokers, and to bootstrap addresses that may lead to them."""
+        """Abort the connections to removed brokers.
+
+        Also abort the connections to bootstrap addresses that may lead to those brokers.
+        """
         self._coordinators = {key: node for key, node in self._coordinators.items() if node.id not in gone}
         listed = {(node.host, node.port) for node in self.view.nodes.values()}
         for (_, node_id), channel in self._channels.items():
@@ -413,7 +416,8 @@ class Cluster:
             self.notify(Unreachable(node))
             raise
         except AuthenticationFailed as error:
-            if self.on_refused_credentials is None or not self._channels:  # or if it has never authenticated
+            # Having no channels means that the client has never authenticated.
+            if self.on_refused_credentials is None or not self._channels:
                 raise
             self._note_failure(node, failures + 1)
             self.on_refused_credentials(error)

@@ -31,13 +31,14 @@ class FailureDetector:
         new_channel: Callable[[NodeAddress], Channel],
         leave: Callable[[Collection[int]], None],
     ) -> None:
-        """`leave` is called with the ids of brokers that left the cluster, after `view` is updated."""
+        """Create a detector that updates `view`, then calls `leave` with the ids of departed brokers."""
         self._view = view
         self._new_channel = new_channel
         self._leave = leave
         self._overdue: dict[asyncio.Future[Any], NodeAddress] = {}
         self._channels: dict[NodeAddress, Channel] = {}
-        """Dedicated connections, because on a shared one the response would queue behind the overdue one."""
+        """Dedicated connections. On a shared connection, our response would queue behind the overdue
+        response."""
         self._polling_task: asyncio.Task[None] | None = None
 
     def add(self, node: NodeAddress, response: asyncio.Future[Any]) -> None:
@@ -68,7 +69,10 @@ class FailureDetector:
             await asyncio.sleep(next_s - loop.time())
 
     async def _ask(self, node: NodeAddress) -> MetadataResponse | None:
-        """Fetch metadata from `node`, or return None unless it is an unfenced broker of this cluster."""
+        """Fetch metadata from `node`.
+
+        Returns None if the request fails, or if `node` isn't an unfenced broker in this cluster.
+        """
         channel = self._channels.get(node)
         try:
             if channel is None or channel.closed or channel.needs_reauthentication:

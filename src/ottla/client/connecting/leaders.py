@@ -39,7 +39,10 @@ class PartitionResults(NamedTuple, Generic[Found]):
     errors: dict[TopicPartition, Exception]
 
     def complete(self) -> dict[TopicPartition, Found]:
-        """Return the results for all partitions, or raise the first error in `errors` or in a result."""
+        """Return the results for all partitions, provided that none of them failed.
+
+        Otherwise, raise the first error. The error can come from `errors` or from one of the results.
+        """
         for reason in self.errors.values():
             raise reason
         for result in self.results.values():

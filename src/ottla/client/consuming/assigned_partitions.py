@@ -226,7 +226,10 @@ def positions_of(consumer: AssignedPartitions) -> dict[TopicPartition, int]:
 def seek_in_topic(
     consumer: AssignedPartitions, partition: TopicPartition, offset: int, topic_id: bytes
 ) -> None:
-    """Seek to an offset in the topic with this id. The offset is ignored if the topic was recreated."""
+    """Seek to an offset in the topic that has the id `topic_id`.
+
+    The offset is ignored if the topic was recreated.
+    """
     if cluster_of(consumer).view.topic_id(partition.topic) != topic_id:
         cluster_of(consumer).view.topics.pop(partition.topic, None)  # the cached id may be stale
     consumer.seek(partition, offset)

@@ -29,7 +29,10 @@ class EarlierLetters:
         self._reading = asyncio.Lock()
 
     def set_start_offsets(self, offsets: Mapping[TopicPartition, int]) -> None:
-        """Note the stored offsets of new partitions, whose last owner may have written dead letters."""
+        """Note the stored offsets of newly assigned partitions.
+
+        The previous owner of these partitions may have written dead letters.
+        """
         self._starts = self._starts | dict(offsets)
         self._origins = None
 

@@ -45,7 +45,8 @@ class FetchSender:
         self._awaiting_committed: set[TopicPartition] = set()
         """Partitions whose committed offsets must be fetched before `auto_offset_reset` applies."""
         self.load_positions: Callable[[Sequence[TopicPartition]], Awaitable[Positions]] | None = None
-        """Loads the offsets of an application that stores its own. They take precedence over the group's."""
+        """Loads the offsets that the application stores itself. These take precedence over the group's
+        offsets."""
         self.metadata_is_stale = asyncio.Event()
         """Set when a partition's leader is unknown or has changed, so that the consumer refreshes its
         metadata."""
@@ -234,7 +235,10 @@ class FetchSender:
                 raise ApiError(result.error)
 
     def _check_reset(self, partition: TopicPartition, offset: int) -> None:
-        """Report an offset reset. Raises OffsetOutOfRange if it would rewind past a stored offset."""
+        """Report an offset reset.
+
+        Raises OffsetOutOfRange if the reset would rewind past a stored offset.
+        """
         replaced = self._fetcher.replaced_offset(partition)
         if replaced is None:
             return

@@ -52,9 +52,9 @@ async def start_positions(
 async def commit_start(cluster: Cluster, group_id: str, timestamps: dict[TopicPartition, int]) -> None:
     """Commit the offsets at `timestamps` if the group has none yet. Raises ApiError, CallTimedOut.
 
-    Call this before joining. The coordinator rejects the commit once the group has a member, so consumers
-    that start together can't move the starting point past a record that was written after the first one
-    joined.
+    Call this before joining. The coordinator rejects the commit once the group has a member. This matters
+    when several consumers start together: none of them can move the starting point past a record that was
+    written after the first consumer joined.
     """
     if await cluster.call(fetch_offsets(group_id, None)):
         return

@@ -33,7 +33,10 @@ class GroupReplays(ReplayTarget):
     def __init__(
         self, consumer: AssignedPartitions, letters: DeadLetters | None, *, are_refused: bool = False
     ) -> None:
-        """Set `are_refused` if the handler stores offsets, since a replay would store an old one."""
+        """Create a replay target for one consumer.
+
+        Set `are_refused` if the handler stores offsets, because a replay would make it store an old offset.
+        """
         self._consumer = consumer
         self._letters = letters
         self._are_refused = are_refused
@@ -58,7 +61,10 @@ class GroupReplays(ReplayTarget):
             await self.requests.first_reads[self._letters.topic].wait()
 
     async def confirm(self, record: RawRecord) -> bool:
-        """Check a replay's state before each attempt. Returns False if it can't be read right now."""
+        """Refresh a replay's state, and return False if the state can't be read right now.
+
+        This is called before each attempt.
+        """
         return await self.requests.replays[place_of(record)].read_state()
 
     def owns(self, record: RawRecord) -> bool:

@@ -1,8 +1,8 @@
 """Rescues records that a share group is delivering for the last time.
 
 The brokers count every delivery, even one that was cut short by a restart, and drop a record after its last
-one. To avoid losing it, such a record is dead-lettered before anything can delay it, and then comes back as a
-replay.
+delivery. To avoid losing such a record, the consumer dead-letters it before anything can delay it. The record
+then comes back as a replay.
 """
 
 import asyncio

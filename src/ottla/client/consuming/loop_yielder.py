@@ -11,7 +11,10 @@ _ITERATIONS: Final = 16
 
 
 class LoopYielder:
-    """Lets other tasks run between records, which an `await` that completes immediately doesn't do."""
+    """Lets other tasks run between records.
+
+    This is needed because an `await` that completes immediately doesn't yield to the event loop.
+    """
 
     def __init__(self) -> None:
         self.now_s = current_ports().wall_s  # uvloop's clock doesn't advance while the loop is blocked

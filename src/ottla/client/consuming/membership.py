@@ -86,10 +86,11 @@ class Membership:
         self._changed = asyncio.Event()
         self.commits_automatically = settings.enable_auto_commit
         self.commits_in_transactions = False
-        """Whether a producer may commit on this member's behalf. If so, an offset renewal could undo its
-        commit."""
+        """Whether a producer may commit on this member's behalf. If so, an offset renewal could undo the
+        producer's commit."""
         self.committing = asyncio.Lock()
-        """Prevents a manual commit from running between an offset renewal's fetch and its commit."""
+        """Keeps a manual commit from running after an offset renewal has fetched the offsets, but before the
+        renewal has committed them."""
 
         self._commit_due_ms = 0
         self._joining_since_ms: int | None = None

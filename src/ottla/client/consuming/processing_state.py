@@ -59,8 +59,8 @@ class ProcessingState:
         """The thread that called `process`. Only a blocking consumer sets this."""
         self.progress = ProgressWatch(stall_timeout_ms)
         self.start_problem = ""
-        """The reason that the consumer can't start reading its new partitions, unless the brokers are the
-        cause."""
+        """The reason that the consumer can't start reading its new partitions. Problems with the brokers
+        aren't recorded here."""
         self._now_s: Callable[[], float] = float
         """The event loop's clock, once the consumer has started."""
         self._wall_s = current_ports().wall_s
@@ -233,7 +233,10 @@ class ProcessingState:
         )
 
     def report(self, waiter: Hashable, subject: str, error: Exception, decision: Decision) -> None:
-        """Log and count a failure, logging each outage only once. `subject` names `waiter` in the log."""
+        """Log and count a failure. Each outage is logged only once.
+
+        `subject` describes `waiter` in the log message.
+        """
         if decision.action is Action.WAIT:
             if not self._outages:
                 _log.warning("%s is waiting for an outage to end: %s", subject, format_safe_error(error))
@@ -277,7 +280,10 @@ class ProcessingState:
 
     @property
     def has_brokers(self) -> bool:
-        """Whether any broker is responding. If not, a slow handler may just be waiting for its producer."""
+        """Whether any broker is responding.
+
+        If no broker is responding, a slow handler may just be waiting for its producer.
+        """
         return self._cluster.health(is_started=True).is_ready
 
     def waiting_records(self) -> tuple[WaitingRecord, ...]:

@@ -75,7 +75,10 @@ class RecordSource(Protocol):
         """The fatal error that stopped the consumer, if any."""
 
     def take(self) -> RawRecord | None:
-        """Return the next record, if one is ready. It will be redelivered unless passed to `finish`."""
+        """Return the next record, if one is ready.
+
+        The record will be redelivered unless it is passed to `finish`.
+        """
 
     async def wait(self) -> object:
         """Wait until a record is ready. Raises the consumer's errors."""
@@ -105,7 +108,10 @@ class Replays(Protocol):
         """Wait until the consumer knows which records it must skip."""
 
     async def confirm(self, record: RawRecord) -> bool:
-        """Check a replay's state before each attempt. Returns False if it can't be read right now."""
+        """Refresh a replay's state, and return False if the state can't be read right now.
+
+        This is called before each attempt.
+        """
 
     def owns(self, record: RawRecord) -> bool:
         """Return whether this consumer is still responsible for a replay."""
@@ -142,8 +148,8 @@ class RecordProcessor(Generic[Key, Value]):
         self._earlier_letters = earlier_letters
 
         self._replayed: dict[int, Replay] = {}
-        """The replays in the backlog, keyed by the `id()` of their records. The source doesn't know about
-        them."""
+        """The replays in the backlog, keyed by the `id()` of their records. The record source doesn't know
+        about replays."""
         self._has_no_replays = asyncio.Event()
         self._loop = asyncio.get_running_loop()
         self._yielder = LoopYielder()
@@ -220,7 +226,10 @@ class RecordProcessor(Generic[Key, Value]):
         return count
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Add replays to the backlog, and wait briefly for them. Each one blocks only its own key."""
+        """Add replays to the backlog, and wait briefly for them to finish.
+
+        A replay only blocks records with the same key.
+        """
         for replay in replays:
             self._replayed[id(replay.record)] = replay
             self._backlog.add(replay.record, self._ordering_key(replay.record), self._loop.time())
@@ -280,7 +289,7 @@ class RecordProcessor(Generic[Key, Value]):
             if self._replayed.pop(id(pending.record), None) and not self._replayed:
                 self._has_no_replays.set()
             for record in _first_of_each_partition([finished.record for finished in batch]):
-                self._state.finish(record)  # the attempt called `begin` only for these
+                self._state.finish(record)  # the attempt called `begin` only for these records
             self._state.end_outage(pending)
         elif len(batch) > 1:
             self._backlog.requeue(pending, has_failed=task.result() is _Outcome.FAILED)
@@ -334,7 +343,7 @@ class RecordProcessor(Generic[Key, Value]):
         return is_wanted and self._source.may_start(record)
 
     async def _attempt_batch(self, batch: list[PendingRecord]) -> _Outcome:
-        """Call the handler with several records. If it fails, we can't tell which record is at fault."""
+        """Call the handler with several records. A failure doesn't show which record is at fault."""
         await self._yielder.yield_if_due()
         records = [pending.record for pending in batch]
         firsts = _first_of_each_partition(records)

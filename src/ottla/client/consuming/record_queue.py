@@ -47,8 +47,8 @@ class RecordQueue:
         self.held: RawRecord | list[RawRecord] | None = None
         """The result of the last `pop` or `pop_many`, kept until the application asks for more."""
         self._held_starts: tuple[object, Positions] = None, {}
-        """Caches the first unhandled position in each partition, along with the `held` value it was computed
-        for."""
+        """Caches the first unhandled position in each partition, along with the `held` value that these
+        positions were computed from."""
         self._unfinished: dict[TopicPartition, dict[int, RawRecord]] = {}
         """Records that have been passed to `begin` but not yet to `finish`, by partition and offset."""
         self.unfinished_bytes = Counter[TopicPartition]()
@@ -134,7 +134,7 @@ class RecordQueue:
                 starts[partition] = positions[partition]
 
     def begin(self, record: RawRecord) -> None:
-        """Keep the held `record` unhandled until `finish`, even as the application reads on."""
+        """Keep the held `record` unhandled until `finish`, even if the application reads later records."""
         partition = partition_of(record)
         self._unfinished.setdefault(partition, {})[record.offset] = record
         self.unfinished_bytes[partition] += len(record.value or b"")
@@ -175,7 +175,10 @@ class RecordQueue:
 
     @property
     def is_idle(self) -> bool:
-        """Whether the application isn't working on any record. Some may still be awaiting a retry."""
+        """Whether the application currently isn't working on any record.
+
+        Some records may still be waiting for a retry.
+        """
         return self.held is None and not self.running_attempts
 
     def holds(self, partition: TopicPartition) -> bool:
@@ -186,7 +189,10 @@ class RecordQueue:
         return partition in self._starts()
 
     def returned(self) -> Positions:
-        """Return the position after the records returned so far, or at the first unfinished one."""
+        """Return each partition's position after the records that have been returned so far.
+
+        If a partition has unfinished records, its position is that of the first unfinished record.
+        """
         return _lowest(self._next_positions(), self._first_unfinished())
 
     def handled(self, including: Sequence[RawRecord] = ()) -> Positions:
@@ -250,7 +256,7 @@ class RecordQueue:
     # --- details ---------------------------------------------------------------------------------
 
     def handle_decode_error(self, record: RawRecord, error: Exception) -> bool:
-        """Return whether the caller should raise `error`, which occurred decoding the first record.
+        """Handle an error from decoding the first record, and return whether the caller should raise it.
 
         The result is False if the queue has changed in the meantime. After an UndecodableRecord error the
         record counts as delivered, so the next call skips it. After any other error, the next call retries

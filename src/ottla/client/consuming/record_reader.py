@@ -31,7 +31,8 @@ class RecordReader(Generic[Key, Value]):
         return RawIterator(self._queue, self._stream.wait) if self._deserialize is None else self
 
     async def __anext__(self) -> ConsumerRecord[Key, Value]:
-        # This inlines `RecordQueue.pop` without its thread safety. Calling it costs a third more per record.
+        # This inlines `RecordQueue.pop` without its thread safety, because calling that method would cost a
+        # third more per record.
         queue = self._queue
         if queue.yielder.now_s() >= queue.yielder.due_s:
             await queue.yielder.yield_if_due()

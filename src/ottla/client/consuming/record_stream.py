@@ -30,8 +30,8 @@ _REPAIR_ADVICE = (
 _READ_AHEAD: Final = 500
 """How many records to queue ahead when the application iterates over the consumer."""
 _UNFINISHED_PER_PARTITION_MAX: Final = 10_000
-"""A partition isn't read any further while this many of its records are waiting, to leave memory for the
-others."""
+"""A partition isn't read any further while this many of its records are waiting, which leaves memory for the
+other partitions."""
 _UNFINISHED_BYTES_PER_PARTITION_MAX: Final = 16 * 2**20
 IN_LISTENER: Final = "A rebalance listener can't read from its consumer, or close it."
 
@@ -66,8 +66,8 @@ class RecordStream:
 
         self.is_paused = False
         self._moving: Collection[TopicPartition] = ()
-        """Partitions in which no new attempt may start, because a rebalance is waiting for the running
-        ones."""
+        """Partitions in which no new attempt may start, because a rebalance is waiting for their running
+        attempts."""
         self._attempts = Counter[TopicPartition | None]()
         """The number of running attempts per partition. The key None counts attempts that span all
         partitions."""
@@ -129,7 +129,10 @@ class RecordStream:
         return None
 
     def owns(self, record: RawRecord) -> bool:
-        """Return False if a seek, revocation or log truncation has dropped a record from `take`."""
+        """Return whether a record that `take` returned still needs handling.
+
+        The result is False once a seek, a revocation or a log truncation has dropped the record.
+        """
         return self.queue.unfinished(partition_of(record)).get(record.offset) is record
 
     def may_start(self, record: RawRecord) -> bool:
@@ -157,7 +160,10 @@ class RecordStream:
 
     @contextmanager
     def working(self, record: RawRecord | None = None) -> Iterator[None]:
-        """Wrap one processing attempt. A rebalance waits for it, unless `record`'s partition stays put."""
+        """Wrap one processing attempt.
+
+        A rebalance waits for the attempt, unless `record`'s partition isn't being moved.
+        """
         partition = record and partition_of(record)
         self._attempts[partition] += 1
         self.queue.running_attempts += 1
@@ -169,7 +175,10 @@ class RecordStream:
             self._note_progress()
 
     def postpone(self, record: RawRecord, delay_ms: int) -> None:
-        """Once `record` is fetched again, hold back its partition until `delay_ms` from now."""
+        """Hold back `record`'s partition until `delay_ms` from now.
+
+        This only takes effect once `record` has been fetched again.
+        """
         partition = partition_of(record)
         self._postponed[partition] = record.offset
         asyncio.get_running_loop().call_later(
@@ -232,7 +241,10 @@ class RecordStream:
         return None if self._is_waiting and self.queue.is_idle else self.queue.held or self._progress
 
     async def pause_when_idle(self, partitions: Collection[TopicPartition] | None) -> None:
-        """Pause, and wait for the application to handle its records from `partitions` (None means all)."""
+        """Pause delivery, and wait for the application to handle its records from `partitions`.
+
+        If `partitions` is None, wait for the records from all partitions.
+        """
         self._moving = set(partitions or ())
         await self._until(lambda: not any(self._attempts[partition] for partition in self._moving))
         self._moving = ()
@@ -344,7 +356,7 @@ class RecordStream:
             )
             queued += len(records)
             self.loaded_records += len(records)
-            if not records or fetched.is_decoded:  # it is exhausted, or the last call failed
+            if not records or fetched.is_decoded:  # no records remain, or the last call failed
                 self._fetched.remove(fetched)
                 self._fetcher.mark_decoded(fetched)
                 self._on_progress()

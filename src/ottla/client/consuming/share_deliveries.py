@@ -209,7 +209,10 @@ class ShareDeliveries:
         return {partition_of(record): record.offset for record in reversed(records)}
 
     def may_start(self, record: RawRecord) -> bool:
-        """Return False while last deliveries are being saved, as a crashing handler would lose them."""
+        """Return False while records on their last delivery are being saved as dead letters.
+
+        A handler that crashed in the meantime would lose those records.
+        """
         return not self.intercepted_count
 
     def working(self, record: RawRecord | None = None) -> AbstractContextManager[None]:
@@ -226,8 +229,8 @@ class ShareDeliveries:
     async def acknowledge_periodically(self, pending_records: Callable[[], list[RawRecord]]) -> None:
         """Send acknowledgements periodically, until cancelled.
 
-        They can't wait for the next fetch, because the locks may have expired by then. This also renews the
-        locks on any records that the processor hasn't finished.
+        Acknowledgements can't wait for the next fetch, because the locks may have expired by then. This
+        method also renews the locks on any records that the processor hasn't finished.
         """
         while True:
             await asyncio.sleep(min(_ACKNOWLEDGE_INTERVAL_S, self._lock_ms / 4000 or math.inf))
@@ -419,7 +422,8 @@ class ShareDeliveries:
     def _lose_session(self, session: ShareSession, error: ApiError | None = None) -> None:
         """Reset the session so the next request opens a new one. Recent acknowledgements may be lost.
 
-        The broker will redeliver the old session's records, so any that are still queued are dropped.
+        The broker will redeliver the old session's records, so we drop any of those records that are still
+        queued.
         """
         session.reset()
         self._arrived.keep(lambda delivery: delivery.session is not session)
@@ -512,7 +516,11 @@ class ShareDeliveries:
             await self._membership.refresh()
 
     def _receive(self, session: ShareSession, delivery: Delivery) -> None:
-        """Queue a delivery. If `process` already has the record, it keeps its attempts under the new lock."""
+        """Queue a delivery.
+
+        If `process` already has the record, the record just takes over the new lock, and keeps its attempt
+        count.
+        """
         delivered = self._delivered.get(partition_of(delivery.record), {})
         earlier = delivered.get(delivery.record.offset)
 

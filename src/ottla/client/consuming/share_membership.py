@@ -68,7 +68,10 @@ class ShareMembership:
 
     @property
     def obstacle(self) -> str:
-        """The reason that the member can't fetch, or "". Every member should be assigned a partition."""
+        """The reason that the member can't fetch, or "" if it can.
+
+        An empty assignment counts as an obstacle, because every member should be assigned a partition.
+        """
         if self._missing:
             return self._missing
         if not self._has_coordinator:

@@ -45,7 +45,8 @@ class Delivery(NamedTuple):
     partition: TopicIdPartition
     lock: Lock
     has_handler: bool = False
-    """Whether a `process` handler is working on the record. If so, a renewal leaves it with that handler."""
+    """Whether a `process` handler is working on the record. If so, the record stays with that handler when
+    its lock is renewed."""
 
     @property
     def place(self) -> Place:

@@ -45,7 +45,8 @@ class ShareReplays(ReplayTarget):
         deliveries: ShareDeliveries,
     ) -> None:
         self._cluster = Cluster(settings.addresses, settings, lambda _: None)
-        """Separate connections, because on the consumer's own, every request would wait behind a fetch."""
+        """Dedicated connections. On the consumer's own connections, every request would wait behind a
+        fetch."""
         self._group_id = group_id
         self._membership = membership
         self._deliveries = deliveries
@@ -95,7 +96,7 @@ class ShareReplays(ReplayTarget):
     async def _follow_group_settings(self) -> None:
         group = ConfigResource(ConfigResourceType.GROUP, self._group_id)
         while True:
-            with suppress(KafkaError):  # most groups have no queue, so they needn't allow DescribeConfigs
+            with suppress(KafkaError):  # groups without a queue (most) needn't allow DescribeConfigs
                 entries = (await describe_configs(self._cluster, [group]))[group]
                 values = {entry.name: entry.value for entry in entries}
                 self._delivery_count_limit = int(values.get(_LIMIT_SETTING) or _DEFAULT_LIMIT)
@@ -103,7 +104,10 @@ class ShareReplays(ReplayTarget):
             await asyncio.sleep(self._cluster.settings.metadata_max_age_ms / 1000)
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
-        """Return the origins that this member replays. On a shared partition, the lowest member id wins."""
+        """Return the partitions in `origins` whose replays this member handles.
+
+        If several members share a partition, the member with the lowest id handles its replays.
+        """
         members = sorted(
             (await self._cluster.call(describe_share_group(self._group_id))).members, reverse=True
         )
@@ -122,7 +126,10 @@ class ShareReplays(ReplayTarget):
             self._processor.skip(partition, offset)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Deliver replays. A processor receives them all at once, and confirms each before an attempt."""
+        """Deliver replays.
+
+        A processor receives all the replays at once, and confirms each replay before attempting it.
+        """
         deliveries = []
         for replay in replays:
             if self._processor is not None:

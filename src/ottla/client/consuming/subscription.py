@@ -51,8 +51,8 @@ class Subscription:
         self._missing = ""
         """A message naming the topics that the last refresh didn't find."""
         self.keeps_start = settings.auto_offset_reset == "latest"
-        """Whether `latest` skips only records written before the consumer started. Kafka's tools skip more,
-        as Java does."""
+        """Whether `latest` skips only the records that were written before the consumer started. Kafka's
+        tools turn this off, so that they can skip later records too, as the Java consumer does."""
         self.membership: Membership | None = None
         """The group membership, which determines the partitions to read.
 
@@ -169,7 +169,8 @@ class Subscription:
     def _read(self, partitions: list[TopicPartition]) -> None:
         """Read every partition, for a consumer that has no group."""
         added = set(partitions) - set(self._fetcher.partitions)
-        # One broker's metadata can be stale, so a topic only counts as deleted if its leader doesn't know it.
+        # One broker's metadata can be stale, so a topic only counts as deleted if its leader doesn't know the
+        # topic.
         self._fetch_sender.remove(
             [partition for partition in self._fetcher.unknown() if partition.topic not in self._topics]
         )

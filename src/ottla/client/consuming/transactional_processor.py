@@ -20,7 +20,8 @@ Invariants:
 - A commit that is in doubt is settled before the next poll. Assuming that it failed could duplicate results.
 
 For example, offsets 10 and 11 succeed, and the handler for 12 writes a result and then raises. We abort, and
-run each of the three in its own transaction. Only a failure there counts as an attempt for 12.
+run each of the three records in its own transaction. Only a failure in that transaction counts as an attempt
+for 12.
 
 Just adding a dead letter and committing would publish that partial result. Always aborting is safe, but too
 slow when invalid records are frequent. The dead letter therefore joins the open transaction only if the last
@@ -136,8 +137,8 @@ class TransactionalProcessor(Generic[Key, Value]):
     meantime.
 
     An abort only counts as an attempt if the transaction contained a single record. The records from a larger
-    transaction are rerun, each in its own transaction, so an abort repeats a successful call once rather than
-    indefinitely.
+    transaction are rerun, each in its own transaction. An abort therefore causes a successful call to be
+    repeated once, and not indefinitely.
     """
 
     def __init__(
@@ -197,7 +198,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         """The partitions that the last offset renewal covered."""
         self._renewal_due_s = 0.0
         self._aborts = NOT_FAILED
-        """The history of failures since the last commit that weren't caused by a record."""
+        """The history of the failures that weren't caused by a record, since the last commit."""
 
     async def run(self) -> None:
         """Process records until the consumer is stopped, then finish the current transaction."""
@@ -417,7 +418,10 @@ class TransactionalProcessor(Generic[Key, Value]):
         return True
 
     def _needs_rollback(self) -> bool:
-        """Return whether the failed call wrote to the transaction, may still do so, or found it broken."""
+        """Return whether the transaction must be aborted after a failed call.
+
+        This is the case if the call wrote to the transaction, may still write to it, or found it broken.
+        """
         return (
             self._producer.buffer.has_new_records
             or not self._state.forget_ended_calls()
@@ -519,13 +523,16 @@ class TransactionalProcessor(Generic[Key, Value]):
         return self._now_s() < deadline_s and not self._is_skipped(record)
 
     def _was_too_slow(self) -> bool:
-        """Return whether one call outlasted the transaction. If not, a timeout is due to an outage."""
+        """Return whether a single call took longer than the transaction timeout.
+
+        If no call did, a transaction timeout must be due to an outage.
+        """
         settings = cluster_of(self._producer).settings
         assert isinstance(settings, ProducerSettings), "the cluster belongs to a producer"
         return self._longest_call_s * 1000 > settings.transaction_timeout_ms
 
     async def _attempt(self, process: _Process, record: RawRecord, count: int) -> None:
-        """Process the `count`th record in a transaction. Raises _RecordFailed if it is at fault."""
+        """Process record number `count` in a transaction. Raises _RecordFailed if the record is at fault."""
         self._state.begin(record)
         try:
             with self._stream.working():
@@ -619,7 +626,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         try:
             await self._state.result_of(call)
         except asyncio.CancelledError:
-            if self._state.caller_thread is None:  # its thread could write into a later transaction
+            if self._state.caller_thread is None:  # the call's thread could write into a later transaction
                 await call.wait_for_threads()
             raise
         except Exception:

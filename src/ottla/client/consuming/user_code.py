@@ -71,12 +71,18 @@ async def call_in_loop(function: Callable[..., Awaitable[Result]], *arguments: A
 
 
 def as_async(handler: Callable[[Any], Any], threads: Executor | None) -> AsyncHandler:
-    """Make `handler` awaitable. A synchronous one runs in a thread, so it can't delay heartbeats."""
+    """Make `handler` awaitable.
+
+    A synchronous handler runs in a thread, so that it can't delay heartbeats.
+    """
     return handler if inspect.iscoroutinefunction(handler) else partial(_call_in_thread, threads, handler)
 
 
 async def call_handler(handler: AsyncHandler, argument: Any) -> Any:
-    """Like `call_in_loop`, but also reject a generator that a wrapper hid from `check_handler`."""
+    """Like `call_in_loop`, but also reject a handler that returns a generator.
+
+    `check_handler` can't detect a generator function that is hidden behind a wrapper.
+    """
     result = await call_in_loop(handler, argument)
     if isinstance(result, (GeneratorType, AsyncGeneratorType)):
         raise Exit(TypeError(_NO_YIELD))  # neither retries nor dead letters would help

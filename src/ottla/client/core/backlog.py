@@ -1,4 +1,4 @@
-"""Schedules records for a handler, working around those that are waiting for a retry or their key.
+"""Schedules records for a handler, bypassing records that are blocked by a retry or by their key.
 
 From `add` until `remove`, a record is in exactly one of these states:
 
@@ -60,8 +60,8 @@ class PendingRecord:
     """The backlog's progress count when an outage last delayed the record, or None if the last delay had
     another cause.
 
-    If the count has grown by the time of its next outage, other records are getting through, so the shared
-    back-off isn't needed.
+    If the count has grown by the time of the record's next outage, other records are getting through, so the
+    shared back-off isn't needed.
     """
 
     @property
@@ -95,8 +95,8 @@ class Backlog:
         """A heap ordered by `number`, so that the oldest record starts first. These are the records with
         `is_ready` set."""
         self._ready_count = 0
-        """The number of ready records plus those queued behind them, which is the largest batch that could be
-        formed."""
+        """The number of ready records plus the records queued behind them. This is the size of the largest
+        batch that could be formed."""
         self._batches: dict[PendingRecord, list[PendingRecord]] = {}
         """Batches of two or more records, keyed by their first record (the one that is in `_in_slots`).
 
@@ -106,8 +106,9 @@ class Backlog:
         self._ready_after_outage: deque[PendingRecord] = deque()
         """Records whose outage delay has expired, in order of expiry. They all have `progress_at_outage` set.
 
-        They alternate with `_ready`, so that neither starves the other. During the shared back-off, `_ready`
-        takes priority, because only a different record can show that the outage doesn't affect them all.
+        These records alternate with the records in `_ready`, so that neither group starves the other. During
+        the shared back-off, `_ready` takes priority, because only a different record can show that the outage
+        doesn't affect all records.
         """
 
         self._is_turn_of_outages = False
@@ -236,9 +237,9 @@ class Backlog:
     def release_slot_early(self, pending: PendingRecord) -> None:
         """Free a record's slot once its handler has returned, before its writes are acknowledged.
 
-        If another record is queued behind it, the record keeps its slot (or takes one again). Otherwise a
-        concurrency of 1 wouldn't preserve partition order: given the records a1, a2 and b1, b1 would take the
-        free slot while a2 was waiting for a1's writes.
+        If another record is queued behind this one, this record keeps its slot (or takes a slot again).
+        Otherwise a concurrency of 1 wouldn't preserve partition order: given the records a1, a2 and b1, b1
+        would take the free slot while a2 was waiting for a1's writes.
         """
         if len(self._by_key[pending.key]) == 1 and pending not in self._batches:
             self._in_slots.remove(pending)
@@ -351,7 +352,10 @@ class Backlog:
         self._backoff.end()
 
     def _check_invariants(self) -> None:
-        """Check that the collection sizes agree. Records that succeed first time skip this check."""
+        """Check that the collection sizes agree.
+
+        This check doesn't run for records that succeed on their first attempt.
+        """
         states = (self._ready, self._in_slots, self._writing, self._delayed, self._ready_after_outage)
         first_records = sum(map(len, states))
         assert first_records <= len(self._by_key), "the first record of a key is in only one state"

@@ -37,7 +37,7 @@ class BatchSizes:
             self.size = min(2 * self.size, self._records_max)
 
     def shrink(self, suspects: Iterable[RawRecord] = (), *, single_batches: int = 0) -> None:
-        """Called after a failure. `suspects` are the attempted records, if one of them was the cause.
+        """Called after a failure. If a record caused it, pass the attempted records as `suspects`.
 
         A reader that doesn't keep those records can pass their count as `single_batches` instead.
         """

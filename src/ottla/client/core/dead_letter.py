@@ -21,8 +21,8 @@ BROKER: Final = "__dlq.errors."
 SINK_GROUP_PREFIX: Final = "connect-"
 _OWN: Final = "__ottla.errors."
 _COUNT: Final = f"{_OWN}headers"
-"""The final header, which holds the number of original headers, since those might look like dead-letter
-headers."""
+"""The final header, which holds the number of original headers. The count is needed because original headers
+might look like dead-letter headers."""
 _TEXT_BYTES_MAX: Final = 2_000
 """The maximum size of each added header, chosen so that a dead letter without content fits in any topic."""
 _RESPONSE: Final = f"{_OWN}response"
@@ -192,7 +192,10 @@ class DeadLetter:
 
     @property
     def response_code(self) -> str:
-        """The receiver's code, such as `AE` or `422`. Any other text is dropped, so it needs no masking."""
+        """The receiver's response code, such as `AE` or `422`.
+
+        Any other text is dropped, so the result never needs masking.
+        """
         code = self.context.get("response.code", "")
         return code if re.fullmatch("[A-Z]{2}|[0-9]{3}", code) else ""
 

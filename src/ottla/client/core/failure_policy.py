@@ -117,8 +117,8 @@ class FailurePolicy:
         return Decision(Action.RETRY, self._retry_delays_ms[previous.attempts], previous.attempts + 1)
 
     def _is_permanent(self, error: Exception) -> bool:
-        # HTTP clients raise the same class for every status. Users list it to give up on a 404, not to
-        # discard every record while the server is down.
+        # HTTP clients raise the same exception class for every status. Users list that class to give up on a
+        # 404, not to discard every record while the server is down.
         return isinstance(error, self._permanent) and not has_outage_status(error)
 
 
@@ -126,7 +126,8 @@ def resolve_retry_delays(delays_ms: Sequence[int] | None, *, can_skip_records: b
     """Return the retry delays for Streams or transactions, where a retry blocks the whole partition.
 
     No default is safe if failed records are skipped. With retries, one faulty device delays every other key.
-    Without them, a brief HTTP 500 skips a whole backlog. Only the application's author knows which applies.
+    Without retries, a brief HTTP 500 skips a whole backlog. Only the application's author knows which risk
+    applies.
 
     Raises:
         ValueError: Records can be skipped, but `delays_ms` is None.
@@ -149,7 +150,10 @@ def _are_error_classes(classes: Sequence[object]) -> bool:
 
 
 def is_panic(error: BaseException) -> bool:
-    """Return whether a Rust extension panicked. Each defines its own class, which isn't an `Exception`."""
+    """Return whether a Rust extension panicked.
+
+    Each extension defines its own panic class, which isn't a subclass of `Exception`.
+    """
     return type(error).__name__ == "PanicException" and not isinstance(error, Exception)
 
 

@@ -1,9 +1,9 @@
 """Uses a committed offset's metadata to record which later records have already been handled.
 
 While offset 5 waits for a retry, other keys keep going, but the group can only commit 5. If 6, 7 and 9 have
-been handled, the metadata is `ottla.handled:5:0:1+2,1+1`: the offset, a leader epoch, and then pairs that
-count a run of unhandled offsets and the run of handled offsets after it. This lets the partition's next owner
-skip 6, 7 and 9.
+been handled, the metadata is `ottla.handled:5:0:1+2,1+1`: the offset, a leader epoch, and then a list of
+pairs. Each pair gives the number of unhandled offsets, and the number of handled offsets that follow them.
+This lets the partition's next owner skip 6, 7 and 9.
 """
 
 import re
@@ -30,7 +30,10 @@ class HandledRanges(NamedTuple):
 
     @classmethod
     def of(cls, position: CommittedOffset) -> "HandledRanges":
-        """Parse an offset's metadata, ignoring it if it isn't ours or was copied from another offset."""
+        """Parse an offset's metadata.
+
+        The metadata is ignored if Ottla didn't write it, or if it was copied from another offset.
+        """
         match = _FORMAT.fullmatch(position.metadata or "")
         if match is None or int(match[1]) != position.offset:
             return cls()

@@ -1,7 +1,8 @@
 """Recognizes errors that mean another system is unavailable, without importing any client libraries.
 
-Outages are retried indefinitely, so an error that a single record could cause every time must not count as
-one. Examples are a constraint violation, a query or response that takes too long, and HTTP status 500.
+Outages are retried indefinitely. An error therefore must not count as an outage if a single record could
+cause it every time. Examples are a constraint violation, a query or response that takes too long, and HTTP
+status 500.
 """
 
 import errno
@@ -27,8 +28,8 @@ _CONNECTION_ERRORS: Final = {
     "ssl": {"SSLEOFError"},
     "urllib": {"ConnectTimeoutError"},
 }
-"""Exception class names by package. Django and SQLAlchemy chain the database driver's error as the cause of
-their own."""
+"""Exception class names by package. When Django and SQLAlchemy raise an error, they chain the database
+driver's error as its cause."""
 _OUTAGE_MESSAGES: Final = {
     ("asyncpg", "InterfaceError"): "^connection is closed",
     ("psycopg", "InterfaceError"): "^connection (already|is) closed",

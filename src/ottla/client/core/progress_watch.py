@@ -64,7 +64,10 @@ class ProgressWatch:
         return partition in self._partitions and offset in self._partitions[partition].unfinished
 
     def keep_only(self, is_wanted: Callable[[TopicPartition, int], bool]) -> None:
-        """Forget all other records, as after a revocation or seek. This doesn't count as progress."""
+        """Forget the records that `is_wanted` rejects, for example after a revocation or a seek.
+
+        This doesn't count as progress.
+        """
         for partition, watched in list(self._partitions.items()):
             watched.unfinished = {
                 offset: record

@@ -7,8 +7,8 @@ class SharedBackoff:
     """Slows a reader down while every call is hitting an outage, to avoid flooding the other system.
 
     While the back-off is active, the reader starts a single call after each pause, moving on to the next key
-    or partition each time. Any other outcome ends the back-off, so one record that always fails can't block
-    the rest. All times are in seconds on a monotonic clock.
+    or partition each time. Any call that doesn't hit an outage ends the back-off, so one record that always
+    fails can't block the rest. All times are in seconds on a monotonic clock.
     """
 
     def __init__(self) -> None:
@@ -35,7 +35,7 @@ class SharedBackoff:
             self._pause(now_s)
 
     def end(self) -> None:
-        """End the back-off, because a call had an outcome other than an outage."""
+        """End the back-off, because a call finished without hitting an outage."""
         self._pauses = 0
         self.next_try_s = 0.0
 

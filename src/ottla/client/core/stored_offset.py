@@ -36,7 +36,10 @@ def stored_offsets_of(offsets: Offsets) -> dict[TopicPartition, StoredOffset]:
 
 
 def is_foreign(stored_id: str, cluster_id: str) -> bool:
-    """Return whether state has another cluster's id, or has no id while this cluster is a restored one."""
+    """Return whether stored state comes from another cluster.
+
+    State without a cluster id counts as foreign if this cluster was restored from a backup.
+    """
     return stored_id != cluster_id if stored_id else is_restored(cluster_id)
 
 

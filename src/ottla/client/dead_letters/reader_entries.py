@@ -44,7 +44,10 @@ class WaitReport:
         return f"{self.record.partition}@{self.record.offset} {self.reader}"
 
     def has_expired(self, now_ms: int) -> bool:
-        """Return whether the report is too old, or has impossible times that would keep it alive."""
+        """Return whether the report is too old.
+
+        A report with impossible times also counts as expired, because those times would keep it alive.
+        """
         return abs(now_ms - self.at_ms) > REPORT_LIFETIME_MS or not 0 <= self.record.since_ms <= self.at_ms
 
 

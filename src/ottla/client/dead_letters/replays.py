@@ -30,8 +30,8 @@ _BATCH_MAX: Final = 100
 _BATCH_BYTES_MAX: Final = 2**22
 _UNFINISHED_MAX: Final = 2_000
 _UNFINISHED_BYTES_MAX: Final = 2**25
-"""A process stops loading replays while it has this many bytes of unfinished ones, or `_UNFINISHED_MAX` of
-them."""
+"""A process stops loading replays while its unfinished replays take up this many bytes, or while it has
+`_UNFINISHED_MAX` unfinished replays."""
 _SKIPS_CHECK_S: Final = 2
 _IDLE_MS: Final = 10_000
 _RECHECK_MS: Final = 500
@@ -52,7 +52,10 @@ class ReplayTarget(Protocol):
     requests: OperatorRequests
 
     async def owned(self, origins: set[TopicPartition]) -> Container[TopicPartition]:
-        """Return the partitions whose replays this process handles. Each has only one owner at a time."""
+        """Return the partitions whose replays this process handles.
+
+        Each partition has only one owner at a time.
+        """
         ...
 
     def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
@@ -99,7 +102,10 @@ async def follow_requests(settings: ClientSettings, topic: str, reader: str, tar
 
 
 class _Loops:
-    """The tasks behind `follow_requests`, kept separate because each can block and a replay can hang."""
+    """The tasks behind `follow_requests`.
+
+    They run separately, because each task can block, and a replay can hang.
+    """
 
     def __init__(
         self, cluster: Cluster, for_changes: Cluster, topic: str, reader: str, target: ReplayTarget
@@ -143,7 +149,7 @@ class _Loops:
             await states.read_to_end()
             self._skips.update()
             if not (self._first_read.is_set() or self._finder.is_known):
-                await self._finder.register()  # so that a crashing first record can be skipped
+                await self._finder.register()  # so that operators can skip a first record that crashes
         finally:
             self._first_read.set()
         self._finder.has_news.set()
@@ -173,7 +179,7 @@ class _Loops:
         await self._first_read.wait()
         while True:
             await self._target.replay(await self._retry_until_success(self._finder.next_replays))
-            await self._cluster.back_off(1)  # don't spin if the target postponed them all
+            await self._cluster.back_off(1)  # don't spin if the target postponed all the replays
 
 
 class _ReplayFinder:
@@ -190,7 +196,10 @@ class _ReplayFinder:
         self._passed: dict[Place, Replay] = {}
 
     async def next_replays(self) -> list[Replay]:
-        """Wait for requests and return the next replays. May return [] while earlier ones are waiting."""
+        """Wait for requests, and return the next replays.
+
+        The result may be [] while earlier replays are waiting.
+        """
         self._forget_finished()
         while not ((replays := await self._new_replays()) or self._passed):
             await self._pause(_RECHECK_MS if self._origins() or not self._has_registered else _IDLE_MS)
@@ -286,7 +295,10 @@ class _ReplayFinder:
         return new
 
     async def _continue_resend(self, resend: Resend) -> list[Replay]:
-        """Return a resend's next records as replays, or close it if it is complete or hits an obstacle."""
+        """Return a resend's next records as replays.
+
+        If the resend is complete or has hit an obstacle, close it instead.
+        """
         states = self.states
         records = await next_records(self._cluster, resend, states.entries)
         if isinstance(records, ReplayObstacle):
@@ -318,8 +330,8 @@ class _ReplayFinder:
     async def _start(self, ids: list[LetterId]) -> list[Replay]:
         """Load the failed records, and mark each replay as started or rejected.
 
-        This write also proves that the reader is allowed to write receipts, without which it would replay the
-        same records forever.
+        Writing these states also proves that the reader is allowed to write receipts. Without receipts, the
+        reader would replay the same records forever.
         """
         states = self.states
         replays = []
@@ -353,7 +365,8 @@ class _ReplayFinder:
     async def _restore(self, letter: DeadLetter, status: DeadLetterStatus) -> RawRecord | ReplayObstacle:
         """Return the failed record, or the reason why it can't be replayed.
 
-        Brokers don't copy headers to their dead letters, so in that case we prefer the original record.
+        Brokers don't copy headers to their dead letters, so if a broker wrote the dead letter, we prefer the
+        original record.
         """
         if (letter.reader, letter.origin) != (self._reader, status.origin):
             return ReplayObstacle.NO_READER

@@ -42,7 +42,10 @@ class Replay(NamedTuple):
         return self.states.is_requested(self.id, self.record.offset)
 
     async def read_state(self) -> bool:
-        """Refresh `is_open`. Returns False on failure, in which case don't attempt the replay yet."""
+        """Refresh `is_open`, and return whether that succeeded.
+
+        After a failure, the caller must not attempt the replay yet.
+        """
         with suppress(KafkaError, TimeoutError):  # `follow_requests` reports the error
             async with asyncio.timeout(_READING_S):
                 await self.states.read_records()
@@ -68,6 +71,9 @@ class OperatorRequests:
         return not record.is_replay or self.applies_to_replay(request)
 
     def applies_to_replay(self, request: SkipRequest) -> bool:
-        """Return whether a skip applies. It doesn't if the record's replay was requested after it."""
+        """Return whether a skip request applies to the record's replay.
+
+        A skip doesn't apply to a replay that was requested after the skip.
+        """
         replay = self.replays.get(request.place)
         return replay is None or replay.id in request.replays or not replay.is_open

@@ -121,7 +121,10 @@ class StateTopic:
         )
 
     async def read_to_end(self, *, awaits_transactions: bool = False) -> None:
-        """Apply new records up to the last stable offset (with `awaits_transactions`, the high watermark)."""
+        """Apply new records up to the last stable offset.
+
+        With `awaits_transactions`, read up to the high watermark instead.
+        """
         letters = await find_topic(self._cluster, self.dead_letter_topic)
         own = await find_topic(self._cluster, self.topic)
         ids = (letters.id if letters else b"", own.id if own else b"")

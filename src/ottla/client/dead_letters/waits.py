@@ -54,7 +54,7 @@ class WaitReporter:
         return stored.record != report.record._replace(since_ms=stored.record.since_ms)
 
     def _withdrawals(self, current: dict[str, WaitReport], now_ms: int) -> list[StateRecord]:
-        """Return tombstones for finished reports, and for reports that stopped processes left behind."""
+        """Return tombstones for finished reports, and for reports left behind by stopped processes."""
         stored = self._states.entries.of(WaitReport)
         expired = {
             key: report

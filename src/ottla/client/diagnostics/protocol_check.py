@@ -39,7 +39,10 @@ class Finding(NamedTuple):
 
 
 async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s: float) -> Finding | None:
-    """Return why the client can't connect even though the port is open, or None if it can."""
+    """Return why the client can't connect, even though the port is open.
+
+    Returns None if the client can connect.
+    """
     security = security_of(settings, current_ports().entropy)
     channel = Channel(host, port, "connection-check", security=security)
     try:

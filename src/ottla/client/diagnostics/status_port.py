@@ -28,7 +28,10 @@ class StatusPort:
     def __init__(
         self, address: str | None, health: Callable[[], Health], metrics: Callable[[], Iterable[GroupMetrics]]
     ) -> None:
-        """Create an endpoint, disabled if `address` is None. Raises ValueError if it is invalid."""
+        """Create an endpoint, which is disabled if `address` is None.
+
+        Raises ValueError if the address is invalid.
+        """
         self._address = (
             None if address is None else read_address("application_server", address, "localhost:8080")
         )
@@ -39,7 +42,7 @@ class StatusPort:
 
     @asynccontextmanager
     async def starting(self) -> AsyncIterator[None]:
-        """Start listening when the block is entered, and stop again if it fails. Raises OSError."""
+        """Start listening when the block is entered, and stop if the block fails. Raises OSError."""
         try:
             if self._address is not None:
                 await self._listen(*self._address)

@@ -23,7 +23,8 @@ from ottla.protocol.wire.primitives import ZERO_UUID, UnsupportedVersion
 
 _DEFAULT_INTERVAL_MS = 300_000
 _INTERVAL_MIN_MS = 100
-"""The minimum that Kafka allows for `interval.ms`. We enforce it even if a faulty broker asks for less."""
+"""The minimum that Kafka allows for `interval.ms`. We enforce this minimum even if a faulty broker asks for
+less."""
 _LAST_PUSH_S = 1
 _SUBSCRIBE_AGAIN = frozenset({ErrorCode.UNKNOWN_SUBSCRIPTION_ID, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE})
 _SEND_LATER = frozenset({ErrorCode.TELEMETRY_TOO_LARGE, ErrorCode.THROTTLING_QUOTA_EXCEEDED})

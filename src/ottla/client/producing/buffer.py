@@ -50,8 +50,8 @@ class RecordBuffer:
 
     The fast path, `appender.append`, is synchronous, because creating a coroutine per record would be slower.
     It draws on a byte allowance that lasts for one event loop iteration. When there is no allowance left,
-    `wait_and_append` waits for metadata and buffer space, and then renews it. Records for the same topic are
-    appended in call order. Other threads use `offer` instead of `append`.
+    `wait_and_append` waits for metadata and buffer space, and then renews the allowance. Records for the same
+    topic are appended in call order. Other threads use `offer` instead of `append`.
     """
 
     def __init__(
@@ -176,7 +176,10 @@ class RecordBuffer:
         self.has_new_records = bool(self._waiting)
 
     def halt(self, failure: Failed) -> None:
-        """Fail a partition's later records. Call this from `deliveries.on_outcome`, before they are sent."""
+        """Fail all later records in a failed batch's partition.
+
+        Call this from `deliveries.on_outcome`, before those records are sent.
+        """
         self._core.halt(failure)
 
     def drain_inbox(self) -> None:

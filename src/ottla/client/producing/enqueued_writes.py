@@ -1,4 +1,7 @@
-"""Tracks the records that a handler call enqueues, which must be written before its input is done."""
+"""Tracks the records that a handler call enqueues.
+
+These records must be written before the call's input counts as handled.
+"""
 
 import asyncio
 from collections.abc import Awaitable
@@ -33,12 +36,12 @@ class EnqueuedWrites:
 
     @property
     def longest_wait_s(self) -> float:
-        """The longest that the call has waited for one acknowledgement, including waits in progress."""
+        """The call's longest wait for a single acknowledgement, including waits that are in progress."""
         now_s = self._loop.time()
         return max(self._longest_wait_s, now_s - min(self._waiting_since_s, default=now_s))
 
     async def timed(self, acknowledgement: Awaitable[Result]) -> Result:
-        """Await an acknowledgement and time the wait, which shouldn't be blamed on the handler."""
+        """Await an acknowledgement, and time the wait so that it isn't blamed on the handler."""
         started_s = self._loop.time()
         self._waiting_since_s.append(started_s)
         try:

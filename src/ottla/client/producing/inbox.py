@@ -12,9 +12,9 @@ Record = TypeVar("Record")
 class Inbox(Generic[Record]):
     """A queue for records from other threads, which is 20 times faster than calling into the event loop.
 
-    Other threads may only call `put`. It doesn't take a lock, because a signal handler can interrupt it and
-    then call the producer. Every record that it accepts is passed to `append_all` exactly once, before any
-    later call from the same thread reaches the event loop.
+    Other threads may only call `put`. That method doesn't take a lock, because a signal handler can interrupt
+    it and then call the producer. Every record that `put` accepts is passed to `append_all` exactly once,
+    before any later call from the same thread reaches the event loop.
     """
 
     def __init__(self, append_all: Callable[[Iterator[Record]], object]) -> None:
@@ -36,7 +36,7 @@ class Inbox(Generic[Record]):
 
         self._bytes_left -= size
         records.append(record)
-        if records is not self._records:  # closed concurrently, and it may or may not have taken this record
+        if records is not self._records:  # a concurrent `close` may or may not have taken this record
             with suppress(ValueError):
                 records.remove(record)
                 return False

@@ -48,7 +48,7 @@ class Sender:
         self._refresh_all_ms = 0
         """The time at which the next metadata refresh for all topics is due."""
         self._alive_until_ms: dict[int, int] = {}
-        """For each node, the time until which acks=0 records can be sent without checking that it is
+        """For each node, the time until which acks=0 records can be sent without checking that the node is
         alive."""
         self._changed = asyncio.Event()
         self._flushes = 0
@@ -241,11 +241,11 @@ class Sender:
         return response
 
     async def _check_alive(self, node: int, channel: Channel) -> None:
-        """Wait for a response periodically, so that acks=0 doesn't write to a dead host for minutes.
+        """Periodically wait for a response, so that acks=0 records don't go to a dead host for minutes.
 
         The response queues behind all earlier records, which a quota can delay beyond `request_timeout_ms`.
-        Closing the connection at that point would lose them, so we keep waiting. If the broker really is
-        dead, `FailureDetector` ends the wait.
+        Closing the connection at that point would lose those records, so we keep waiting. If the broker
+        really is dead, `FailureDetector` ends the wait.
         """
         if self._time_ms() >= self._alive_until_ms.setdefault(node, self._time_ms() + _ALIVE_MS):
             await channel.request(metadata_request([]), timeout_s=self._settings.delivery_timeout_ms / 1000)

@@ -136,7 +136,10 @@ class TransactionMethods(ABC):
         await self._transactional()[1].commit_offsets(member, offsets)
 
     async def _end_transaction(self) -> None:
-        """Complete an interrupted commit, or else abort. If that fails, the coordinator will end it later."""
+        """Complete an interrupted commit, or else abort the transaction.
+
+        If this fails, the coordinator will end the transaction later.
+        """
         if self._transactions is None or self._cluster.is_closed:
             return
 

@@ -30,7 +30,7 @@ class TransactionCalls:
         """A FIFO lock that ensures a transaction ends only once, and only after its offsets have been
         sent."""
         self._known_s = 0.0
-        """The event loop time at which the coordinator was last seen to know the transactional id."""
+        """The event loop time at which we last confirmed that the coordinator knows the transactional id."""
         self._fenced: ProducerIdAndEpoch | None = None
         """This producer's id and epoch, if the last idle check found that the coordinator had a different
         pair."""
@@ -50,8 +50,8 @@ class TransactionCalls:
     async def watch_for_fencing(self) -> None:
         """While idle, periodically check whether another producer has fenced this one, until cancelled.
 
-        We need to know before the id expires, because the coordinator would then let even a fenced producer
-        renew it (KAFKA-18019).
+        We need to find out before the transactional id expires, because the coordinator would then let even a
+        fenced producer renew the id (KAFKA-18019).
         """
         while True:
             await asyncio.sleep(_IDLE_S)
@@ -86,7 +86,8 @@ class TransactionCalls:
     async def _has_expired(self) -> bool:
         """Ask the coordinator whether the transactional id has expired.
 
-        If it won't say, assume not, and let the transaction's own requests report any problem.
+        If the coordinator doesn't tell us, assume that the id hasn't expired, and let the transaction's own
+        requests report any problem.
         """
         try:
             await self._cluster.call(describe_transaction(self._transactions.transactional_id))

@@ -114,7 +114,10 @@ class TimedCall(Generic[Result]):
 
 
 class _WatchedThreads(Executor):
-    """Lets the current `TimedCall` see when a thread really finishes, which a cancelled future hides."""
+    """An executor that lets the current `TimedCall` see when a thread really finishes.
+
+    A cancelled future doesn't show whether its thread is still running.
+    """
 
     def __init__(self, threads: Executor) -> None:
         self._threads = threads
@@ -127,6 +130,9 @@ class _WatchedThreads(Executor):
 
 
 async def run_in_thread(threads: Executor | None, function: Callable[..., Result], *arguments: Any) -> Result:
-    """Call a synchronous function in a thread. The current `TimedCall` doesn't end until it returns."""
+    """Call a synchronous function in a thread.
+
+    The current `TimedCall` doesn't end until the function returns.
+    """
     executor = None if threads is None else _WatchedThreads(threads)
     return await asyncio.get_running_loop().run_in_executor(executor, function, *arguments)

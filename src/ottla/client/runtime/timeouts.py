@@ -6,8 +6,8 @@ from collections.abc import Callable, Hashable
 from typing import Final, NamedTuple
 
 _STEPS: Final = 10
-"""A timeout counts down in steps, so that a suspended process or a blocked event loop only uses up one of
-them."""
+"""A timeout counts down in this many steps, so that a suspended process or a blocked event loop only uses up
+one step."""
 
 
 class _Timeout(NamedTuple):
@@ -17,7 +17,11 @@ class _Timeout(NamedTuple):
 
 
 class Timeouts:
-    """A set of running timeouts. Most get cancelled, which is cheaper than cancelling a real timer."""
+    """A set of running timeouts.
+
+    Most timeouts are cancelled before they expire, and cancelling one here is cheaper than cancelling a real
+    timer.
+    """
 
     def __init__(self, timeout_ms: int) -> None:
         self.timeout_ms = timeout_ms

@@ -21,8 +21,8 @@ _log = logging.getLogger("ottla.client")
 def registry_settings(properties: Mapping[str, str]) -> dict[str, str]:
     """Return the properties with the optional `schema.registry.` prefix removed.
 
-    TLS settings must have the prefix. Unprefixed `ssl.*` settings are meant for the brokers, and trusting
-    only their private CA would reject a registry with a publicly trusted certificate.
+    TLS settings must have the prefix. Unprefixed `ssl.*` settings are meant for the brokers. A client that
+    trusted only the brokers' private CA would reject a registry with a publicly trusted certificate.
     """
     plain = {key: text for key, text in properties.items() if not key.startswith((_PREFIX, "ssl."))}
     own = {key.removeprefix(_PREFIX): text for key, text in properties.items() if key.startswith(_PREFIX)}
@@ -55,7 +55,7 @@ def _tls_settings(settings: Mapping[str, str]) -> TlsSettings:
 
 
 def _choose_login(settings: Mapping[str, str]) -> Login:
-    """Return the registry's own credentials, falling back to the Kafka login if configured to."""
+    """Return the registry's own credentials, or the Kafka login if it is configured as a fallback."""
     source = settings.get(_PASSWORD_SOURCE) or "URL"
     if source not in ("URL", "USER_INFO", _INHERIT_PASSWORD):
         raise ValueError(f"{_PASSWORD_SOURCE} must be URL, USER_INFO or {_INHERIT_PASSWORD}.")
@@ -79,7 +79,7 @@ def _choose_login(settings: Mapping[str, str]) -> Login:
 
 
 def _kafka_login(settings: Mapping[str, str]) -> Login:
-    """Return the Kafka SASL password or token. Each has to be opted into separately."""
+    """Return the Kafka SASL password or token. The user must opt in to each one separately."""
     inherits_token = settings.get(TOKEN_SOURCE) == INHERIT_TOKEN
     mechanism = settings.get("sasl.mechanism", "OAUTHBEARER" if inherits_token else "PLAIN")
     if mechanism == "GSSAPI":

@@ -106,7 +106,11 @@ class Avro(RegisteredSerde[T]):
         return encoded
 
     def _check_model(self, models: PydanticJson[T], data: T, *, output: Any, datum: Any) -> None:
-        """Reject the model if Avro changed its `output`, or if it would be read back as another class."""
+        """Check that a model survives a round trip through Avro.
+
+        The model is rejected if Avro changed its `output`, or if the model would be read back as another
+        class.
+        """
         check_round_trip(output, without_names(datum), _is_converted)
         if not models.has_custom_output(data):
             check_class(data, load_models(datum, models))

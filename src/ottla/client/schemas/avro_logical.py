@@ -59,7 +59,10 @@ def _logical_name(type_: Type) -> str:
 
 
 def with_logical_types(datum: Any, type_: Type, convert: Converter, *, has_labels: bool = False) -> Any:
-    """Convert the logical values in a datum with labelled unions, keeping the labels if `has_labels`."""
+    """Convert the logical values in a datum whose union values are labelled with their types.
+
+    The result only keeps the labels if `has_labels` is set.
+    """
 
     def converted(value: Any, inner: Type) -> Any:
         return with_logical_types(value, inner, convert, has_labels=has_labels)

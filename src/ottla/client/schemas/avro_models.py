@@ -18,7 +18,7 @@ class ModelOutput(dict[str, Any]):
         self.model = model
 
     def declares(self, name: str) -> bool:
-        """Return whether the model declares this field. Other keys are user data, so never log them."""
+        """Return whether the model declares this field. Undeclared keys are user data: never log them."""
         return name in self.model.model_fields or name in self.model.model_computed_fields
 
 

@@ -21,8 +21,8 @@ _INT_MIN = -(2**31)
 _INT_MAX = 2**31 - 1
 _INT_SCHEMAS: Final = ("int", {"type": "int"})
 _RECORD_NAME: Final = "-type"
-"""The key that tells fastavro which record of a union a dictionary is. fastavro also accepts a (name, record)
-tuple."""
+"""The key that tells fastavro which of a union's record types a dictionary represents. fastavro also accepts
+a (name, record) tuple."""
 
 
 def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:

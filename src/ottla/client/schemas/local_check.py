@@ -15,7 +15,10 @@ from ottla.schemas.subjects.config import Config
 def find_incompatibilities(
     client: RegistryClient, subject: str, schema: ResolvedSchema, rules: Mapping[str, str]
 ) -> list[str]:
-    """Return why `schema` can't be the subject's next version. `rules` override its configuration."""
+    """Return the reasons why `schema` can't be the subject's next version.
+
+    The settings in `rules` override the subject's configuration.
+    """
     try:
         numbers = client.call("GET", f"{subject_path(subject)}/versions", list[int])
     except RegistryError as error:

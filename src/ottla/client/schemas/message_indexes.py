@@ -9,7 +9,10 @@ _DEPTH_MAX = 32
 
 
 def path_of(descriptor: Any, *, counts_maps: bool = False) -> list[int]:
-    """Return a message's index path in its file. confluent-kafka counts map entries too (`counts_maps`)."""
+    """Return a message's index path in its file.
+
+    With `counts_maps`, the indexes count map entries too, as confluent-kafka does.
+    """
     path: list[int] = []
     while (parent := descriptor.containing_type) is not None:
         siblings = parent.nested_types if counts_maps else _messages(parent.nested_types)

@@ -67,7 +67,10 @@ class Protobuf(RegisteredSerde[M]):
         return other.schema == self.schema and other.is_for_content(self._place(), self.schema)
 
     def _name_at(self, file: Any, path: list[int]) -> str:
-        """Return the full name of the message at `path`, or "". The writer may have counted map entries."""
+        """Return the full name of the message at `path`, or "" if there is no such message.
+
+        This allows for writers that count map entries when they compute the path.
+        """
         own = self._message.DESCRIPTOR
         counts_maps = path == path_of(own, counts_maps=True) != path_of(own)
         try:
@@ -87,7 +90,7 @@ class Protobuf(RegisteredSerde[M]):
         try:
             # Equal keys must serialize to equal bytes, even if they contain maps.
             content: bytes = data.SerializeToString(deterministic=True)
-        except EncodeError as error:  # the message names the missing required fields
+        except EncodeError as error:  # the error message names the missing required fields
             raise InvalidData(str(error)) from None
 
         if len(content) >= _TOO_DEEP_SIZE_MIN:

@@ -19,8 +19,8 @@ _STREAMS_TOPIC_SUFFIXES: Final = (
     "-registration-topic",
     "-registration-topic-vh",
 )
-"""Suffixes of Streams' internal topics. These reuse another topic's serde, and any of the schema's ids will
-do."""
+"""Suffixes of Streams' internal topics. These topics reuse another topic's serde, so they may use any of the
+schema's ids."""
 
 
 def subject_for(strategy: SubjectStrategy, topic_subject: str, name: str | None) -> str:
@@ -109,13 +109,13 @@ class RegisteredSerde(ABC, Generic[T]):
         """Raise InvalidData unless `encoded` reads back as `data`. Used by stores and internal topics."""
 
     def is_mistaken_for(self, other: "RegisteredSerde[Any]") -> bool:
-        """Return whether a serde with another type name would accept this serde's records as its own."""
+        """Return whether `other`, despite its different type name, would accept this serde's records."""
         return False
 
     def _use_id(self, id_: SchemaId, subject: str) -> None:
         """Set the id that this serde writes, which must be the same in all of its subjects.
 
-        The registry assigns a schema a different id in a subject that has different metadata or rules.
+        The registry assigns the same schema a different id if a subject has different metadata or rules.
         """
         if self._id is None:
             if self.id_in_header and id_.guid is None:
@@ -132,7 +132,7 @@ class RegisteredSerde(ABC, Generic[T]):
             )
 
     def _place(self) -> bytes:
-        """Return the bytes that follow the id, and identify the type within the schema."""
+        """Return the bytes after the schema id, which identify the type within the schema."""
         return b""
 
     @abstractmethod

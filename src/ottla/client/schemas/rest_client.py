@@ -72,7 +72,7 @@ class Login(NamedTuple):
             text = f"The identity provider did not issue a token for the schema registry: {error}"
             is_temporary = not isinstance(error, HTTPError) or _is_temporary(error.code)
             raise RegistryError(text, is_temporary=is_temporary) from error
-        except Exception as error:  # its message could contain a secret
+        except Exception as error:  # the error message could contain a secret
             text = f"The token function raised {type(error).__name__}."
             raise RegistryError(
                 text, is_temporary=isinstance(error, ConnectionError | TimeoutError)
@@ -171,7 +171,7 @@ class RegistryClient:
 
         try:
             status, response = self._send(request)
-        except (OSError, HTTPException, ValueError) as error:  # callers take ValueError for invalid data
+        except (OSError, HTTPException, ValueError) as error:  # to callers, ValueError means invalid data
             reason = error.reason if isinstance(error, URLError) else error
             is_temporary = not isinstance(reason, ValueError)  # an untrusted certificate is a ValueError
             text = f"The schema registry {url} can't be reached: {reason}"

@@ -1,4 +1,7 @@
-"""Prevents writing with schemas that have data contract rules (Confluent), which no serde applies."""
+"""Prevents writing with schemas that have Confluent data contract rules.
+
+None of the serdes apply these rules.
+"""
 
 from ottla.client.schemas.rest_client import SchemaResponse
 from ottla.client.serdes.serde import RegistryError

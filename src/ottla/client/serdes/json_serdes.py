@@ -41,7 +41,11 @@ class Json(Generic[T]):
         self._may_lack_defaults = isinstance(class_, type) and any(_defaults_and_objects(class_))
 
     def serialize(self, data: T, *, is_exact: bool = False, tolerates: Tolerance | None = None) -> bytes:
-        """Encode `data`. Raises InvalidData if it wouldn't decode, or (with `is_exact`) would change."""
+        """Encode `data`.
+
+        Raises InvalidData if the result couldn't be decoded. With `is_exact`, the result must also decode to
+        an equal value.
+        """
         if data is None:
             raise InvalidData("it is null")
         if self._may_lack_defaults:
@@ -166,11 +170,17 @@ class PydanticJson(Generic[T]):
         return encoded
 
     def has_custom_output(self, data: T) -> bool:
-        """Return whether `data` is of the declared type, and has custom output that may not read back."""
+        """Return whether `data` has the declared type and customizes its output.
+
+        It may not be possible to read such output back.
+        """
         return self._may_omit_data and self._adapter.validator.isinstance_python(data, strict=True)
 
     def _dump_json(self, data: Any) -> bytes:
-        """Prefer a model's `model_dump_json`, which libraries such as fhir.resources override."""
+        """Encode `data`, using a model's own `model_dump_json` where possible.
+
+        Libraries such as fhir.resources override that method.
+        """
         if type(data) in self.models:  # pydantic's warnings quote the data
             return cast(str, data.model_dump_json(by_alias=self.by_alias, warnings=False)).encode()
         if isinstance(data, list) and all(type(item) in self.models for item in data):
@@ -227,7 +237,10 @@ def _encode_unknown(data: object) -> object:
 
 
 def _decode_unknown(type_: type, data: object) -> object:
-    """Decode to a class that msgspec doesn't know. msgspec rejects a result of any other class."""
+    """Decode `data` to `type_`, a class that msgspec doesn't know.
+
+    msgspec rejects the result if it isn't an instance of that class.
+    """
     from msgspec.json import encode
 
     if isinstance(type_, type) and issubclass(type_, float) and type(data) in (int, float):
@@ -236,7 +249,11 @@ def _decode_unknown(type_: type, data: object) -> object:
 
 
 def check_class(written: object, read: object) -> None:
-    """Reject a `dict` in place of a declared class, or a union member that reads back as another."""
+    """Reject a value that would be read back as a different class.
+
+    Examples are a `dict` in place of a declared class, and a union member that is mistaken for another
+    member.
+    """
     if not isinstance(written, type(read)) and field_names(read) is not None:
         raise InvalidData(
             f"`{type(written).__name__}` would be read back as a different `{type(read).__name__}`"

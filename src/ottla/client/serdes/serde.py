@@ -361,7 +361,10 @@ def all_schema_serdes(serde: "Serde[Any]") -> list[UsesSchemas]:
 
 
 def writes_sets(serde: "Serde[Any]") -> bool:
-    """Return whether a serde writes sets as JSON, whose order (and so bytes) varies between processes."""
+    """Return whether a serde writes sets as JSON.
+
+    The order of a set's elements varies between processes, so the encoded bytes vary too.
+    """
     serdes = _with_inner_serdes(serde)
     return any(
         has_set(part.types) for part in serdes if isinstance(part, Json | PydanticJson | DataclassUnionJson)

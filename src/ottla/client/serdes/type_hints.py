@@ -24,14 +24,18 @@ def unwrap(type_: Any, metadata: tuple[object, ...] = ()) -> Unwrapped:
         return unwrap(type_.__supertype__, metadata)
 
     alias = get_origin(type_) or type_
-    # Compare by name, because `typing_extensions` has its own class, and Python 3.11 doesn't have one at all.
+    # Compare by name, because `typing_extensions` has its own `TypeAliasType`, and Python 3.11 doesn't have
+    # the class at all.
     if type(alias).__name__ == "TypeAliasType":
         return unwrap(_alias_value(alias, get_args(type_)), metadata)
     return Unwrapped(type_, metadata)
 
 
 def union_members(type_: Any, metadata: tuple[object, ...] = ()) -> list[Unwrapped]:
-    """Return the unwrapped members of a union, flattening nested unions. Any other type is its own member."""
+    """Return the unwrapped members of a union, flattening nested unions.
+
+    A type that isn't a union is returned as the only member.
+    """
     outer = unwrap(type_, metadata)
     if not _is_union(outer.type_):
         return [outer]
@@ -67,7 +71,10 @@ def _is_union(type_: Any) -> bool:
 
 
 def _alias_value(alias: Any, arguments: tuple[Any, ...]) -> Any:
-    """Return an alias's target: `str | None` for `type Maybe[T] = T | None` with the argument `str`."""
+    """Return an alias's target, with the type arguments filled in.
+
+    For example, given `type Maybe[T] = T | None` and the argument `str`, the result is `str | None`.
+    """
     value = alias.__value__
     substitutions = dict(zip(alias.__type_params__, arguments, strict=False))
     if isinstance(value, TypeVar):

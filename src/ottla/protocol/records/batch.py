@@ -110,7 +110,10 @@ class BatchHeader(NamedTuple):
 
     @property
     def delete_horizon(self) -> int | None:
-        """The wall-clock time in ms when compaction may drop this batch's tombstones, if set (KIP-534)."""
+        """The wall-clock time in ms at which compaction may drop this batch's tombstones (KIP-534).
+
+        It is None if the batch has no delete horizon.
+        """
         return self.base_timestamp if self.attributes & DELETE_HORIZON_FLAG else None
 
 
@@ -213,7 +216,7 @@ def validate(buffer: Buffer, position: int, header: BatchHeader) -> None:
 def set_offset_and_epoch(
     buffer: bytearray | memoryview, header: BatchHeader, offset: int, epoch: int
 ) -> None:
-    """Set the base offset and leader epoch of the batch that starts `buffer` and has this header."""
+    """Set the base offset and leader epoch of the first batch in `buffer`, whose header is `header`."""
     _PLACE(buffer, 0, offset, header.length, epoch)
 
 

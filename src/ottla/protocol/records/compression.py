@@ -29,8 +29,8 @@ _SIZE = Struct(">i")
 _BUFFER_BYTES_MIN = 20 * 1024
 _SPARE_BYTES_MAX = 8 * 1024 * 1024
 _spare_buffers: list[bytearray] = []
-"""The most recently used buffer, kept because allocating costs more than decompressing. A thread pops it
-before use, so that it is never shared."""
+"""The most recently used buffer, kept because allocating costs more than decompressing. A thread pops the
+buffer before using it, so that threads never share a buffer."""
 _GZIP_DEFAULT = 6
 _LZ4_HIGH_MIN = 3
 _LZ4_HIGH_MAX = 12
@@ -89,7 +89,10 @@ def compress(codec: Codec, data: Any, level: int | None = None) -> Any:
 def decompress(
     codec: Codec, data: bytes | memoryview, allowance: WorkBudget | None = None
 ) -> bytes | bytearray | memoryview:
-    """Decompress `data`. Raises InvalidRecord if it is corrupt or too large, or WorkBudgetExceeded."""
+    """Decompress `data`.
+
+    Raises InvalidRecord if the data is corrupt or too large, and WorkBudgetExceeded if the budget runs out.
+    """
     if codec is Codec.NONE:
         return data
 

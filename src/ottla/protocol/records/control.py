@@ -65,7 +65,10 @@ class EndTransactionMarker(NamedTuple):
 
 
 def end_transaction(buffer: Buffer, position: int, header: BatchHeader) -> EndTransactionMarker | None:
-    """Return the marker in a control batch, or None if compaction has removed it. Raises InvalidRecord."""
+    """Return the marker in a control batch, or None if compaction has removed the marker.
+
+    Raises InvalidRecord.
+    """
     if header.record_count == 0:
         return None
     return _decode_marker(record_bytes(buffer, position, header), header.record_count)

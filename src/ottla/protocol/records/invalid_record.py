@@ -1,4 +1,7 @@
-"""The errors for malformed record batches. Where users can see a message, it matches Kafka's."""
+"""The errors for malformed record batches.
+
+Error messages that users can see are the same as Kafka's.
+"""
 
 
 class InvalidRecord(Exception):

@@ -66,8 +66,9 @@ def read_checked_message(buffer: Buffer, position: int) -> Message:
 def offset_range(message: Message) -> tuple[int, int]:
     """Return the first offset in `message`, and how many records it contains.
 
-    An unreadable wrapper counts as one record, leaving `converted_records` to raise the error. It is
-    therefore stored and served just like a format 2 batch that has a valid checksum but invalid records.
+    An unreadable wrapper counts as one record, and the error is only raised later, by `converted_records`.
+    The wrapper is therefore stored and served just like a format 2 batch that has a valid checksum but
+    invalid records.
     """
     try:
         inner = _unwrap(message, None)

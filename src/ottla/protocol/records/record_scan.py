@@ -52,7 +52,10 @@ class RecordScan:
         self._window_bytes: i64 = _SMALL_WINDOW_BYTES if has_large_records else _WINDOW_BYTES
 
     def advance(self) -> i64:  # noqa: C901  # a single loop over local variables is faster
-        """Scan the next few thousand records and headers, and return how many. Raises InvalidRecord."""
+        """Scan the next few thousand records and headers, and return how many were scanned.
+
+        Raises InvalidRecord.
+        """
         steps: i64 = 0
         position = self._at
         window, start, limit = self._window_at(position)
@@ -118,7 +121,7 @@ class RecordScan:
         self.is_complete = True
 
     def _window_at(self, at: i64) -> tuple[bytes, i64, i64]:
-        """Copy a window of the data at `at`, and return it with its position and its usable limit.
+        """Return a copy of the data window at `at`, the window's position, and its usable limit.
 
         The window extends `_MARGIN` bytes past the limit, so that it includes all the varints before the next
         key or value.
@@ -138,8 +141,7 @@ def scan_plain_batch(
 ) -> i64:
     """Validate a typical small batch in one call, and return the steps used. Raises InvalidRecord.
 
-    Returns 0 unless the batch is uncompressed, is valid for its topic, and declares the correct maximum
-    timestamp.
+    Returns 0 if the batch is compressed, is invalid for its topic, or declares the wrong maximum timestamp.
     """
     if header.attributes & _CODEC_AND_TIMESTAMP_TYPE or header.record_count > _STEPS_MAX // 10:
         return 0

@@ -52,7 +52,10 @@ def record_bytes(
 
 
 def find_spans(data: bytes, count: int) -> Iterator[RecordSpan]:
-    """Find `count` records, without reading their headers. Raises InvalidRecord unless they fill `data`."""
+    """Find `count` records, without reading their headers.
+
+    Raises InvalidRecord if the records don't exactly fill `data`.
+    """
     return chain.from_iterable(iter_span_chunks(data, count))
 
 
@@ -69,9 +72,11 @@ def iter_span_chunks(data: bytes, count: int) -> Iterator[list[RecordSpan]]:
 def read_in_chunks(
     read: Callable[[int, int], tuple[list[T], int]], count: int, size: int
 ) -> Iterator[list[T]]:
-    """Yield `count` records, a few hundred at a time. Raises InvalidRecord unless they fill `size` bytes.
+    """Yield `count` records, a few hundred at a time.
 
     `read` takes a position and a count, and returns those records and the position after them.
+
+    Raises InvalidRecord if the records don't exactly fill `size` bytes.
     """
     if count < 0:
         raise InvalidRecord(f"Found invalid record count {count} in magic v{MAGIC} batch")

@@ -75,7 +75,10 @@ WithJobs = Generator[Job[Any], None, T]
 
 
 def run_or_offload(allowance: WorkBudget, work: Callable[[WorkBudget], T]) -> WithJobs[T]:
-    """Return the result of `work`, yielding it as a job if it exceeds `allowance`."""
+    """Return the result of `work`.
+
+    If the work exceeds `allowance`, it is yielded as a job for the caller to run.
+    """
     try:
         return work(allowance)
     except WorkBudgetExceeded:

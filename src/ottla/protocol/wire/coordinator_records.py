@@ -1,7 +1,7 @@
 """Encodes and decodes coordinator record keys and values, as stored in `__consumer_offsets`.
 
-Both start with a 16-bit number, which is the record type in a key, and the version in a value. Tombstones
-have no value, and are left to the caller.
+Keys and values both start with a 16-bit number. In a key this is the record type, and in a value it is the
+version. Tombstones have no value, so the caller must handle them.
 """
 
 from ottla.protocol.wire.catalogue import coordinator_key_class, coordinator_value_class

@@ -22,7 +22,10 @@ class FrameMemory:
         self._kept: list[bytearray] = []
 
     def take(self, size: int) -> memoryview:
-        """Return an uninitialized buffer of `size` bytes, to be reused once no view of it remains."""
+        """Return an uninitialized buffer of `size` bytes.
+
+        The pool reuses the buffer once no views of it remain.
+        """
         if not _LARGE_BYTES <= size <= _KEPT_BYTES_MAX:
             return memoryview(bytearray(size))
 
@@ -42,7 +45,7 @@ class FrameMemory:
 
 
 def _is_free(buffer: bytearray) -> bool:
-    """Return whether the buffer has no views. Python refuses to resize a buffer that has any."""
+    """Return whether the buffer has no views. Python refuses to resize a buffer that has views."""
     try:
         buffer.append(0)
     except BufferError:

@@ -32,8 +32,8 @@ class Message:
     def write(self, out: bytearray, version: int) -> None:
         """Append the encoded message to `out`.
 
-        Raises UnsupportedVersion if a field is set that doesn't exist in this version, or StringTooLong. In
-        either case, `out` may be left with a partial message.
+        Raises UnsupportedVersion if this version lacks a field that is set, and StringTooLong if a string is
+        too long. In either case, `out` may be left with a partial message.
         """
         raise NotImplementedError
 
@@ -56,7 +56,10 @@ def cannot_write(message: Message, version: int) -> UnsupportedVersion:
 
 
 def cannot_carry(field: str, version: int) -> UnsupportedVersion:
-    """Return the error for a field that is set but does not exist in the version, and cannot be ignored."""
+    """Return the error for a field that is set, but doesn't exist in this version.
+
+    This only applies to fields that can't be ignored.
+    """
     return UnsupportedVersion(f"Attempted to write a non-default {field} at version {version}")
 
 

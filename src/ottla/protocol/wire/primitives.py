@@ -36,11 +36,11 @@ ZERO_UUID = bytes(16)
 ELEMENTS_MAX = 200_000
 _VARINT_BYTES_MAX = 5
 _UNKNOWN_TAG = 20
-"""How many elements an unknown tagged field counts as. The weight is high because normal messages have few or
-none."""
+"""The number of elements that each unknown tagged field is charged against the element limit. The charge is
+high because normal messages have few or no unknown fields."""
 _SHORT_STRING_MAX = 100
-"""A string longer than this counts against the element limit, at one element for each multiple of this
-size."""
+"""Strings longer than this count against the element limit. A string is charged one element for each multiple
+of this size."""
 STRING_MAX = 0x7FFF
 """The maximum length of a string in bytes, which is the same in every version."""
 
@@ -261,7 +261,8 @@ class Reader:
         self.at = end
         return self.frame[start:end]
 
-    # Arrays. These return the element count, given that each element takes at least `element_min` bytes.
+    # Arrays. These methods return the element count. `element_min` is the minimum size of an element in
+    # bytes.
 
     def array(self, element_min: int) -> int:
         return self._elements(self.int32(), element_min)

@@ -173,6 +173,9 @@ def _meaning(type_: Type) -> tuple[Any, ...]:
 
 
 def _keeps_meaning(ours: tuple[Any, ...], theirs: tuple[Any, ...]) -> bool:
-    """Return whether two logical types are the same, except that our decimal precision may be higher."""
+    """Return whether two logical types are the same.
+
+    Decimals also count as the same if `ours` differs only in having a higher precision.
+    """
     has_precisions = isinstance(ours[-1], int) and isinstance(theirs[-1], int)
     return ours == theirs or (has_precisions and ours[:-1] == theirs[:-1] and ours[-1] > theirs[-1])

@@ -54,7 +54,10 @@ class Delimiters:
         return escaped
 
     def resolve_bytes(self, text: str, encoding: str) -> str:
-        r"""Replace the sequences that depend on the encoding, such as `\XFC\`, with their characters."""
+        r"""Replace the escape sequences that depend on the encoding with the characters that they encode.
+
+        An example is `\XFC\`.
+        """
 
         def resolve(found: re.Match[str]) -> str:
             meaning = self._meaning(found[1], encoding) or ""

@@ -68,7 +68,7 @@ def _with_text(message: Message, path: str, text: str) -> Message:
 
 
 def _levels(message: Message, place: FieldPath) -> list[tuple[str, int]]:
-    """Return the delimiter, and the number that the path selects, for each level below a field."""
+    """Return a (delimiter, selected number) pair for each level of the path below the field."""
     return [
         (message.delimiters.repetition, place.repetition),
         (message.delimiters.component, place.component),

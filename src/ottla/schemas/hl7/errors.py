@@ -8,7 +8,7 @@ VALUE_TOO_LONG: Final = 104
 
 
 class Hl7Error(Exception):
-    """An HL7 message is invalid. The error never quotes its content. `code` is from HL7 table 0357."""
+    """An HL7 message is invalid. The error never quotes the message. `code` is from HL7 table 0357."""
 
     def __init__(self, text: str, code: int = DATA_TYPE_ERROR) -> None:
         super().__init__(text)

@@ -17,7 +17,8 @@ from ottla.schemas.hl7.shapes import from_json_entries, to_json_entries
 
 _UNNAMED: Final = Name("")
 _GAPS_MAX: Final = 2**22
-"""The maximum number of empty parts that the field and component numbers in one message's JSON may imply."""
+"""The maximum number of empty parts in a message built from JSON. Empty parts fill the gaps between the field
+and component numbers that the JSON uses."""
 _EXPONENT_MAX: Final = 400
 _NOT_PARTS: Final = ("segment", "end", "spelling", "field_separator", "encoding_characters")
 _SEGMENT_NAME: Final = re.compile("[A-Z][A-Z0-9]{2}")

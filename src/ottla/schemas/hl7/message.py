@@ -151,7 +151,10 @@ class Message:
         return replace(self, segments=[Segment(fields, self.header.end), *self.segments[1:]])
 
     def in_encoding(self, encoding: str, name: str | None = None) -> Self:
-        """Return a copy in `encoding`, with MSH-18 to match. An encoding with no HL7 name becomes UTF-8."""
+        """Return a copy of the message in `encoding`, with MSH-18 set to match.
+
+        If the encoding has no HL7 name, UTF-8 is used instead.
+        """
         name = charset_name(encoding) if name is None else name
         if name is None:
             return self.in_encoding("utf-8")
@@ -173,7 +176,10 @@ class Message:
 
 
 def _split(text: str) -> list[Segment]:
-    """Split a message into segments. A line feed belongs to the value unless a segment follows it."""
+    """Split a message into segments.
+
+    A line feed only ends a segment if another segment follows. Otherwise, it is part of the value.
+    """
     separator = text[3]
     parts = [*_LINE_END.split(text), ""]
     lines: list[list[str]] = []

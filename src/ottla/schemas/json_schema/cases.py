@@ -38,7 +38,10 @@ class Case(NamedTuple):
 
     @property
     def tags(self) -> set[str]:
-        """The properties named by OpenAPI's `discriminator`, which writers set even if optional."""
+        """The properties that OpenAPI's `discriminator` names.
+
+        Writers set these properties even if they are optional.
+        """
         discriminators = (part.source.get("discriminator") for part in self.parts)
         return {str(tag.get("propertyName")) for tag in discriminators if isinstance(tag, dict)}
 
@@ -77,7 +80,7 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
         for index, branch in enumerate(branches):
             others = (*branches[:index], *branches[index + 1 :]) if is_exclusive else ()
             budget.spend(len(others) // 100)
-            has_only_objects = len(untyped) > (index in untyped)  # other values would match two branches
+            has_only_objects = len(untyped) > (index in untyped)  # non-objects would match two branches
             for case in cases_of((*parts, branch), budget, done | {id(branches)}):
                 if case.type == "object" or not has_only_objects:
                     yield case._replace(excluded=(*case.excluded, *others))

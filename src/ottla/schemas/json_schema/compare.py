@@ -187,10 +187,13 @@ class _Comparison:
     def _is_ambiguous(self, others: Iterable[Node], case: Case, path: str) -> bool:
         """Return whether one of the case's values could also match another branch of a `oneOf`.
 
-        It can't if it would then also have matched two branches of the writer's `oneOf`.
+        A value doesn't count if it would also match two branches of the writer's `oneOf`, because the writer
+        can't produce such a value.
         """
         overlapping = [branch for branch in others if self._can_overlap(branch, case)]
-        if not overlapping or self._is_checking_ambiguity:  # a nested check could assume its own result
+        # Don't nest this check: the inner check could rely on the outer check's assumed result, which would
+        # be circular.
+        if not overlapping or self._is_checking_ambiguity:
             return bool(overlapping)
 
         self._is_checking_ambiguity = True
@@ -202,7 +205,10 @@ class _Comparison:
         return is_ambiguous
 
     def _can_overlap(self, reader: Node, case: Case, *, is_nested: bool = False) -> bool:
-        """Return False only if types or discriminators show that `reader` rejects the whole case."""
+        """Return whether `reader` might allow any of the case's values.
+
+        The result is only False if types or discriminators show that `reader` rejects the whole case.
+        """
         for ours in cases_of([reader], self._budget):
             if ours.type != case.type or (ours.json and case.json and ours.json != case.json):
                 continue

@@ -1,4 +1,7 @@
-"""Parses a JSON Schema, resolving each `$ref` against its references without ever fetching one."""
+"""Parses a JSON Schema.
+
+Each `$ref` is resolved against the schema's references, and is never fetched.
+"""
 
 import re
 from collections.abc import Callable

@@ -52,7 +52,10 @@ def canonicalize(file: Any, *, normalizes: bool) -> Any:
 
 
 def _order_imports(file: Any, *, normalizes: bool) -> None:
-    """Move public imports to the end, marking them by name because sorting changes their indexes."""
+    """Move public imports to the end.
+
+    Public imports are marked by name, because sorting changes their indexes.
+    """
     for index in file.public_dependency:
         file.dependency[index] = f"public {file.dependency[index]}"
     file.ClearField("public_dependency")

@@ -117,5 +117,5 @@ def _folder_of(package: str) -> Path:
     spec = find_spec(package)
     if spec is None or not spec.submodule_search_locations:
         raise ModuleNotFoundError(name=package)
-    # Preserves symlinks.
+    # Use `abspath`, because it doesn't resolve symlinks.
     return Path(os.path.abspath(next(iter(spec.submodule_search_locations))))  # noqa: PTH100

@@ -24,7 +24,7 @@ class File(NamedTuple):
 def parse(text: str, dependencies: Dependencies) -> Parsed:
     """Parse a Protobuf schema. Raises InvalidSchema.
 
-    The stored text keeps its comments, but they are not part of the schema's identity.
+    The stored text keeps its comments, but comments are not part of the schema's identity.
     """
     files = compile_file(text, dependencies)
     if decode_file_descriptor(text) is not None:  # many clients can only read text

@@ -32,7 +32,7 @@ def incompatibilities(
     for old in config.compared(earlier):
         try:
             old_parsed = parser.parse(old)
-        except InvalidSchema as error:  # a different registry accepted it
+        except InvalidSchema as error:  # another registry accepted this version
             return [f"It can't be compared with version {old.version}. {error} Delete that version."]
         if texts := list(
             islice(conflicts_with(parsed, old_parsed, old.version, config, budget), CONFLICTS_MAX)
@@ -42,7 +42,10 @@ def incompatibilities(
 
 
 def conflicts_with(new: Parsed, old: Parsed, number: int, config: Config, budget: Budget) -> Iterator[str]:
-    """Yield the reasons why `new` is incompatible with `old`, version `number`. Raises InvalidSchema."""
+    """Yield the reasons why `new` is incompatible with `old`.
+
+    `number` is the version number of `old`. Raises InvalidSchema.
+    """
     for reader, writer, direction in ((new, old, "BACKWARD"), (old, new, "FORWARD")):
         if config.level.startswith(("FULL", direction)):
             for conflict in compare(reader, writer, budget, is_lenient=config.is_lenient):

@@ -22,8 +22,8 @@ class Config(NamedTuple):
     is_lenient: bool
     normalizes: bool
     group: str | None
-    """The name of a metadata property. If set, versions are only compared if they have the same value for
-    it."""
+    """The name of a metadata property. If this is set, two versions are only compared if they have the same
+    value for that property."""
 
     @classmethod
     def of(cls, stored: Mapping[str, Any]) -> "Config":

@@ -1,4 +1,7 @@
-"""Deletes schema versions. A soft delete keeps their data readable, and must precede a permanent delete."""
+"""Deletes schema versions.
+
+A soft delete keeps the data that was written with a version readable. It must precede a permanent delete.
+"""
 
 from collections.abc import Sequence
 

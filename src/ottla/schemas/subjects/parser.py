@@ -54,7 +54,10 @@ class Parser:
         return parsed
 
     def is_same(self, version: Version, parsed: Parsed, *, normalize: bool) -> bool:
-        """Return whether a version's text, possibly stored by another registry, is the same schema."""
+        """Return whether a version's text describes the same schema as `parsed`.
+
+        The text may have been stored by another registry.
+        """
         if version.kind != parsed.kind:
             return False
         try:

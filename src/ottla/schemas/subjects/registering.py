@@ -120,7 +120,10 @@ class Registrar:
         return SubjectChange(version, [version_record(version)])
 
     def _ids_for(self, schema: SchemaDefinition) -> tuple[int, str]:
-        """Return the schema's existing id and GUID if any subject has it, or else a new id and GUID."""
+        """Return an id and a GUID for the schema.
+
+        If any subject already has the schema, its existing id and GUID are returned. Otherwise, both are new.
+        """
         guid = schema.guid_for(self.parser.parse(schema).identity)
         while known := self._state.versions_with_id(guid):
             # MD5 can collide, and another registry may have assigned one id to several different schemas.

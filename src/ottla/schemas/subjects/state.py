@@ -43,8 +43,8 @@ class State:
         """The versions, indexed both by id and by GUID."""
         self._by_referenced: dict[Place, dict[Place, Version]] = {}
         self._spellings: dict[_Key, tuple[bytes, ...]] = {}
-        """Every encoding that we have seen of each live record key. Registries differ in field order and in
-        `magic`."""
+        """Every encoding that we have seen for each live record key. A key can have several encodings,
+        because registries differ in field order and in `magic`."""
 
     def subjects(self) -> list[str]:
         """Return the names of all subjects, including soft-deleted ones."""
@@ -88,7 +88,8 @@ class State:
     def apply(self, record: Record) -> None:
         """Apply a record to the state.
 
-        Raises UnknownRecord if the record can't be applied. Its only effect is then to reserve its schema id.
+        Raises UnknownRecord if the record can't be applied. In that case, the only change to the state is
+        that the record's schema id is reserved.
         """
         try:
             key = json.decode(record.key, type=_Key)
@@ -147,7 +148,10 @@ class State:
             self._replace(version, None if is_permanent else structs.replace(version, is_deleted=True))
 
     def _replace(self, old: Version | None, new: Version | None) -> None:
-        """Replace a version in every index, adding before removing so that readers never miss it."""
+        """Replace a version in every index.
+
+        The new entries are added before the old ones are removed, so that readers never miss the version.
+        """
         added = [] if new is None else self._entries(new)
         for index, key, place in added:
             index.setdefault(key, {})[place] = new

@@ -48,7 +48,8 @@ def fetch_offsets(
 
     Partitions without a committed offset are omitted.
 
-    If you pass `topic_ids` (by name), the call raises ApiError if one of these topics was deleted (KIP-848).
+    `topic_ids` maps topic names to ids. If you pass it, the call raises ApiError if one of these topics was
+    deleted (KIP-848).
 
     Java: `Admin.listConsumerGroupOffsets`.
     """
@@ -113,8 +114,8 @@ def commit_offsets(
 ) -> Call[dict[TopicPartition, ErrorCode]]:
     """Commit offsets as a group member, or on behalf of a group that has no members.
 
-    Returns an error code for each partition. Passing `topic_ids` (by name) prevents the offsets from being
-    applied to a recreated topic.
+    Returns an error code for each partition. `topic_ids` maps topic names to ids, and prevents the offsets
+    from being applied to a recreated topic.
     """
     ids = topic_ids or {}
     request = OffsetCommitRequest(

@@ -39,7 +39,7 @@ class ConfigSource(IntEnum):
 
 
 class Synonym(NamedTuple):
-    """One source of a configuration value. If it is removed, the next synonym applies.
+    """One source of a configuration value. If this source is removed, the next synonym applies.
 
     Java: `ConfigEntry.ConfigSynonym`.
     """

@@ -14,7 +14,9 @@ from ottla.protocol.wire.messages.elect_leaders_response import ElectLeadersResp
 def elect_leaders(
     kind: ElectionType, partitions: Sequence[TopicPartition] | None = None, timeout_ms: int = 30_000
 ) -> Call[dict[TopicPartition, ApiError | None]]:
-    """Elect leaders for `partitions`, or for all that need it. Returns each partition's error, or None.
+    """Elect leaders for `partitions`, or for all partitions that need an election.
+
+    Returns each partition's error, or None if there was no error.
 
     Java: `Admin.electLeaders`.
     """

@@ -81,8 +81,9 @@ def _operations(bits: int) -> frozenset[Operation]:
 def check_group_permission(group: str) -> Call[None]:
     """Raise GROUP_AUTHORIZATION_FAILED if this client isn't allowed to consume as part of `group`.
 
-    The check sends a heartbeat without a member id, which has no side effects. It goes to any broker, because
-    they can all authorize it, and looking up the coordinator would create `__consumer_offsets`.
+    The check sends a heartbeat without a member id, which has no side effects. The heartbeat goes to any
+    broker, because every broker can authorize it, and because looking up the coordinator would create
+    `__consumer_offsets`.
     """
     request = HeartbeatRequest(group_id=group, generation_id=-1)
     return Call("heartbeat", ANYONE, request, _check_heartbeat)

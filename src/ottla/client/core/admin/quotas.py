@@ -32,7 +32,9 @@ class ClientQuotaFilterComponent(NamedTuple):
 def describe_quotas(
     components: Sequence[ClientQuotaFilterComponent], *, strict: bool = True
 ) -> Call[dict[Entity, dict[str, float]]]:
-    """Describe the quotas of matching entities; `strict` omits entities with types not in the filter.
+    """Describe the quotas of the entities that match a filter.
+
+    With `strict`, an entity is omitted if it includes a type that isn't in the filter.
 
     Java: `Admin.describeClientQuotas`.
     """

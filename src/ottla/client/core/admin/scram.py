@@ -48,7 +48,9 @@ def salted_credential(mechanism: str, password: str, random: bytes, iterations: 
 
 
 def describe_credentials(users: Sequence[str] = ()) -> Call[dict[str, dict[str, int] | ErrorCode]]:
-    """Return each user's SCRAM iteration count by mechanism, or the user's error. Default: all users.
+    """Describe the SCRAM credentials of `users`, or by default of all users.
+
+    Each user maps either to the iteration count for each mechanism, or to an error code.
 
     Java: `Admin.describeUserScramCredentials`.
     """

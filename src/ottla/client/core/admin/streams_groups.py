@@ -78,7 +78,8 @@ class DescribedStreamsGroup(NamedTuple):
 def describe_streams_group(group: str, *, with_description: bool = False) -> Call[DescribedStreamsGroup]:
     """Describe a streams group. Raises ApiError, such as GROUP_ID_NOT_FOUND.
 
-    Brokers older than Apache Kafka 4.4 can't describe the topology, so asking them to raises KafkaError.
+    Brokers older than Apache Kafka 4.4 can't describe the topology, so requesting it from such a broker
+    raises KafkaError.
 
     Java: `Admin.describeStreamsGroups`.
     """
@@ -147,8 +148,9 @@ def forget_topology(group: str) -> Call[bool]:
     """Make the coordinator forget a group's topology, while keeping its committed offsets.
 
     Returns False, and changes nothing, if the group has members. Brokers have no way to replace a topology.
-    However, when a classic consumer asks for a member id (KIP-394), they atomically convert an empty group
-    into a classic group, which has no topology. The next Streams member to join converts it back.
+    However, when a classic consumer asks for a member id (KIP-394), the brokers atomically convert an empty
+    group into a classic group, which has no topology. The next Streams member to join converts the group
+    back.
     """
     request = JoinGroupRequest(
         group_id=group,

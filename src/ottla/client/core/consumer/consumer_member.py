@@ -81,7 +81,10 @@ class ConsumerMember:
 
     @property
     def needs_description(self) -> bool:
-        """Whether to describe the group, since heartbeats don't show if partitions are still to come."""
+        """Whether the caller should describe the group.
+
+        Heartbeats don't show whether this member will still be assigned partitions.
+        """
         return self.generation != JOINING and not self.owned and self._spare_epoch != self.generation
 
     def mark_spare(self) -> None:
@@ -95,7 +98,10 @@ class ConsumerMember:
 
     @property
     def _is_needed(self) -> bool:
-        """Whether to send heartbeats. With no matching topics, a member doesn't join but won't leave."""
+        """Whether to send heartbeats.
+
+        A member with no matching topics doesn't join the group. If it has already joined, it stays.
+        """
         return bool(self._topics) or self.generation != JOINING
 
     def classic_member_after(self, code: ErrorCode) -> ClassicMember | None:
@@ -168,7 +174,7 @@ class ConsumerMember:
         if request is self._replacement:
             if code in _COORDINATOR_LOST:
                 return self.handle_disconnect(now_ms)
-            self._replacement = None  # if it failed, the next heartbeat will get the fatal error
+            self._replacement = None  # after a failure, the next heartbeat gets the fatal error
             return []
         if code is not ErrorCode.NONE:
             return self._handle_error(code, response.error_message, now_ms)

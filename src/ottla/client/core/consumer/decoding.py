@@ -12,7 +12,8 @@ from ottla.protocol.records.record_spans import RecordSpan, count_headers, read_
 from ottla.protocol.records.records import read_in_chunks
 
 _RECORD: Final[Any] = ConsumerRecord
-"""A faster alias. Compiled code looks up an imported name on every use, but not a `Final` one."""
+"""A faster alias. Compiled code looks up an imported name on every use, but doesn't need to look up a `Final`
+name."""
 _NEW_TUPLE: Final[Any] = tuple.__new__
 """Creates a record in half the time that `ConsumerRecord(…)` takes."""
 

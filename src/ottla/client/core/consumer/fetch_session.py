@@ -39,7 +39,10 @@ class FetchSession:
     def update(
         self, wanted: Mapping[TopicPartition, Position]
     ) -> tuple[list[TopicPartition], list[TopicPartition]]:
-        """Set the partitions to `wanted`. Returns those to send, and those the node should forget."""
+        """Set the session's partitions to `wanted`.
+
+        Returns the partitions to send, and the partitions that the node should forget.
+        """
         changed = [
             partition for partition, position in wanted.items() if self._known.get(partition) != position
         ]
@@ -64,7 +67,7 @@ class FetchSession:
         self._known.clear()
 
     def close(self) -> bool:
-        """Close the session, and return whether one was open and so needs a closing request."""
+        """Close the session, and return whether it was open and therefore needs a closing request."""
         was_open = self.epoch not in (_OPEN, _CLOSE)
         self.epoch = _CLOSE
         return was_open

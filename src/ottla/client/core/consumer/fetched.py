@@ -16,8 +16,8 @@ _JOINED_RECORDS_MAX: Final = 200
 _JOINED_BYTES_MAX: Final = 64 * 1024
 
 _Part = tuple[BatchHeader, list[RawRecord], int, bool]
-"""A list of records, with the last batch's header, its uncompressed size, and whether it is the last in the
-response."""
+"""A list of records, along with three details of the last batch that they came from: its header, its
+uncompressed size, and whether it is the last batch in the response."""
 
 
 class FetchedPartition:
@@ -73,8 +73,9 @@ class FetchedPartition:
 def _join_small_batches(parts: Iterator[_Part]) -> Iterator[_Part]:
     """Merge consecutive parts, because each list has a fixed cost and live producers write tiny batches.
 
-    The offsets in a list always ascend. A batch's base offset isn't covered by its checksum, and if a corrupt
-    one ended a list, the whole list would appear to come before the position.
+    Parts are only merged if their offsets ascend, because a batch's base offset isn't covered by its
+    checksum. If a batch with a corrupt base offset ended a list, the whole list would appear to come before
+    the position.
     """
     joined: list[RawRecord] = []
     joined_bytes = 0
@@ -118,8 +119,8 @@ def _join_small_batches(parts: Iterator[_Part]) -> Iterator[_Part]:
 class _Reader:
     """Reads the record batches on behalf of a `FetchedPartition`.
 
-    It doesn't refer back to its owner, because a cycle would keep megabytes alive until the next garbage
-    collection.
+    The reader doesn't refer back to its owner, because a reference cycle would keep megabytes alive until the
+    next garbage collection.
     """
 
     def __init__(self, data: PartitionData, *, read_committed: bool, check_crcs: bool) -> None:

@@ -57,7 +57,8 @@ class OffsetOutOfRange(KafkaError):
 class LogTruncation(OffsetOutOfRange):
     """The cluster lost records that the consumer had already read, and `auto.offset.reset` is `none`.
 
-    `divergent_offsets` maps each partition to its first lost offset. Seek to it to read the new records.
+    `divergent_offsets` maps each partition to its first lost offset. Seek to that offset to read the new
+    records.
 
     Java: `LogTruncationException`.
     """
@@ -84,8 +85,8 @@ class Fetcher:
         self._view = view
         self.read_committed = settings.read_committed
         self.has_group_start = False
-        """Whether the group has committed its starting point for `latest`. If so, a partition with no offset
-        holds only newer records."""
+        """Whether the group has committed its starting point for `latest`. If so, a partition without a
+        committed offset only holds records that were written after that point."""
 
         self._positions: dict[TopicPartition, FetchPosition] = {}
         self._busy_nodes: set[int] = set()
@@ -257,7 +258,7 @@ class Fetcher:
         return timestamps
 
     def needs_lookup(self, partition: TopicPartition, timestamp: int) -> bool:
-        """Return whether the lookup for `timestamp` is still needed, which it isn't after a seek."""
+        """Return whether the lookup for `timestamp` is still needed. A seek makes it unnecessary."""
         position = self._positions.get(partition)
         return position is not None and position.offset is None and position.reset_to in (None, timestamp)
 
@@ -329,7 +330,7 @@ class Fetcher:
         fetched = []
         for topic in response.responses:
             name = topic.topic or self._view.name_of(topic.topic_id)
-            # A deleted topic, which the node would keep reporting for the rest of the session.
+            # The topic was deleted. Reset the session, or the node would keep reporting the topic.
             if name is None:
                 session.reset()
                 continue
@@ -445,7 +446,7 @@ class Fetcher:
     def _handle_divergence(
         self, partition: TopicPartition, position: FetchPosition, offset: int, end: EpochEndOffset
     ) -> None:
-        """Handle a node whose log differs, starting at `end`, from the records fetched earlier."""
+        """Handle a node whose log diverges at `end` from the records that we fetched earlier."""
         if position.nearest_replica is not None:
             position.nearest_replica = None  # the replica may just be lagging, so ask the leader
         elif end.end_offset >= offset:

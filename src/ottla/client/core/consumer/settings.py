@@ -45,9 +45,10 @@ class ConsumerSettings(ClientSettings):
     group_protocol: Literal["classic", "consumer"] | None = None
     """Who assigns the partitions: a group member (`classic`) or the brokers (`consumer`, KIP-848).
 
-    With `consumer`, a rebalance only pauses the partitions that move. It is the default unless the brokers
-    don't support it, they can't upgrade the group, or you set `partition_assignment_strategy`,
-    `session_timeout_ms` or `heartbeat_interval_ms`. Java's default is `classic`.
+    With `consumer`, a rebalance only pauses the partitions that move. The default is `consumer`, but the
+    client uses `classic` if the brokers don't support `consumer` or can't upgrade the group, or if you set
+    `partition_assignment_strategy`, `session_timeout_ms` or `heartbeat_interval_ms`. Java's default is
+    `classic`.
     """
     group_remote_assignor: str | None = None
     """The server-side assignor, such as `uniform` or `range`. The classic protocol does not use it.
@@ -73,7 +74,7 @@ class ConsumerSettings(ClientSettings):
     max_poll_interval_ms: int = 300_000
     """The time limit for processing the records from one poll.
 
-    If the application exceeds it, its partitions are reassigned to other consumers.
+    If the application exceeds this limit, the consumer's partitions are reassigned to other consumers.
     """
     stall_timeout_ms: int = STALL_TIMEOUT_MS
     """The consumer is reported as not ready if it has pending records but finishes none for this long."""

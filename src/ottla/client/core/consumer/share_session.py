@@ -62,8 +62,8 @@ class ShareSession:
         self._partitions: set[TopicIdPartition] = set()
         self._acknowledgements: dict[TopicIdPartition, dict[int, Acknowledgement]] = {}
         self._gaps: dict[TopicIdPartition, list[range]] = {}
-        """Unsent acknowledgements for offsets that hold no record, stored as ranges because there can be
-        billions."""
+        """Unsent acknowledgements for offsets that hold no record. They are stored as ranges, because there
+        can be billions of such offsets."""
         self._sent: Acknowledgements = {}
 
     @property
@@ -247,7 +247,7 @@ def _without(ranges: Sequence[range], removed: Sequence[range]) -> list[range]:
             remaining.append(range(start, removed[index].start))
             start = max(start, removed[index].stop)
             if start > offsets.stop:
-                break  # this removed range extends into the next one
+                break  # the removed range extends into the next of `ranges`
             index += 1
         remaining.append(range(start, offsets.stop))
     return [offsets for offsets in remaining if offsets]

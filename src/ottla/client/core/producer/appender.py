@@ -21,7 +21,10 @@ Headers = Sequence[tuple[str, bytes | str | None]] | Mapping[str, bytes | str | 
 
 @final
 class Appender:
-    """The fast path for appending. `RecordBuffer` configures it, and handles any records it declines."""
+    """The fast path for appending records.
+
+    `RecordBuffer` configures the appender, and handles any records that the appender declines.
+    """
 
     def __init__(
         self,
@@ -50,7 +53,10 @@ class Appender:
         partition: object,
         timestamp_ms: object,
     ) -> Batch | None:
-        """Add a record to a batch. Returns None if it has to wait, or needs full argument validation."""
+        """Add a record to a batch.
+
+        Returns None if the record has to wait, or if its arguments need full validation.
+        """
         if not isinstance(topic, str) or topic in self._waiting:
             return None
 
@@ -108,7 +114,10 @@ def as_bytes(data: Any) -> bytes | None:
 
 
 def _is_array_of_bytes(data: Any) -> bool:
-    """Return True for byte buffers such as Arrow's, but not NumPy numbers, which are buffers too."""
+    """Return whether `data` is a byte buffer, such as an Arrow buffer.
+
+    NumPy numbers are buffers too, but they don't count.
+    """
     try:
         view = memoryview(data)
     except (TypeError, ValueError):

@@ -102,7 +102,7 @@ class ProducerCore:
         self._refusals: dict[TopicPartition, tuple[int, str]] = {}
         """The time and message of each partition's last error response, used to explain a timeout."""
         self._halted: dict[TopicPartition, ApiError] = {}
-        """Partitions that accept no more records, each with the error to fail its batches with."""
+        """Partitions that accept no more records, each mapped to the error that its batches fail with."""
         self.last_batch_number = 0
         self.topics_to_refresh: set[str] = set()
         """Topics whose metadata needs refreshing. The caller is responsible for clearing the set."""
@@ -160,7 +160,10 @@ class ProducerCore:
             self._batch_size_max.pop(queue.partition.topic, None)
 
     def add_batch(self, queue: PartitionQueue, now_ms: int) -> Batch:
-        """Add an open batch. It may grow beyond `batch.size` only if the queue has a batch in flight."""
+        """Add an open batch.
+
+        The batch may only grow beyond `batch.size` if the queue already has a batch in flight.
+        """
         # Another thread may have chosen `queue` before `forget` ran, and a partition must never have two
         # queues.
         queue = self._all_queues.setdefault(queue.partition, queue)
@@ -287,7 +290,10 @@ class ProducerCore:
         return None if oldest_ms is None else oldest_ms + self._settings.delivery_timeout_ms
 
     def without_expired(self, send: Send) -> Send:
-        """Return `send` without the batches that expired in flight. Call it before handling the result."""
+        """Return `send` without the batches that expired in flight.
+
+        Call this before handling the request's result.
+        """
         batches = tuple(batch for batch in send.batches if batch in self.queue(batch.partition).batches)
         return replace(send, batches=batches)
 
@@ -360,7 +366,10 @@ class ProducerCore:
         return Send(node, batches, topic_ids, self._transactions.produce_version_max)
 
     def _set_sequence(self, batch: Batch) -> None:
-        """Assign a sequence number for the first attempt. Retries keep it, even under a new producer id."""
+        """Assign a sequence number for a batch's first attempt.
+
+        Retries keep that number, even if the producer id has changed.
+        """
         if self._identity is None or batch.identity is not None:
             return
         batch.identity = self._identity

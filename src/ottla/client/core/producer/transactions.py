@@ -35,8 +35,8 @@ _END_TXN_MAX = 4
 _TXN_OFFSET_COMMIT_MAX = 4
 _PRODUCE_MAX = 11
 _ADD_PARTITIONS_MAX = 3
-"""The highest versions to use if `transaction.version` is below 2, which is the only case that needs
-AddPartitionsToTxn."""
+"""The highest API versions to use if `transaction.version` is below 2. AddPartitionsToTxn is only needed in
+that case."""
 
 
 class ConsumerGroupMetadata(NamedTuple):
@@ -98,7 +98,7 @@ def check_open(state: TransactionState) -> None:
 
 
 class Transactions:
-    """Tracks a producer's current transaction. Calls that its state doesn't allow raise ApiError.
+    """Tracks a producer's current transaction. A call raises ApiError if the state doesn't allow it.
 
     Only an open transaction accepts records and offsets. An interrupted commit or abort stays in its current
     state, and can be retried. Once a commit's EndTxn request may have been sent, an abort is rejected,
@@ -137,7 +137,10 @@ class Transactions:
 
     @property
     def needs_new_epoch(self) -> bool:
-        """Whether `initialize` must bump the epoch, because an abort left a sequence number gap (KIP-360)."""
+        """Whether `initialize` must bump the epoch (KIP-360).
+
+        This is necessary when an abort has left a gap in the sequence numbers.
+        """
         return self.failure is not None and self.state is _State.ABORTING and not self._adds_implicitly
 
     def initialize(self, transaction_version: int) -> Call[None]:
@@ -181,7 +184,10 @@ class Transactions:
         return self.state in _MAY_ABORT
 
     def check_open(self, number: int | None = None) -> int:
-        """Return the open transaction's number, or raise ApiError if none is open or it isn't `number`.
+        """Return the open transaction's number.
+
+        Raises ApiError if no transaction is open, or if `number` is given and a different transaction is
+        open.
 
         A caller that waits must check again afterwards, so that its record never joins a later transaction.
         """
@@ -198,7 +204,7 @@ class Transactions:
             self._error = self._error or error
 
     def start_ending(self, *, commit: bool) -> None:
-        """Stop accepting records. Call `end` once all earlier ones have been written or have failed."""
+        """Stop accepting records. Call `end` once all earlier records are written or have failed."""
         if not commit:
             self._require("abort", *_MAY_ABORT)
             self.state = _State.ABORTING
@@ -229,7 +235,10 @@ class Transactions:
         return self._adds_implicitly or partition in self._partitions
 
     def mark_started(self) -> None:
-        """Note that records have been sent, because a broker may then add partitions to the transaction."""
+        """Note that records have been sent.
+
+        From this point on, a broker may add partitions to the transaction.
+        """
         assert self.state not in _BETWEEN_TRANSACTIONS, "records are sent only within a transaction"
         self._is_started = True
 
@@ -262,7 +271,7 @@ class Transactions:
     def commit_offsets(
         self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
     ) -> tuple[Call[None], ...]:
-        """Return the calls that commit a group's offsets in the transaction. Make them in order."""
+        """Return the calls that commit a group's offsets in the transaction. They must run in order."""
         self._is_started = True
         by_topic = groupby(sorted(offsets.items()), key=lambda item: item[0].topic)
 

@@ -19,7 +19,10 @@ class Member:
 
     @property
     def sort_key(self) -> tuple[bool, str]:
-        """A key that sorts static members first, by instance id, as member ids change on restart."""
+        """A key that sorts static members first, in order of their instance ids.
+
+        Instance ids are used because member ids change on every restart.
+        """
         if self.instance_id is None:
             return True, self.id
         return False, self.instance_id

@@ -77,7 +77,10 @@ def _readers(members: list[Member]) -> dict[str, list[str]]:
 
 
 def _claims(members: list[Member], partitions: Mapping[str, int]) -> dict[TopicPartition, str]:
-    """Return the owner of each partition that has one undisputed owner who still subscribes to it."""
+    """Return each partition's owner.
+
+    A partition is only included if it has one undisputed owner, and that owner still subscribes to its topic.
+    """
     latest: dict[TopicPartition, tuple[int, str | None]] = {}
     for member in members:
         wanted = member.subscription.topics
