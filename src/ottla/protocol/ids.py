@@ -52,8 +52,8 @@ class TopicIdPartition(NamedTuple):
 
 
 def epoch_of_restore(leader_epoch: int) -> int:
-    """Return the leader epoch at which the most recent restore before `leader_epoch` started.
+    """Return the first leader epoch of the most recent restore at or before `leader_epoch`.
 
-    Returns 0 if no restore precedes `leader_epoch`.
+    Returns 0 if there was no such restore.
     """
     return max(leader_epoch, 0) // EPOCHS_PER_RESTORE * EPOCHS_PER_RESTORE

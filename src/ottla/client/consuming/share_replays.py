@@ -96,7 +96,7 @@ class ShareReplays(ReplayTarget):
     async def _follow_group_settings(self) -> None:
         group = ConfigResource(ConfigResourceType.GROUP, self._group_id)
         while True:
-            with suppress(KafkaError):  # groups without a queue (most) needn't allow DescribeConfigs
+            with suppress(KafkaError):  # most groups have no queue, so DescribeConfigs is optional
                 entries = (await describe_configs(self._cluster, [group]))[group]
                 values = {entry.name: entry.value for entry in entries}
                 self._delivery_count_limit = int(values.get(_LIMIT_SETTING) or _DEFAULT_LIMIT)

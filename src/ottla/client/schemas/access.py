@@ -55,7 +55,7 @@ def _tls_settings(settings: Mapping[str, str]) -> TlsSettings:
 
 
 def _choose_login(settings: Mapping[str, str]) -> Login:
-    """Return the registry's own credentials, or the Kafka login if it is configured as a fallback."""
+    """Return the registry's own credentials or, if it has none and the user opted in, the Kafka login."""
     source = settings.get(_PASSWORD_SOURCE) or "URL"
     if source not in ("URL", "USER_INFO", _INHERIT_PASSWORD):
         raise ValueError(f"{_PASSWORD_SOURCE} must be URL, USER_INFO or {_INHERIT_PASSWORD}.")

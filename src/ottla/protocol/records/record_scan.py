@@ -141,7 +141,8 @@ def scan_plain_batch(
 ) -> i64:
     """Validate a typical small batch in one call, and return the steps used. Raises InvalidRecord.
 
-    Returns 0 if the batch is compressed, is invalid for its topic, or declares the wrong maximum timestamp.
+    Returns 0 if the batch is compressed, is too large, uses log append time, is invalid for its topic, or
+    declares the wrong maximum timestamp.
     """
     if header.attributes & _CODEC_AND_TIMESTAMP_TYPE or header.record_count > _STEPS_MAX // 10:
         return 0

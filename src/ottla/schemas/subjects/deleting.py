@@ -1,6 +1,7 @@
 """Deletes schema versions.
 
-A soft delete keeps the data that was written with a version readable. It must precede a permanent delete.
+After a soft delete, data that was written with the version can still be read. A version must be soft-deleted
+before it can be deleted permanently.
 """
 
 from collections.abc import Sequence
