@@ -116,15 +116,19 @@ class SimDisk:
         self.foreign_bytes = 0
         """The space on the volume that is taken up by other programs' files."""
         self.usable_bytes_max = _VOLUME_BYTES
-        """A cap on the free space that `usage` reports, like the blocks that a file system reserves for root.
-        It doesn't affect writes."""
+        """A cap on the free space that `usage` reports.
+
+        This simulates the blocks that a file system reserves for root. The cap doesn't affect writes.
+        """
         self._hangs = 0
         """The number of active faults that are making the disk hang."""
         self._held: list[tuple[Callable[[], None], Context]] = []
         """Background work that is waiting for a hang to end, oldest first."""
         self.failing: dict[str, int] = {}
-        """Maps an operation ("read", "write" or "sync") to the errno that it fails with until its entry is
-        removed."""
+        """Maps an operation ("read", "write" or "sync") to the errno that it fails with.
+
+        The operation keeps failing until its entry is removed.
+        """
         self.failing_below = "/"
         """Failures only apply below this path, as if it were a separate volume."""
         self.life = 0
@@ -263,7 +267,10 @@ class SimDisk:
         self._run_later(min(_READ_MAX_S, self._sync_duration_s()), load, done)
 
     def _run_later(self, duration_s: float, work: Callable[[], None], done: Done) -> None:
-        """Run `work` halfway through the duration, since workers act before the event loop hears back."""
+        """Run `work` halfway through `duration_s`, and call `done` at the end.
+
+        A real worker also finishes its work before the event loop is notified.
+        """
         life = self.life
 
         def run() -> None:

@@ -1,4 +1,4 @@
-"""Records everything that a node's clients have seen, for the checkers to compare against."""
+"""Records everything that a node's clients have seen, so that the checkers can verify it."""
 
 from dataclasses import dataclass, field
 from typing import NamedTuple

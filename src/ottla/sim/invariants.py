@@ -96,7 +96,7 @@ class Invariant(Enum):
 
 
 class Violation(Exception):
-    """An invariant was violated. The message gives its name, what was observed, and its definition."""
+    """An invariant was violated. The message names and defines the invariant, and says what was observed."""
 
     def __init__(self, invariant: Invariant, observation: str) -> None:
         super().__init__(invariant, observation)

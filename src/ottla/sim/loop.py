@@ -86,7 +86,7 @@ class SimLoop(asyncio.SelectorEventLoop):
         self.iteration_s = 0.0
         """How much virtual time each iteration takes.
 
-        If this is 0, time stands still, and no timers expire, for as long as there are ready callbacks.
+        If this is 0, time stands still for as long as there are ready callbacks, so no timers expire.
         """
         self._idle = _IdleJump(self)
         self._frozen: dict[str, list[asyncio.Handle]] = {}

@@ -1,4 +1,4 @@
-"""The `Disk` port for one node process, which can no longer change the disk once it is killed."""
+"""The `Disk` port for one node process. Once killed, the process can no longer change the disk."""
 
 import traceback
 from collections.abc import Callable, Iterator, Sequence
@@ -31,7 +31,7 @@ class Mount:
     ) -> None:
         """Mount `disk` for a new process.
 
-        While `is_serving` returns true, each call that would block is described to `on_blocking`.
+        While `is_serving` returns true, `on_blocking` is called with a description of each blocking call.
         """
         self._is_serving = is_serving
         self._on_blocking = on_blocking

@@ -24,7 +24,8 @@ class NameServer:
         """Each host's resolver, created on first use."""
 
     def _start(self, host: str, result: Future[list[str]]) -> None:
-        # Give the timers an empty context, so that they don't belong to any host and survive its crash.
+        # Give the timers an empty context, so that they don't belong to any host and aren't lost when a host
+        # crashes.
         if self.stopped_host_s is not None and not self._is_running(host):
             error = socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
             self._loop.call_later(self.stopped_host_s, result.set_exception, error, context=Context())

@@ -2,7 +2,7 @@
 
 A route goes from one host to another, and can be cut independently of the opposite direction. Data that is
 sent over a cut route arrives once the route is restored, provided that the connection still exists. If a host
-loses power, its peers don't notice until it comes back and resets their connections.
+loses power, its peers don't notice until the host comes back and resets their connections.
 """
 
 import asyncio
@@ -158,7 +158,7 @@ class SimNetwork:
         self._cuts.update(routes)
 
     def restore(self, routes: Iterable[Route]) -> None:
-        """Undo one `cut` of these routes, and deliver any data that it delayed."""
+        """Undo one `cut` of these routes, and deliver any data that the cut delayed."""
         self._cuts -= Counter(routes)
         for pipe in list(self._pipes):
             pipe.resume_receiving()

@@ -143,7 +143,7 @@ class SimPipe(asyncio.Transport):
             self.protocol.buffer_updated(size)
 
     def _schedule(self, data: bytes | None) -> None:
-        """Schedule the arrival of `data`, or of the end of the stream if it is None."""
+        """Schedule the arrival of `data`. None stands for the end of the stream."""
         self._arrives_at = max(self._arrives_at, self._network.loop.time() + self._latency())
         self.in_flight.append((self._arrives_at, data))
         self._network.loop.call_at(

@@ -1,4 +1,4 @@
-"""Hashes everything that happens in a simulation, so that we can check that it is deterministic."""
+"""Hashes everything that happens in a simulation, to check that the simulation is deterministic."""
 
 from hashlib import blake2b
 

@@ -116,7 +116,7 @@ OWN_BROKER: Final = Definitions(
         ("ottla.remote.log.storage.url", "STRING", "", "MEDIUM", None, "read-only"),
     )
 )
-"""Ottla-specific settings. Each one turns on or off a behaviour that differs from Kafka's."""
+"""Ottla-specific settings. Each one enables or disables a behaviour that differs from Kafka's."""
 AUTHORIZER: Final = Definitions(authorizer_keys.ROWS)
 """Settings that only the authorizer reads."""
 DYNAMIC_BROKER: Final = Definitions(

@@ -53,8 +53,10 @@ class DescribedConfig(NamedTuple):
     is_sensitive: bool
     is_read_only: bool
     type: str | None
-    """The setting's type, or None if the setting is unknown, in which case its value is treated as
-    sensitive."""
+    """The setting's type, or None if the setting is unknown.
+
+    The value of an unknown setting is treated as sensitive.
+    """
     synonyms: tuple[Synonym, ...]
 
 

@@ -16,8 +16,8 @@ _UNITS: Final = {1: "", 60_000: ", in minutes", 3_600_000: ", in hours"}
 def descriptions() -> Mapping[str, Mapping[str, str]]:
     """Return the descriptions in descriptions.toml, keyed by section and then by setting name.
 
-    If a broker setting supplies the default for a topic setting, its description refers to that topic
-    setting.
+    If a broker setting supplies the default for a topic setting, the broker setting's description refers to
+    the topic setting.
     """
     sections = tomllib.loads(files(__package__).joinpath("descriptions.toml").read_text(encoding="utf-8"))
     defaults = {

@@ -45,7 +45,10 @@ def check_change(old: BrokerValues, new: BrokerValues) -> None:
 
 
 def _check_listeners(old: BrokerValues, new: BrokerValues) -> None:
-    """Check that only a listener's certificates are changing, since anything else needs a restart."""
+    """Check that the listeners' settings are unchanged, apart from their certificates.
+
+    Any other change to a listener requires a restart.
+    """
     for listener in read_listeners(new).names:
         prefix = f"listener.name.{listener.lower()}."
         before, after = (_fixed_keys(values, prefix) for values in (old, new))

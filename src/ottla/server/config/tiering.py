@@ -33,8 +33,11 @@ _ONLY_DEFAULT: Final = {
         _NO_CREDENTIALS,
     ),
 }
-"""Settings that must keep their default because they would affect the stored objects or the credentials. Each
-maps to its default and a suggested alternative."""
+"""Settings that must keep their default value.
+
+Changing them would affect the stored objects or the credentials. Each setting maps to its default value and a
+suggested alternative.
+"""
 _APPLIED: Final = {
     _BACKEND,
     *(f"{_STORE}{name}" for name in ("storage.root", "storage.s3.bucket.name", "key.prefix", "chunk.size")),
@@ -67,8 +70,8 @@ class StoreSettings(NamedTuple):
 class MetadataTopicSettings(NamedTuple):
     """Settings for creating the `__remote_log_metadata` topic.
 
-    If they are None, the replication factor defaults to 3 and the minimum ISR to 2, provided that there are
-    enough brokers.
+    If the replication factor or the minimum ISR is None, it defaults to 3 or 2 respectively, provided that
+    there are enough brokers.
     """
 
     partitions: int

@@ -18,7 +18,11 @@ def topic_defaults(values: BrokerValues) -> dict[str, str]:
 
 
 def given_synonym(topic_name: str, given: Mapping[str, str]) -> tuple[str, int] | None:
-    """Return the broker setting that provides a topic setting's default, and the unit conversion factor."""
+    """Return the broker setting that provides a topic setting's default.
+
+    The result is the broker setting's name and the factor that converts its value to the topic setting's
+    unit.
+    """
     for name, factor in TOPIC_SYNONYMS.get(topic_name, ()):
         if name in given:
             return name, factor

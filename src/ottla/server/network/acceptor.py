@@ -32,8 +32,10 @@ from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.response_memory import ResponseMemory
 
 CONTROLLER_CONNECTIONS_MIN: Final = 100
-"""The lowest per-address limit on controller listeners, so that a limit meant for clients can't break the
-quorum."""
+"""The lowest per-address connection limit that applies to controller listeners.
+
+This minimum prevents a limit that is meant for clients from breaking the quorum.
+"""
 
 
 class Acceptor:
@@ -71,7 +73,8 @@ class Acceptor:
         """Separate limits for controller listeners, so that a broker's clients can't crowd out connections to
         the controller."""
         self.inter_broker_listener: str | None = None
-        """The inter-broker listener's name, or None if it is also the only listener that clients can use."""
+        """The inter-broker listener's name, or None if that listener is also the only one that clients can
+        use."""
         self.rates = ConnectionRates(windows)
 
         self._connections: OrderedDict[int, Connection] = OrderedDict()
@@ -225,7 +228,7 @@ class Acceptor:
         elif pipeline.has_permission(connection):
             self._authentication_memory.remove(connection)
             connection.count_memory = None
-        else:  # `RequestMemory` covers its requests, but not the bytes that TLS reads ahead while they wait
+        else:  # `RequestMemory` tracks this client's requests, but not the bytes that TLS reads ahead
             reads_ahead = connection.held_bytes and connection.transport.get_extra_info("sslcontext")
             self._authentication_memory.grow(connection, 0, TLS_READ_AHEAD_BYTES if reads_ahead else 0)
 
@@ -260,7 +263,7 @@ class Acceptor:
         self._authentication_memory.remove(connection)
 
     def _close_idle(self) -> None:
-        """Close connections with no requests or pending responses for `connections.max.idle.ms`."""
+        """Close the connections that have been idle for `connections.max.idle.ms`."""
         now_ms = self._clock.mono_ms()
         for connection in list(self._connections.values()):
             if connection.check_activity():

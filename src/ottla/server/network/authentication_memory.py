@@ -1,8 +1,8 @@
-"""Bounds the memory, and therefore the number, of unauthenticated and unauthorized connections.
+"""Limits the memory, and so the number, of unauthenticated and unauthorized connections.
 
-When the limit is exceeded, the node finds the address that is using the most memory and closes whichever of
-its connections has been idle the longest. An address's large and small connections are counted separately.
-This way, an attacker loses its own connections first: to evict a legitimate client at the same address, it
+When the limit is exceeded, the node finds the address that is using the most memory, and closes that
+address's longest-idle connection. An address's large and small connections are counted separately. This way,
+an attacker loses its own connections first: to evict a legitimate client at the same address, the attacker
 would have to open hundreds of connections within one round trip.
 """
 
@@ -25,8 +25,10 @@ Plaintext connections are charged the same amount, because their number must be 
 reads or closes every ready socket before it serves any of them, which takes about 30 µs per socket.
 """
 HANDSHAKE_BYTES: Final = 320 * _KIB
-"""The memory that we assume a TLS handshake uses, since the node can't see how much the client sends during
-one."""
+"""The memory that we assume a TLS handshake uses.
+
+This is a fixed amount, because the node can't see how much the client sends during a handshake.
+"""
 TLS_READ_AHEAD_BYTES: Final = 768 * _KIB
 """An estimate of how many encrypted bytes the event loop may still read from a paused connection."""
 _COPIES: Final = 4
@@ -70,7 +72,8 @@ class AuthenticationMemory:
     def add(self, owner: object, address: str, size: int, evict: Callable[[], bool]) -> None:
         """Start tracking a new connection.
 
-        `evict` closes the connection unless its client is authorized by then, and returns whether it did.
+        `evict` must close the connection, unless the client has been authorized in the meantime, and return
+        whether the connection was closed.
         """
         self._count(owner, _Usage(address, evict, size))
 

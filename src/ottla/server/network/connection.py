@@ -6,8 +6,8 @@ has its own module: `waiting_requests.py`, `waiting_responses.py`, `pause_reason
 requests that are waiting for a time slice.
 
 A producer with acks=0 may disconnect right after sending. A connection therefore outlives its socket until
-the produce requests that it received in full have been served (Kafka's `closingChannels`), and it counts
-towards every limit until then (`connection_state.py`).
+all of its fully received produce requests have been served (Kafka's `closingChannels`). Until then, the
+connection still counts towards every limit (`connection_state.py`).
 """
 
 import asyncio
@@ -39,10 +39,10 @@ from ottla.server.runtime.loop.deadlines import Deadline
 
 _SIZE = Struct(">i").unpack_from
 _GATHERED_BYTES_MAX = 4 * 1024
-"""The largest read whose requests are gathered, so that they can be handled together with other connections'
-requests.
+"""The largest read whose requests are gathered.
 
-Gathering copies the bytes, which costs more than it saves for larger reads.
+Gathered requests are handled together with other connections' requests. Gathering copies the bytes, so for
+larger reads it costs more than it saves.
 """
 _UNSENT_BYTES_MAX = 64 * 1024
 """Once this many bytes are unsent, flush before starting the next request, so that a slow reader is
@@ -82,8 +82,10 @@ class Connection(asyncio.BufferedProtocol):
         self._holds_response = False
         """Whether the node's `ResponseMemory` is tracking a large response for this connection."""
         self._is_starting = False
-        """Whether the connection is in the middle of starting requests, in which case it writes their
-        responses afterwards."""
+        """Whether the connection is in the middle of starting requests.
+
+        If so, the responses are written after it has finished starting them.
+        """
 
         self._state: ConnectionState = OPEN
         self.pause_reasons: set[PauseReason] = set()
@@ -133,13 +135,13 @@ class Connection(asyncio.BufferedProtocol):
         batch = self._batch
         requests = self._requests
         if self._session_end is not None:
-            # After a stall, sockets are read before timers fire, which must not keep an expired session
-            # alive.
+            # After a stall, the event loop reads sockets before it fires timers. Check the deadline here, so
+            # that a late timer doesn't keep an expired session alive.
             self._session_end.run_if_due(int(batch.mono_s() * 1000))
 
         is_alone = batch.last_read is self and not batch.members
-        # If the buffer was full, the event loop reads again immediately, and that must count against the
-        # budget.
+        # If the buffer was full, the event loop reads again immediately, and that second read must count
+        # against the time budget.
         batch.last_read = self if nbytes < len(self._buffers.readable) else None
         if requests.buffer is None:
             data = self._buffers.shared[:nbytes]
@@ -381,7 +383,10 @@ class Connection(asyncio.BufferedProtocol):
     # --- responses ------------------------------------------------------------------------------
 
     def _await_response(self, deferred: Deferred[ResponseFrame], size: int, *, is_for_produce: bool) -> None:
-        """Queue a pending response, counting the request's `size` as held memory while it is worked on."""
+        """Queue a pending response.
+
+        While the node is working on the request, its `size` counts towards the client's request memory.
+        """
         if self.pause_reasons and self.pause_reasons & WORKING:
             self._shared.request_memory.hold_started(self.session, self.transport, size)
         response = WaitingResponse(deferred, is_for_produce)
@@ -435,7 +440,7 @@ class Connection(asyncio.BufferedProtocol):
     # --- closing --------------------------------------------------------------------------------
 
     def fail(self, fault: Exception) -> None:
-        """Disconnect the peer because its request raised `fault`, which leaves the outcome unknown."""
+        """Disconnect the peer because a request raised `fault`, so the request's outcome is unknown."""
         self.gathered = None
         if isinstance(fault, ProtocolError | UnsupportedVersion):
             self._pipeline.log_protocol_error(self, str(fault))
@@ -470,7 +475,7 @@ class Connection(asyncio.BufferedProtocol):
         return not self.transport.is_closing() or self._state in SERVING_AFTER_EOF
 
     def _has_produce_requests(self) -> bool:
-        """Return whether a produce request is in progress, or has fully arrived and is going to start."""
+        """Return whether a produce request is in progress, or has fully arrived and will be started."""
         reasons = self.pause_reasons
         responses = self._responses
         if self._state is ConnectionState.DISCARDING or (responses and not responses[-1].is_for_produce):

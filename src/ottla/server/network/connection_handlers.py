@@ -45,5 +45,5 @@ class Repeated(Protocol):
         """Handle the repeated requests in `data`, beginning at `start`.
 
         Return the position of the next request, along with the response. If there is no complete repeat, or
-        it has to take the general path, do nothing and return `start` as the position.
+        if the repeat has to take the general path, do nothing and return `start` as the position.
         """

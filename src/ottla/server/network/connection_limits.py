@@ -37,8 +37,9 @@ class ConnectionLimits:
         self._hosts = by_address
 
     def add(self, connection: Connection, *, is_inter_broker: bool = False) -> int | None:
-        """Count a new connection and return None, or return the limit if its address has reached it.
+        """Count a new connection and return None.
 
+        If the client's address has already reached its connection limit, return that limit instead.
         Connections to the inter-broker listener are never paused, so that clients can't stop replication.
         """
         address = connection.client_host
@@ -55,7 +56,10 @@ class ConnectionLimits:
         return None
 
     def start_handshake(self, address: str) -> int | None:
-        """Count a TLS handshake as a connection, or return the limit if its address has reached it."""
+        """Count a TLS handshake as a connection and return None.
+
+        If `address` has already reached its connection limit, return that limit instead.
+        """
         address_max = self._limit_for(address)
         if self._count_by_address[address] + self._handshakes_by_address[address] >= address_max:
             return address_max

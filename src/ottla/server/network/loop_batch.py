@@ -44,7 +44,11 @@ class LoopBatch(Generic[Connection]):
     """
 
     def __init__(self, clock: Clock, start_together: Callable[[Sequence[Connection]], None]) -> None:
-        """`start_together` handles gathered requests jointly; any that it leaves start one by one."""
+        """Create an empty batch.
+
+        `start_together` is called to handle the gathered requests together. Any requests that it doesn't
+        handle are then started one by one.
+        """
         self.last_read: object = None
         """The connection that was read from most recently."""
         self._start_together = start_together
@@ -53,7 +57,7 @@ class LoopBatch(Generic[Connection]):
         self._budget_ends_s: float | None = None
 
     def add(self, connection: Connection) -> None:
-        """Queue a connection, to start its gathered requests and flush it when the batch ends."""
+        """Queue a connection. When the batch ends, its gathered requests start and it is flushed."""
         self.members.append(connection)
         if len(self.members) == 1:
             asyncio.get_running_loop().call_soon(self.end)

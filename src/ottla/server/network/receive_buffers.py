@@ -1,4 +1,4 @@
-"""Buffers for incoming requests. Connections share one buffer, unless they hold an incomplete frame.
+"""Buffers for incoming requests. Connections share one buffer unless they hold a partial frame.
 
 Whenever the buffers' total size exceeds their budget, a connection is given only enough memory for its first
 request.
@@ -20,7 +20,7 @@ SIZE_BYTES: Final = 4
 
 
 class ReceiveBuffers:
-    """Buffers that grow as bytes arrive, so announcing a large frame doesn't reserve any memory."""
+    """Buffers that grow as bytes arrive, so that a large size prefix alone doesn't reserve memory."""
 
     def __init__(self) -> None:
         self.shared = _pages(SHARED_BYTES)
@@ -33,7 +33,10 @@ class ReceiveBuffers:
         self._held_bytes = 0
 
     def hold(self, data: memoryview, frame_bytes: int) -> memoryview:
-        """Copy `data`, the start of a frame of `frame_bytes` bytes, into a larger buffer and return it."""
+        """Copy `data` into a larger buffer, and return that buffer.
+
+        `data` is the beginning of a frame whose full size is `frame_bytes`.
+        """
         data_bytes = len(data)
         spare = self._spare if self._held_bytes <= RECEIVE_BUFFERS_BYTES_MAX else None
         if spare is not None and _FIRST_BYTES < max(frame_bytes, data_bytes) <= len(spare):
@@ -53,7 +56,10 @@ class ReceiveBuffers:
         return self.hold(buffer, frame_bytes if frame_bytes > len(buffer) else len(buffer) + _FIRST_BYTES)
 
     def release(self, buffer: memoryview) -> None:
-        """Release a buffer. One large buffer is kept for reuse, as allocating costs more than filling."""
+        """Release a buffer.
+
+        One large buffer is kept for reuse, because allocating a buffer costs more than filling it.
+        """
         self._count(-len(buffer))
         if SHARED_BYTES <= len(buffer) <= _POOLED_BYTES_MAX:
             self._spare = buffer

@@ -105,7 +105,10 @@ class RequestMemory:
             del self._clients[session]
 
     def _update_check(self, session: Session, client: _Client) -> None:
-        """Run the oldest incomplete request's timeout only while other connections are waiting for it."""
+        """Start or stop the stall timer for the oldest incomplete request.
+
+        The timer runs only while the client's other connections are waiting for that request.
+        """
         if client.paused and not client.started:
             if client.check is None:
                 self._watch_oldest(session, client)
@@ -118,7 +121,7 @@ class RequestMemory:
         client.check = self._deadlines.after(_STALL_TIMEOUT_MS, check)
 
     def _check_oldest(self, session: Session, client: _Client, before: tuple[asyncio.Transport, int]) -> None:
-        """Drop the oldest incomplete request's connection if nothing has arrived since the last check."""
+        """Close the connection with the oldest incomplete request if no new bytes have arrived on it."""
         self._watch_oldest(session, client)
         if client.oldest == before:
             _log.info("Closing connection from %s: it stalled partway through a request", session.client_host)

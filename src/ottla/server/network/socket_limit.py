@@ -14,7 +14,11 @@ _CONTROLLER_SHARE: Final = 8
 
 
 class SocketLimit:
-    """Counts sockets. At the limit, a new socket evicts the oldest unauthenticated or unauthorized one."""
+    """Counts the accepted sockets.
+
+    Once the limit is reached, a new socket evicts the oldest socket whose client is unauthenticated or
+    unauthorized.
+    """
 
     def __init__(self, sockets_max: int, clock: Clock) -> None:
         self._sockets_max = sockets_max
@@ -24,9 +28,10 @@ class SocketLimit:
         self._refusals = LimitedLog(_log, "Rejected %s more connections", lines_max=1)
 
     def add(self, owner: object, evict: Callable[[], bool], *, is_for_controller: bool) -> bool:
-        """Count `owner`'s socket. Return False if there is no room for it, and the caller must close it.
+        """Count `owner`'s socket. If there is no room, return False: the caller must close the socket.
 
-        `evict` closes the socket unless its client is authorized, and returns whether it did.
+        `evict` must close the socket unless its client is authorized, and return whether the socket was
+        closed.
         """
         reserve = 0 if is_for_controller else self._sockets_max // _CONTROLLER_SHARE
         if len(self._owners) >= self._sockets_max - reserve and not self._evict_one():

@@ -1,8 +1,8 @@
 """Bytes that a connection has received but not yet processed: a partial frame, or waiting requests.
 
 The connection keeps reading until it holds one complete frame, so that it notices if the peer disconnects.
-However, it reads the rest of a large frame only if the request can start once it is complete, and the client
-is within its memory limit.
+However, the rest of a large frame is read only if two conditions hold: the request could start as soon as it
+is complete, and the client is within its memory limit.
 """
 
 import asyncio

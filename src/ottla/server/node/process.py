@@ -39,7 +39,7 @@ from ottla.server.runtime.peers.broker_lifecycle import RegistrationFailed
 _log = logging.getLogger("kafka.server.KafkaServer")
 _FOREVER_MS: Final = 2**62
 _SILENCE_S: Final = 1.0
-"""How long shutdown may take before the node logs the reason and accepts a second signal."""
+"""How long shutdown may take before the node logs why it is slow and accepts a second signal."""
 _GIL_WAIT_S: Final = 0.0002
 """The GIL switch interval: how long the event loop waits for a busy worker thread after a system call."""
 

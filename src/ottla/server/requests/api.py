@@ -46,7 +46,10 @@ class Api:
 
     @cached_property
     def forwarded_by(self) -> Literal["pipeline", "handler"] | None:
-        """Which code, if any, forwards a broker's requests to the active controller (`forwarding.py`)."""
+        """The code that forwards this API's requests from a broker to the active controller.
+
+        None if the requests aren't forwarded. See `forwarding.py`.
+        """
         return getattr(import_module(self.module), "FORWARDED_BY", None)
 
     @cached_property
@@ -71,7 +74,10 @@ class Api:
 
 
 def served_apis(package: ModuleType, listener: str) -> Mapping[int, Api]:
-    """Return the APIs under `package` that a "broker" or "controller" listener serves, by API key."""
+    """Return the APIs under `package` that a listener serves, keyed by API key.
+
+    `listener` is either "broker" or "controller".
+    """
     modules = pkgutil.walk_packages(package.__path__, f"{package.__name__}.", onerror=_raise_import_error)
     apis = [_api(info.name) for info in modules if not info.ispkg]
     return {api.entry.key: api for api in apis if listener in api.entry.listeners}

@@ -30,7 +30,7 @@ _Key = tuple[str, str]
 
 
 class _RateLimit:
-    """A per-key rate limit that reports, after each period, how many events exceeded it."""
+    """A per-key rate limit. After each period, it reports how many events were over the limit."""
 
     def __init__(self, events_max: int, period_ms: int, report: Callable[[_Key, int], None]) -> None:
         self._events_max = events_max
@@ -126,7 +126,10 @@ class AuditLog:
 
 
 def _needs_permission(change: AuditedChange, session: Session) -> bool:
-    """Return whether the change required an ACL. Users can create, renew and expire their own tokens."""
+    """Return whether the client needed an ACL to make the change.
+
+    Users can create, renew and expire their own delegation tokens without an ACL.
+    """
     if change.kind != "delegation token":
         return True
     return change.before is None and (change.after or {}).get("owner") != str(session.principal)

@@ -189,6 +189,9 @@ def _count_early_request(sasl: SaslServerAuthenticator) -> None:
 
 
 def _expire(sasl: SaslServerAuthenticator, connection: Connection) -> None:
-    """Expire a session. Unless the client re-authenticates, its next request disconnects it (KIP-368)."""
+    """Expire a session (KIP-368).
+
+    Unless the client re-authenticates, it is disconnected when it sends its next request.
+    """
     sasl.expire()
     connection.repeated = None

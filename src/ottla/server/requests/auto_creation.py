@@ -21,10 +21,10 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 
 _log = logging.getLogger("kafka.server.DefaultAutoTopicCreationManager")
 _RESERVED_MS = 500
-"""How long after a topic is deleted it can't be auto-created.
+"""How long to wait after a topic is deleted before it can be auto-created again.
 
-Consumers request a topic's metadata as soon as it is deleted. Without this delay, that would auto-create the
-topic before the client that deleted it could recreate it with its own configuration.
+Consumers request a topic's metadata as soon as the topic is deleted. Without this delay, their requests would
+auto-create the topic before the client that deleted it could recreate it with a custom configuration.
 """
 _TOPICS_MAX = 1_000
 """The maximum number of topics that one request can auto-create. The rest are created when the client
@@ -64,8 +64,8 @@ class AutoCreation:
     def create_topics(self, topics: Iterable[CreatableTopic], session: Session | None = None) -> None:
         """Create the topics, skipping any that are already being created or were just deleted.
 
-        If `session` is given, its client needs permission to create them. Otherwise, the broker creates them
-        on its own behalf.
+        If `session` is given, its client needs permission to create the topics. Otherwise, the broker creates
+        them on its own behalf.
         """
         now_ms = self._clock.mono_ms()
         requested = [

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class Broker:
-    """A broker's components. Those wrapped in a function are imported and built on first use."""
+    """A broker's components. Fields that are functions import and build their component on first use."""
 
     settings: BrokerSettings
     metadata: NodeMetadata

@@ -1,7 +1,8 @@
 """Forwards requests from a broker to the active controller, wrapped in an Envelope (KIP-590).
 
-An API module opts in by defining the constant FORWARDED_BY. With `pipeline`, requests are forwarded
-unchanged. With `handler`, the handler checks each request first and forwards whatever remains of it.
+An API module opts in by defining the constant FORWARDED_BY. If the value is `pipeline`, requests are
+forwarded unchanged. If it is `handler`, the handler checks each request first, and forwards the parts that it
+hasn't handled itself.
 """
 
 from copy import copy
@@ -47,7 +48,7 @@ def forward(frame: Bytes, context: RequestContext) -> Deferred[Any]:
     """Forward a request frame to the active controller, and return its response.
 
     If the controller doesn't respond within `controller.socket.timeout.ms`, the result is a response with
-    REQUEST_TIMED_OUT. If the client was disconnected, it is None. Raises ProtocolError.
+    REQUEST_TIMED_OUT. If the client was disconnected, the result is None. Raises ProtocolError.
     """
     check_forwarded_size(len(frame), context)
     frame_copy = bytes(frame)

@@ -96,7 +96,8 @@ class LargeRequests:
 
     def _start(self, api: Api, call: _Call, size: int, context: RequestContext) -> Deferred[ResponseFrame]:
         if not context.is_forwarded:  # a broker's connection must outlive a failed request
-            context.connection.pause(PauseReason.LARGE_REQUEST)  # or a produce request would overtake it
+            # Or a later produce request would overtake this one.
+            context.connection.pause(PauseReason.LARGE_REQUEST)
         return self._run(self._serve(api, call, size, context))
 
     async def _serve(
@@ -198,7 +199,10 @@ class _BoundedFrame(bytearray):
 
 
 def _check_connected(context: RequestContext) -> None:
-    """Raise _Disconnected if the client has gone, which never happens during a produce request."""
+    """Raise _Disconnected if the client's connection has closed.
+
+    A connection never counts as closed while one of its produce requests is being served.
+    """
     if context.connection.is_closed:
         raise _Disconnected
 

@@ -1,4 +1,4 @@
-"""The leaders, replicas and controller as clients see them, which depends on their listener."""
+"""The cluster's leaders, replicas and controller, as seen by the clients of a given listener."""
 
 from collections.abc import Sequence
 
@@ -8,12 +8,15 @@ from ottla.server.requests.context import RequestContext
 
 
 class ReplicaView:
-    """Replica state in one metadata image. Results are cached, because many partitions share them."""
+    """The state of the replicas in one metadata image.
+
+    Results are cached, because many partitions share the same results.
+    """
 
     __slots__ = ("_brokers", "_context", "_leaders", "_no_listener", "_offline")
 
     def __init__(self, context: RequestContext, *, has_listener_error: bool) -> None:
-        """`has_listener_error` is whether this request version supports LISTENER_NOT_FOUND."""
+        """Set `has_listener_error` if this request version supports LISTENER_NOT_FOUND."""
         self._context = context
         self._brokers = context.image.brokers
         self._no_listener = (

@@ -22,7 +22,7 @@ class OffsetCommits:
     def __init__(
         self, topics: list[Any], types: ResponseTypes, context: RequestContext, *, by_id: bool
     ) -> None:
-        """`by_id` is whether the request identifies topics by id rather than by name."""
+        """Set `by_id` if the request identifies topics by id rather than by name."""
         self._types = types
         self._context = context
         self._by_id = by_id

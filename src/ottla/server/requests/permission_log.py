@@ -22,7 +22,7 @@ TRACE: Final = 5
 
 
 def create_denial_log() -> LimitedLog:
-    """Create the rate limit that applies, by default, when a node logs denied requests."""
+    """Create the rate-limited log that a node uses, by default, for denied requests."""
     return LimitedLog(LOG, "%s more operations were denied", lines_max=500, period_ms=60_000)
 
 

@@ -203,7 +203,10 @@ class RequestPipeline:
         return awaited.and_then(lambda result: self._large.finish(api, steps_for(result), context))
 
     def _take_first_steps(self, steps: Steps[Any], started_s: float) -> Any:
-        """Run `steps` and return the result, or return `steps` if they need a worker or another slice."""
+        """Run the first few of `steps`, and return their result if they finish.
+
+        If they need a worker thread or another time slice, return `steps` instead.
+        """
         mono_s = self._clock.mono_s
         ends_s = started_s + SLICE_S
         try:

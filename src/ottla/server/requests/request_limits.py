@@ -1,4 +1,7 @@
-"""Limits the size of a client's requests, whose time and memory cost grows with their element count."""
+"""Limits the number of elements in a client's requests.
+
+The more elements a request has, the more time and memory it costs.
+"""
 
 from typing import Final
 

@@ -49,7 +49,10 @@ class RequestCounts:
     def record(
         self, response: ResponseFrame, request_bytes: int, started_s: float, requests: int = 1
     ) -> None:
-        """Count and time requests whose handler has finished, and whose responses are sent together."""
+        """Count and time requests whose handler has finished.
+
+        The requests are recorded as a group, because their responses are sent together.
+        """
         self._record_time(self._mono_s() - started_s, 0.0, requests)
         self.requests += requests
         self.request_bytes += request_bytes

@@ -10,14 +10,14 @@ from typing import Any, TypeVar
 Item = TypeVar("Item")
 Result = TypeVar("Result")
 Steps = Generator[Any, None, Result]
-"""A generator that yields None after each step, or a function to be called in a worker thread (see
+"""A generator that yields after each step: either None, or a function to call in a worker thread (see
 `run_in_worker`)."""
 
 
 def run_in_worker(work: Callable[[], Result]) -> Steps[Result]:
-    """Run `work` in a worker thread and return its result. It must not touch the node's state."""
+    """Run `work` in a worker thread and return its result. `work` must not touch the node's state."""
     results: list[Result] = []
-    while not results:  # the pipeline doesn't call it, so yield it again for `large_requests.py`
+    while not results:  # the pipeline doesn't call the function, so yield it again for `large_requests.py`
         yield lambda: results.append(work())
     return results[0]
 

@@ -102,8 +102,8 @@ class Throttler:
     ) -> Response:
         """Charge a completed request to the quotas, and return its response with the throttle time set.
 
-        `connection` is paused for that long. It is None for a forwarded request, whose connection belongs to
-        a broker.
+        `connection` is paused for the throttle time. Pass None for a forwarded request, because its
+        connection belongs to a broker.
         """
         now_ms = self._clock.mono_ms()
         message = response.response if isinstance(response, FileBackedResponse) else response

@@ -33,10 +33,10 @@ def write_when_verified(
     `write` is passed the partitions that it must reject, along with their errors. If the call has to be
     deferred, `keep_request` is called first, because the receive buffer will be reused in the meantime.
 
-    With `add`, the coordinator adds the partitions to the transaction.
-    `transaction.partition.verification.enable` applies only when they are merely being checked. Partitions
-    that already contain records from the transaction don't need a check, but their batches still mustn't
-    overtake earlier ones that are being verified.
+    If `add` is true, the coordinator adds the partitions to the transaction. Otherwise, it only checks them,
+    and `transaction.partition.verification.enable` can turn that check off. Partitions that already contain
+    records from the transaction don't need a check, but their batches still mustn't overtake earlier batches
+    that are being verified.
     """
     verifier = context.broker.transaction_verifier()
     unverified = {
@@ -89,9 +89,9 @@ def overtakes_first_batch(
 ) -> bool:
     """Return whether this batch would overtake the first batch from a producer that is new to the log.
 
-    Call this even for batches that are being rejected temporarily, because it records the producer's first
-    attempt. Set `starts_at_zero` for producers that get a new epoch for each transaction. Other producers
-    continue their sequence numbers, even if the log no longer has their state.
+    Call this function even for batches that are being rejected temporarily, because it records the producer's
+    first attempt. Set `starts_at_zero` for producers that get a new epoch for each transaction. Other
+    producers continue their sequence numbers, even if the log no longer has their state.
     """
     is_known = partition.log.producer(header.producer_id) is not None
     if is_known or not header.is_transactional or header.base_sequence < 0:

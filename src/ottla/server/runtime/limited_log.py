@@ -1,4 +1,4 @@
-"""Rate-limits the log lines that clients can trigger, so that they can't fill the disk."""
+"""Rate-limits the log lines that clients can trigger, so that clients can't fill the disk."""
 
 import logging
 from typing import Final
@@ -8,7 +8,10 @@ from ottla.server.core.state_machine.now import Now
 _NAME_CHARACTERS_MAX: Final = 255
 """The maximum length of a name in a log line, which is enough for any valid topic name."""
 _LINE_CHARACTERS: Final = 200
-"""Every run of this many characters in a line's escaped arguments counts as an extra line."""
+"""The number of characters that count as one extra line against the limit.
+
+Characters are counted in a line's arguments, after escaping.
+"""
 
 
 class LimitedLog:

@@ -109,7 +109,10 @@ class MachineRunner(Generic[State, SoftState, Record]):
         self._deadlines = deadlines
 
         self._timers: dict[Hashable, tuple[Timer, Deadline, int]] = {}
-        """The active timers by key, each with the log end offset from before the append that set it."""
+        """The active timers, by key.
+
+        Each timer is stored with the log end offset as it was before the append that set the timer.
+        """
         self._last_ticket = 0
         self._pending: dict[Ticket, _Request] = {}
         self._uncommitted: deque[tuple[int, list[_Response], Sequence[Any], Deadline | None]] = deque()
@@ -215,7 +218,8 @@ class MachineRunner(Generic[State, SoftState, Record]):
                 self.machine.apply_all(self.state, decision.records) if decision.records and fits else None
             )
         except Exception as fault:
-            # The decision hasn't changed anything yet. Only a failed assertion suggests corrupt state.
+            # The decision hasn't changed anything yet. Only a failed assertion suggests that the state is
+            # corrupt.
             if self._on_fault is None or not isinstance(fault, AssertionError):
                 self._pending.pop(ticket, None)
                 raise
@@ -405,8 +409,10 @@ class _Batch(Generic[State, SoftState, Record]):
         self.state_before = state
         self.soft_before = soft
         self.events: dict[Hashable, Any] = {}
-        """This iteration's events, by timer key. Events that didn't come from a timer use a unique new
-        key."""
+        """This iteration's events, by timer key.
+
+        An event that didn't come from a timer is stored under a new, unique key.
+        """
         self.records: list[Record] = []
         self.tickets: list[Ticket] = []
         self.responses: list[_Response] = []

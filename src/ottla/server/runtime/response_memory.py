@@ -42,7 +42,7 @@ class ResponseMemory:
             self._check = self._deadlines.after(0, self._disconnect_oldest)
 
     def release(self, transport: asyncio.WriteTransport) -> None:
-        """Stop counting the responses for `transport`, because they have been sent or it has closed."""
+        """Stop counting the responses for `transport`, because they were sent or the transport closed."""
         size, _ = self._held.pop(transport, (0, 0))
         self._add(-size)
 

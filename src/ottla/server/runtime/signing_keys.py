@@ -13,7 +13,7 @@ from ottla.server.runtime.loop.tasks import Tasks
 _log = logging.getLogger("org.apache.kafka.common.security.oauthbearer.internals.secured.RefreshingHttpsJwks")
 _RETRY_S: Final = 10.0
 _MISSING_PAUSE_MS: Final = 60_000
-"""Minimum time between refreshes triggered by unknown key ids, since any client can send those."""
+"""The minimum time between refreshes caused by unknown key ids, which any client can send."""
 
 
 class SigningKeys:

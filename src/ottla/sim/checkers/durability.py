@@ -21,7 +21,7 @@ def records_of(log: PartitionLog) -> dict[int, Record]:
 
 
 def check_survival(partition: TopicPartition, history: PartitionHistory, log: PartitionLog) -> None:
-    """Check that acknowledged and read records are in the log, unchanged. Raises Violation."""
+    """Check that all acknowledged or read records are still in the log, unchanged. Raises Violation."""
     stored = records_of(log)
     acknowledged = {offset: record.value for offset, record in history.acknowledged.items()}
 

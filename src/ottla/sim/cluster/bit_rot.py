@@ -34,7 +34,7 @@ class _Batch(NamedTuple):
 
 
 class BitRot:
-    """Corrupts one replica at a time, and only while all the others are intact and in sync."""
+    """Corrupts one replica at a time, and only while all other replicas are intact and in sync."""
 
     def __init__(
         self, world: SimWorld, members: Members, start: Callable[[SimMachine], Awaitable[None]]
@@ -74,7 +74,7 @@ class BitRot:
         return topic_partition
 
     async def repair(self, machine: SimMachine, topic_partition: TopicPartition) -> None:
-        """Stop the node, delete the corrupt replica, and restart so that it is replicated again."""
+        """Stop the node, delete the corrupt replica, and restart the node so that it replicates again."""
         directory = machine.config.log_dirs[0]
         while not _has_valid_log(machine, topic_partition):
             if len(self._isr(topic_partition)) > 1 and await self._stop(machine, topic_partition):
@@ -87,7 +87,7 @@ class BitRot:
         machine.disk.is_corrupted = False
 
     async def _stop(self, machine: SimMachine, topic_partition: TopicPartition) -> bool:
-        """Stop the node, and return whether the ISR carries on without it."""
+        """Stop the node, and return whether the partition's ISR continues without that node."""
         await machine.stop()
         for _ in range(_LEFT_WITHIN_S):
             isr = self._isr(topic_partition)

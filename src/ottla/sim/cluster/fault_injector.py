@@ -30,8 +30,8 @@ _ROOM_MAX_BYTES = 2_000
 class FaultInjector:
     """Injects each planned fault in turn, skipping any whose target node is down.
 
-    While a replica is corrupt, no further faults are injected into brokers, because they could destroy the
-    last valid copy.
+    While a replica is corrupt, no further faults are injected into brokers, because another fault could
+    destroy the last valid copy.
     """
 
     def __init__(

@@ -1,7 +1,8 @@
 """Checks one consumer group's assignments and committed offsets, as its members see them.
 
-If clients can reach a coordinator but controllers and brokers can't, it never learns that it has been
-replaced. It keeps returning stale offsets, just as it would in Apache Kafka, so we don't check its responses.
+If clients can reach a coordinator but controllers and brokers can't, that coordinator never learns that it
+has been replaced. It keeps returning stale offsets, just as it would in Apache Kafka, so we don't check its
+responses.
 """
 
 from collections.abc import Callable, Iterable

@@ -22,7 +22,7 @@ class _LeaderState(NamedTuple):
 
 
 class IsrChecker:
-    """Checks every partition leader, comparing it with its state at the previous check."""
+    """Checks every partition leader, comparing its current state with its state at the previous check."""
 
     def __init__(self) -> None:
         self._last: dict[LeaderReplica, _LeaderState] = {}

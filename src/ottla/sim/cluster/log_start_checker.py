@@ -1,4 +1,7 @@
-"""Checks that log starts only advance by DeleteRecords or retention, and not past the high watermark."""
+"""Checks log start offsets.
+
+A log start offset may only advance through DeleteRecords or retention, and never past the high watermark.
+"""
 
 from collections.abc import Iterator, Sequence
 

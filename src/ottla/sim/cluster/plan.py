@@ -13,7 +13,7 @@ from ottla.sim.cluster.roles import Role
 
 
 class Kind(Enum):
-    """A kind of fault. The value is how it is described in the printed plan."""
+    """A kind of fault. Each value is the text that describes the fault in the printed plan."""
 
     KILL = "kill"
     """Kill the process. Everything that it wrote stays on the disk."""
@@ -79,9 +79,9 @@ def draw_plan(
 ) -> tuple[Fault, ...]:
     """Generate a plan. Each seed picks its own fault kinds, frequency and duration (swarm testing).
 
-    These faults may hit all brokers at once, so WIPE is never chosen, and brokers that acknowledge before
-    flushing never lose power. Otherwise, as with Apache Kafka, every replica could lose the same record.
-    `lost_disk_scenario.py` covers both of these faults, one broker at a time.
+    These faults may hit all brokers at once, so the plan never includes WIPE, and never cuts the power to
+    brokers that acknowledge before flushing. Otherwise, as with Apache Kafka, every replica could lose the
+    same record. `lost_disk_scenario.py` covers both of these faults, one broker at a time.
     """
     drawn = [kind for kind in _GENERAL_KINDS if random.random() < 0.5 and kind is not Kind.WIPE]
     kinds = drawn or [Kind.KILL]
@@ -100,7 +100,7 @@ def draw_plan(
 
 
 def draw_disk_faults(random: Random, hosts: Sequence[str], seconds: float) -> list[Fault]:
-    """Generate hanging and full disks. Several may start almost together, as with shared storage."""
+    """Generate hanging-disk and full-disk faults. Several may start almost at once, as on shared storage."""
     faults = []
     for kind, share in ((Kind.HANG, 0.3), (Kind.FULL, 0.7)):
         if random.random() < 0.5:

@@ -33,7 +33,7 @@ class _InSync(NamedTuple):
 
 
 class RecordDeletion:
-    """Deletes records with DeleteRecords or retention, after telling `LogStartChecker` to expect it."""
+    """Tells `LogStartChecker` to expect a deletion, then deletes records by DeleteRecords or retention."""
 
     def __init__(self, world: SimWorld, members: Members, starts: LogStartChecker) -> None:
         self._random = world.random

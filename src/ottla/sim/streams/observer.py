@@ -1,4 +1,4 @@
-"""Reads all of a simulated application's topics, and detects when it has processed its input."""
+"""Reads all of a simulated application's topics, and detects when the input has been processed."""
 
 from collections import defaultdict
 from collections.abc import Mapping
@@ -44,8 +44,8 @@ class Observer:
         """Read until the application has committed all its input, including its repartition topics."""
         call = fetch_offsets(self._group_id, self._inputs, require_stable=True)
         while True:
-            # Fetch the offsets first, so that the read below includes the results of every record that they
-            # cover.
+            # Fetch the committed offsets first, so that the read below includes the results of every record
+            # before those offsets.
             committed = await cluster_of(self._consumer).call(call)
             await self._read_to_end()
             offsets = {partition: commit.offset for partition, commit in committed.items()}

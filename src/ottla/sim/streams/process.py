@@ -35,7 +35,7 @@ BROKER_SETTINGS: Final = {
 
 
 class ProcessFault(Enum):
-    """A kind of process fault. The value is how it is described in the log."""
+    """A kind of process fault. Each value is the text that describes the fault in the log."""
 
     RESTART = "restart"
     """Stop the process, like SIGTERM, and start it again."""
@@ -123,7 +123,10 @@ class SimProcess:
         self.runner.is_paused = lambda: self.is_paused
 
     async def _run(self) -> None:
-        """Run the application. Like a service manager, restart it if no broker is reachable at startup."""
+        """Run the application.
+
+        If no broker is reachable at startup, restart the application, as a service manager would.
+        """
         while not self.runner.stopped.is_set() and not self.failure.done():
             try:
                 await self.runner.run()

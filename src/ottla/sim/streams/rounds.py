@@ -40,7 +40,10 @@ def split_into_rounds(
 
 
 def _topics_ordered_by_time(topology: Topology) -> dict[str, list[str]]:
-    """Map each topic to the topics that its task merges it with, ordered by the test's timestamps."""
+    """Map each topic to the topics that the same task reads.
+
+    The task merges these topics in the order of the test's timestamps.
+    """
     return {
         topic: subtopology.topics
         for subtopology in topology.subtopologies()
@@ -52,8 +55,8 @@ def _topics_ordered_by_time(topology: Topology) -> dict[str, list[str]]:
 def _can_overtake(topology: Topology) -> bool:
     """Return whether a record might overtake the results of an earlier record in the same topic.
 
-    This can happen where two paths through the topology meet, and one is slower because it passes through a
-    topic that the application writes and then reads back.
+    This can happen where two paths through the topology meet, and one path is slower because it passes
+    through a topic that the application writes and then reads back.
     """
     nodes = topology.nodes.values()
     subtopologies = topology.subtopologies()

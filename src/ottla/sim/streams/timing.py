@@ -1,4 +1,7 @@
-"""Varies a simulated application's input timing and processing speed, which must not affect results."""
+"""Varies a simulated application's input timing and processing speed.
+
+These variations must not affect the application's results.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -20,8 +23,8 @@ _POLL_RECORDS: Final = (1, 500, 3)
 """The possible numbers of records per poll. The seed picks one, so that consecutive seeds cover them all."""
 _SLOW_RECORDS_MAX: Final = 3
 _SLOW_S: Final = 0.3
-"""How long a slow record takes to process. This outlasts a transaction, so the next record starts a new
-one."""
+"""How long a slow record takes to process. This is longer than a transaction lasts, so the next record starts
+a new transaction."""
 _PAUSE_S: Final = 0.4
 """How long to pause before and after writing a backlog. This is long enough for a running poll to finish."""
 _LATE_S: Final = 0.5
@@ -82,7 +85,7 @@ class Timing:
     async def backlog(
         self, processes: Sequence[SimProcess], members: Members, records: Sequence[Output]
     ) -> AsyncIterator[None]:
-        """Pause the application while the block writes `records`, then delay one topic's fetches."""
+        """Pause the application while the `with` block writes `records`, then delay one topic's fetches."""
         late = self._random.choice(records).topic
         self._log(f"let {len(records)} records wait, and delay those of {late}")
 

@@ -91,7 +91,11 @@ class NodeConfigRules:
 def _effective(
     key: ConfigKey, topic: Mapping[str, str], layers: Sequence[tuple[Mapping[str, str], int]]
 ) -> EffectiveConfig:
-    """Resolve a setting from the topic's override, the first layer that sets it, or its default."""
+    """Return a setting's effective value for a topic.
+
+    The topic's override takes priority, followed by the first layer that has a value, and finally the
+    setting's default.
+    """
     if key.name in topic:
         return EffectiveConfig(key.name, topic[key.name], _TOPIC, key.is_sensitive)
 

@@ -169,7 +169,8 @@ def shares_config(values: BrokerValues) -> SharesConfig:
 def quorum_config(values: BrokerValues, *, is_alone: bool) -> QuorumConfig:
     """Return the quorum settings.
 
-    If this node is the only voter (`is_alone`), it doesn't linger to batch appends unless configured to.
+    If this node is the only voter (`is_alone`), it doesn't wait to batch appends, unless the linger time is
+    set explicitly.
     """
     linger = "controller.quorum.append.linger.ms"
     return QuorumConfig(

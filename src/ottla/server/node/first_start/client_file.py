@@ -27,7 +27,8 @@ def update_client_file(path: str, *, bootstrap: str, registry_url: str) -> None:
     text = _with_address(text, "schema.registry.url", registry_url)
     text = _with_defaults(text, {"connect.url": "http://localhost:8083"})
 
-    # If the user has chosen another registry, don't send it the password or require it to use our CA.
+    # If the user has chosen another registry, don't send the password to that registry or require it to use
+    # our CA.
     properties = _parse(text)
     if properties.get("schema.registry.url", "").strip() == registry_url:
         text = _with_defaults(text, {"basic.auth.credentials.source": "SASL_INHERIT"})

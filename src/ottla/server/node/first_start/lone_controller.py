@@ -1,4 +1,4 @@
-"""Fits a controller around the user's client listeners when Ottla has chosen the node's roles."""
+"""Adds a controller to the user's listener settings when Ottla has chosen the node's roles."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
@@ -28,8 +28,8 @@ class MissingControllerListener(ConfigException):
 def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -> dict[str, str]:
     """Return the controller settings for a single node, adapted to the user's own settings.
 
-    If the user hasn't configured a controller listener, one is added on a free loopback port. Because that
-    listener is unauthenticated, it is only added if no other listener requires authentication.
+    If the user hasn't configured a controller listener, one is added on a free loopback port. Because the
+    added listener is unauthenticated, this only happens if no other listener requires authentication.
 
     Args:
         defaults: A complete configuration for a node that is both broker and controller.
@@ -140,7 +140,11 @@ def _quorum_error(values: BrokerValues, listeners: Listeners) -> MissingControll
 def _propose_controller(
     text: str, values: BrokerValues, listeners: Listeners, address: HostPort
 ) -> MissingControllerListener:
-    """Suggest a controller listener secured like the inter-broker one, whose credentials exist."""
+    """Return an error that suggests settings for a controller listener.
+
+    The suggested listener is secured in the same way as the inter-broker listener, because those credentials
+    already exist.
+    """
     name = listeners.controller_names[0]
     model = _inter_broker(values, listeners.bound)
     protocol = model.protocol

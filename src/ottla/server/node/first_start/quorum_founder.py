@@ -1,8 +1,8 @@
-"""Decides whether a controller with an empty disk founds a dynamic quorum (KIP-853), or joins one.
+"""Decides whether a controller with an empty disk creates a dynamic quorum or joins one (KIP-853).
 
 The first controller in `controller.quorum.bootstrap.servers` founds the quorum, but only after all the others
-have confirmed that they have never had a leader. Without this check, it would found a second cluster after
-losing its disk.
+have confirmed that they have never had a leader. Without this check, the first controller would found a
+second cluster after losing its disk.
 """
 
 import asyncio
@@ -84,7 +84,10 @@ async def leader_epoch(server: HostPort, security: Security, cluster_id: str | N
 
 
 async def ask_controller(server: HostPort, security: Security, request: Any) -> Any:
-    """Send one request over a new connection. Raises KafkaError if it fails or returns an error."""
+    """Send one request over a new connection.
+
+    Raises KafkaError if the request fails or the response contains an error.
+    """
     channel = Channel(server.host, server.port, "quorum-founder", security=security)
     await channel.open(_TIMEOUT_S)
     try:

@@ -64,7 +64,8 @@ async def _run(nodes: Sequence[LocalNode], log_format: str, on_ready: OnReady) -
 
     hurry = asyncio.create_task(kill_requested.wait())
     for node, process, watcher in zip(nodes, processes, watching, strict=True):
-        # Stop the nodes one at a time, or each would wait until it timed out for another to take over.
+        # Stop the nodes one at a time. Otherwise, each node would time out while waiting for another node to
+        # take over.
         await _stop(node, process, watcher, hurry)
     hurry.cancel()
 
@@ -130,5 +131,8 @@ async def _wait_until_serving(port: int) -> None:
 
 
 def _print_line(text: str) -> None:
-    """Print a line, ignoring a closed terminal or pipe, so that the nodes can still be stopped."""
+    """Print a line.
+
+    Errors from a closed terminal or pipe are ignored, so that the nodes can still be stopped.
+    """
     write_or_drop(f"{text}\n")

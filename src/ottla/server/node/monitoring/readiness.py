@@ -45,8 +45,9 @@ class Readiness:
     def _replicas_behind(self, image: MetadataImage) -> set[TopicPartition]:
         """Return this node's replicas that have yet to rejoin their ISR.
 
-        Replicas that are on a failed disk or are being added by a reassignment don't count. A leaderless
-        partition has nothing to copy, so it only counts if its leader failed while this node was catching up.
+        Replicas that are on a failed disk or are being added by a reassignment don't count. A replica of a
+        leaderless partition has nothing to copy, so it only counts if the leader failed while this node was
+        catching up.
         """
         node_id = self._node_id
         return {

@@ -35,7 +35,10 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("ottla.server")
 _REST_PER_WORK: Final = 9
-"""The pause after a scrape, as a multiple of its duration, which limits scraping to 10% of the time."""
+"""The pause after a scrape, as a multiple of the scrape's duration.
+
+This limits scraping to 10% of the node's time.
+"""
 _REST_S_MIN: Final = 0.05
 _REST_S_MAX: Final = 5.0
 """The longest pause: half of Prometheus' default scrape timeout."""

@@ -53,7 +53,8 @@ async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) ->
 
             log = partition.log
             topic = tiered.id.topic
-            # Without remote log metadata, no segment can leave the disk, so all count as waiting.
+            # Without remote log metadata, no segment can be removed from the disk, so every segment counts as
+            # waiting.
             history = tiered.history or History(log, CopyList())
             waiting = policy.uncopied_segments(log, history)
             amounts["remotecopylagbytes"][topic] += sum(segment.size for segment, _ in waiting)

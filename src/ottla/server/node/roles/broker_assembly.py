@@ -507,7 +507,7 @@ class _Assembly:
         )
 
     def _channel(self, purpose: str) -> ControllerChannel:
-        """Return a new controller connection. As in Kafka, each purpose has its own."""
+        """Return a new controller connection. As in Kafka, each purpose uses a separate connection."""
         return ControllerChannel(
             f"broker-{self._id}-{purpose}",
             self._config.controller_listener_name,

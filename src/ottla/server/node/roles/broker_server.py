@@ -52,7 +52,7 @@ class BrokerServer:
         self._configs = configs
         self._publisher = publisher
         self._loaded = False
-        """Whether all logs have been loaded. Until then, they must not be marked as cleanly closed."""
+        """Whether all logs have been loaded. Until then, no log may be marked as cleanly closed."""
 
     async def start(self, prepare: PrepareListener) -> None:
         lifecycle = self.lifecycle
@@ -76,8 +76,8 @@ class BrokerServer:
         configured = broker.image
         self._configs.publish(configured, between(EMPTY, configured))
         # Apply the dynamic configuration first, because it may replace a key store. Prepare the listeners
-        # before unfencing, because a broker that exits after joining the ISRs blocks writes until its session
-        # expires.
+        # before the broker is unfenced: if the broker exited after joining the ISRs, it would block writes
+        # until its session expired.
         listeners = await self._prepare_listeners(prepare)
         if broker.image is not configured:  # the metadata changed while waiting for an identity provider
             self._configs.publish(broker.image, between(configured, broker.image))
@@ -148,7 +148,10 @@ class BrokerServer:
 
 
 def _reject_tiered_topics(image: MetadataImage, broker: int) -> None:
-    """Raise StorageError if this broker has a tiered replica, since it would lose the remote records."""
+    """Raise StorageError if this broker has a replica of a tiered topic.
+
+    With tiered storage disabled, the broker would lose the topic's remote records.
+    """
     for topic in image.topics.sorted_by_name():
         if image.configs.is_tiered(topic.name) and any(
             broker in state.replicas for _, state in topic.sorted_partitions()

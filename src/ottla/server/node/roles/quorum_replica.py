@@ -152,7 +152,7 @@ def _failure_text(error: Exception) -> str:
 
 
 def _open(resources: Resources, directory: str) -> PartitionLog:
-    """Open and recover the metadata log. Its checksums are verified even after a clean shutdown.
+    """Open and recover the metadata log, verifying its checksums even after a clean shutdown.
 
     Recovery can't start from the latest snapshot, because a snapshot doesn't prove that the earlier batches
     on this disk are intact, and other replicas may still fetch them.
@@ -174,7 +174,8 @@ def _open(resources: Resources, directory: str) -> PartitionLog:
             next(loading)
         except StopIteration as done:
             log: PartitionLog = done.value
-            log.sync()  # the quorum treats these records as durable, but after a kill they may only be cached
+            # The quorum treats these records as durable, but after a kill they may not be on disk yet.
+            log.sync()
             return log
 
 

@@ -77,8 +77,8 @@ def build_tiering(
 def prepare_store(resources: Resources, image: MetadataImage) -> None:
     """Create the object store's directory, unless a topic is already tiered.
 
-    In that case, a missing directory may be an unmounted network share, and any segments written to the mount
-    point would be lost.
+    If a topic is already tiered, a missing directory may be an unmounted network share, and any segments
+    written to the mount point would be lost.
     """
     url = store_settings(resources.config.values).url
     is_directory = resources.platform.object_store is None and not url.startswith("s3://")

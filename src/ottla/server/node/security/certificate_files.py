@@ -37,7 +37,7 @@ def create_certificate(
 
 
 def create_client_properties(directory: str, name: str) -> str:
-    """Create NAME.properties, which sets up Kafka's tools to use that certificate. Raises OSError."""
+    """Create NAME.properties, which configures Kafka's tools to use NAME.pem. Raises OSError."""
     path = f"{directory}/{name}.properties"
     absolute = os.path.abspath(directory)
     properties = {

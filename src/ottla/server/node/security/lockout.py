@@ -30,7 +30,7 @@ def check_controller(config: NodeConfig) -> None:
 
 
 async def check_broker(config: NodeConfig, metadata: NodeMetadata, authorizer: StandardAuthorizer) -> None:
-    """Raise ConfigException if the broker has replicated partitions and would deny their followers."""
+    """Raise ConfigException if the broker would deny access to the followers of its partitions."""
     listener = inter_broker_listener(config.values, config.protocols)
     if (principal := _ordinary_principal(config, listener, "sasl.mechanism.inter.broker.protocol")) is None:
         return
@@ -56,7 +56,10 @@ async def check_broker(config: NodeConfig, metadata: NodeMetadata, authorizer: S
 
 
 def _ordinary_principal(config: NodeConfig, listener: str, mechanism_key: str) -> Principal | None:
-    """Return the node's principal on its own listener, or None if it is a super user or unknown."""
+    """Return the principal that this node has on its own listener.
+
+    Return None if the principal is a super user or can't be determined.
+    """
     values = listener_values(config.values, listener)
     protocol = config.protocols[listener]
     principal = ANONYMOUS

@@ -11,7 +11,7 @@ def token_rules(values: BrokerValues) -> TokenRules:
     """Read the token validation rules from a listener's configuration.
 
     Raises ConfigException if the expected issuer or audience is missing, unless the configuration explicitly
-    allows it to go unverified.
+    allows skipping that check.
     """
     issuer = values.optional_text(f"{_PREFIX}expected.issuer")
     audience = values.words(f"{_PREFIX}expected.audience")

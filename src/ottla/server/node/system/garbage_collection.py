@@ -1,7 +1,7 @@
 """Keeps imported modules and partitions out of Python's garbage collection.
 
-Otherwise, the collector would scan the same objects over and over. That accounts for 5% of the startup time,
-and later blocks the event loop, for almost a second of CPU time with 15,000 partitions.
+Otherwise, the collector would scan the same objects over and over. Those scans account for 5% of the startup
+time. Later, they block the event loop: with 15,000 partitions, a scan takes almost a second of CPU time.
 """
 
 import gc
@@ -36,9 +36,9 @@ def freeze_new_objects() -> Iterator[None]:
 def freeze_on_growth(size: Callable[[], int]) -> Iterator[None]:
     """Freeze the survivors of a full collection whenever `size` has grown by a thousand.
 
-    A leadership change replaces most of a partition's objects. After the first such growth, full collections
-    therefore run more often, and any large set of survivors is frozen too. This stops once the node uses
-    twice as much memory as it did when it last grew.
+    A leadership change replaces most of a partition's objects. So once `size` has grown that much for the
+    first time, full collections run more often, and any large set of survivors is frozen too. This extra
+    freezing stops when the node's memory use has doubled since `size` last grew by a thousand.
 
     Frozen objects are still freed unless they are part of a reference cycle. Limiting freezing in this way
     bounds the leak on a node that keeps creating and deleting topics.

@@ -14,7 +14,7 @@ class HostAddresses:
     """Resolves each host once, in the background, because a name server may be slow."""
 
     def __init__(self, tasks: Tasks, use: Callable[[Mapping[str, str]], None]) -> None:
-        """`use` is called with a mapping from IP address to host name whenever it changes."""
+        """`use` is called with the mapping from IP address to host name whenever that mapping changes."""
         self._tasks = tasks
         self._use = use
         self._by_host: dict[str, list[str]] = {}
@@ -44,7 +44,7 @@ class HostAddresses:
             self._publish()
 
     def _publish(self) -> None:
-        """Report each resolved address with its host, unless the address has its own limit."""
+        """Pass the address-to-host mapping to `use`, omitting addresses that have their own limit."""
         known = self._by_host
         self._use(
             {

@@ -40,7 +40,7 @@ class PrevalidationResults:
         except BatchRefused as refused:
             self._results[id(data)] = AppendRefused(refused.error, str(refused))
         except AppendRefused as refused:
-            # Copy the error, because its traceback keeps the decompressed records in memory.
+            # Copy the error, because the original's traceback keeps the decompressed records in memory.
             record_errors = refused.record_errors[: max(self._record_errors_left, 1)]
             self._results[id(data)] = AppendRefused(refused.error, refused.message, record_errors)
             self._record_errors_left -= len(record_errors)

@@ -1,8 +1,8 @@
 """Encodes fetch responses, moving records straight from the log files into the socket or the frame.
 
-The generated message class would make an extra copy of the records, which accounts for a third of the total
-cost of a 1 MiB response. Instead, that class encodes the response without any records, and this module
-inserts them. Small responses still use the copy, because it is cheaper for them.
+The generated message class would make an extra copy of the records, and that copy accounts for a third of the
+total cost of a 1 MiB response. Instead, the class encodes the response without any records, and this module
+inserts them. The records in small responses are still copied, because at that size copying is cheaper.
 """
 
 from collections.abc import Callable
@@ -63,7 +63,10 @@ class _EncodedPartition(PartitionData):
 
 
 class EncodedResult(FetchResult):
-    """An idle partition's result, pre-encoded for one API version. Only `entry` holds its offsets."""
+    """An idle partition's result, pre-encoded for one API version.
+
+    The partition's offsets are stored only in the encoded `entry`.
+    """
 
     __slots__ = ("entry",)
 
@@ -86,7 +89,7 @@ class FileBackedResponse(NamedTuple):
     results: list[FetchResult]
 
     def encode(self, header: RequestHeader) -> tuple[int, Bytes]:
-        """Encode the frame, and return how many bytes have already been sent, along with the rest."""
+        """Encode the frame. Return the number of bytes already sent, and the bytes that remain to be sent."""
         if sum([log_slice.length for log_slice in self.slices if log_slice is not None]) <= COPIED_MAX:
             return 0, self._encode_with_copy(header)
 
@@ -118,8 +121,8 @@ class FileBackedResponse(NamedTuple):
 
         out = first = bytearray(9 if flexible else 8)
         self.response.write(out, version)
-        # Remove the empty topic list. In flexible versions it is followed by the tags, which we keep for the
-        # end.
+        # Remove the empty topic list. In flexible versions, the list is followed by the tags, which we save
+        # for the end of the frame.
         end = out[-1:] if flexible else b""
         del out[-(2 if flexible else 4) :]
         _put_count(out, len(topics), flexible)

@@ -105,7 +105,7 @@ class ImplicitSession(FetchSession):
     def complete(self, results: list[FetchResult]) -> list[FetchResult]:
         """Finish the request, and return `results` merged with the idle results, in request order.
 
-        Partitions with errors are removed from the session, so that it doesn't retain partitions that the
+        Partitions with errors are removed, so that the session doesn't retain nonexistent partitions that the
         client has made up.
         """
         self.record_sent(results)

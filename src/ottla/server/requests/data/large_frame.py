@@ -73,7 +73,7 @@ def _send(head: memoryview, records: Slice, socket: int) -> tuple[int, int]:
     """Send `head` and then `records`, and return how many bytes of each the socket accepted."""
     head_sent = records_sent = 0
     # The socket may be full or broken, or the file system may not support `sendfile`. Ignoring the error is
-    # safe, because a real one will recur when the rest is read or written.
+    # safe, because a real failure will recur when the remaining bytes are read or written.
     with suppress(OSError):
         head_sent = os.write(socket, head)
         if head_sent == len(head):

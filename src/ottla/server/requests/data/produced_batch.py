@@ -23,7 +23,10 @@ class BatchRefused(Exception):
 
 
 def extract_single_batch(records: Records | None, version: int) -> memoryview | bytearray:
-    """Return the single batch in `records`, ignoring an incomplete second one. Raises BatchRefused."""
+    """Return the single batch in `records`. Raises BatchRefused.
+
+    If the batch is followed by an incomplete second batch, the second batch is ignored.
+    """
     size = _size_unless_corrupt(records or b"")
     if records is None or size is None or records[MAGIC_AT] != MAGIC:
         raise BatchRefused(ErrorCode.INVALID_RECORD)

@@ -1,8 +1,8 @@
 """Combines produce requests from several connections into one write, if they arrive together.
 
 The requests must arrive in the same event-loop iteration, and each must be a repeat of the previous request
-on its connection (`repeated_produce.py`). With eight producers writing to one partition, this cuts the cost
-by a fifth.
+on its connection (`repeated_produce.py`). With eight producers writing to one partition, combining their
+requests cuts the cost by a fifth.
 """
 
 from collections import defaultdict

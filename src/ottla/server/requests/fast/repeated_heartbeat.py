@@ -93,7 +93,10 @@ class RepeatedHeartbeat(Generic[Result]):
         return end, response
 
     def _change_to(self, after: bytes) -> bool:
-        """Try to adopt a request that differs after the correlation id, and return whether it worked."""
+        """Try to replace the cached heartbeat with a new request, and return whether that succeeded.
+
+        `after` is the part of the new request that follows the correlation id.
+        """
         del after
         return False
 

@@ -68,7 +68,8 @@ _TAGS = b"\0\0\0"
 RUN_MAX = 64
 """The maximum number of repeated requests in one write.
 
-This is limited because when one request is rejected, all the requests after it have to be parsed again.
+The number is limited because, when one request is rejected, all the requests after it have to be parsed
+again.
 """
 
 Repeat = tuple[bytes, memoryview, int]
@@ -147,7 +148,7 @@ class RepeatedProduce:
         return self._append_run(start, run, now, started_s)
 
     def _repeat_in_other_partition(self, data: memoryview, start: int) -> Repeat | None:
-        """Switch to the partition that the request at `start` targets, and return it as a repeat.
+        """Switch to the partition that the request at `start` is for, and return the request as a repeat.
 
         This only works if the request matches the cached one in everything but its partition and batch.
         """
@@ -367,7 +368,7 @@ def append_run(partition: Partition, repeats: Sequence[Repeat], now: Now, requir
 
 
 def remember(frame: memoryview, request: ProduceRequest, context: RequestContext) -> RepeatedProduce | None:
-    """Remember a handled request so that its repeats can take the fast path, or return None."""
+    """Remember a handled request for the fast path. Return None if the request isn't eligible."""
     if context.version < _ZSTD_FROM or PauseReason.WORKER in context.connection.pause_reasons:
         return None
     if request.acks not in (1, ALL_IN_SYNC):

@@ -85,8 +85,8 @@ class Coordinator(Generic[State, SoftState, Record]):
         """Run a read-only command on the committed state.
 
         A new leader normally waits until its whole log is committed, because its high watermark may be stale.
-        With too few in-sync replicas that could take hours, so some commands read the state as of the old
-        high watermark instead.
+        If there are too few in-sync replicas, that wait could take hours, so some commands read the state as
+        of the old high watermark instead.
         """
         if self.runner is not None:
             return self.runner.read(command)
@@ -146,8 +146,8 @@ class Coordinator(Generic[State, SoftState, Record]):
                 state = loader.committed_state
                 self._committed = state, self._machine.start(state, self._clock.now()).soft
         except OffsetOutOfRange:
-            # Records were deleted before we read them. Start over, since they may have superseded records
-            # that were already replayed.
+            # Records were deleted before we read them. Start over, because the deleted records may have
+            # superseded others that were already replayed.
             self._load()
         except OSError as error:
             self.error = ErrorCode.NOT_COORDINATOR
@@ -182,8 +182,8 @@ class Coordinator(Generic[State, SoftState, Record]):
 
         started = self._machine.start(loaded.state, self._clock.now())
         if epoch_of_restore(loaded.last_write_epoch) < epoch_of_restore(self.leader_epoch):
-            # These members belonged to the cluster from before the restore. Expire their sessions now, so
-            # that new members don't have to wait for them to time out.
+            # These members belonged to the cluster as it was before the restore. Expire their sessions now,
+            # so that new members don't have to wait for the old sessions to time out.
             for key, timer in started.timers.items():
                 if timer is not None and self._type.ends_session(timer.event):
                     started.set_timer(key, 0, timer.event)
@@ -226,7 +226,7 @@ class Coordinator(Generic[State, SoftState, Record]):
             runner.close(ErrorCode.NOT_COORDINATOR)
 
     def _reload_soon(self) -> None:
-        """Schedule a reload of the partition for after the current decisions have been appended."""
+        """Reload the partition as soon as the current decisions have been appended."""
         loop = asyncio.get_running_loop()
         loop.call_soon(loop.call_soon, self._reload)
 

@@ -26,7 +26,7 @@ _Encoded = tuple[bytes, bytes | None]
 """A record's encoded key and value."""
 _log = logging.getLogger("ottla.coordinators")
 _RECORD_OVERHEAD_MAX = 32
-"""The maximum size of a record excluding its key and value, which is seven varints."""
+"""The maximum size of a record's other fields (seven varints), excluding its key and value."""
 
 
 class CoordinatorLog(Generic[Record]):
@@ -88,7 +88,7 @@ class CoordinatorLog(Generic[Record]):
             raise ApiError(ErrorCode.NOT_COORDINATOR) from failure
 
     def _batches(self, records: Sequence[Record], wall_ms: int) -> Iterator[tuple[bytearray, int]]:
-        """Encode the records as batches, yielding each marker batch with its `transaction.version`.
+        """Encode the records as batches. Each marker batch is yielded with its `transaction.version`.
 
         Records that belong to a producer's transaction never share a batch with other records.
         """

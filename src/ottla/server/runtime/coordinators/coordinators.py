@@ -87,7 +87,7 @@ class Coordinators(Generic[Config]):
         return partition_for_key(key, self._partition_count) if self._partition_count else None
 
     def submit(self, key: str, command: Command[Any, Response]) -> Deferred[Response]:
-        """Run `command` on the coordinator for `key`, or reject it if that is on another broker."""
+        """Run `command` on the coordinator for `key`. Reject it if the coordinator is on another broker."""
         runner = self._find(self.partition_for(key))
         return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit(command)
 

@@ -45,8 +45,8 @@ def group_coordinator(
 def _accepts_old_state(command: object) -> bool:
     """Return whether `command` may read stale state.
 
-    Offset fetches may not, because a stale offset would make a consumer reprocess records, and a missing one
-    could make it skip records.
+    Offset fetches must not read stale state, because a stale offset would make a consumer reprocess records,
+    and a missing offset could make it skip records.
     """
     from ottla.server.core.groups.offsets.fetch import FetchOffsets
 

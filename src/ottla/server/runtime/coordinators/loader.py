@@ -55,8 +55,10 @@ class CoordinatorLoader(Generic[State]):
         self.committed_state = self.state
         """The state as of the partition's high watermark when loading started."""
         self.last_write_epoch = 0
-        """The leader epoch of the last record, ignoring transaction markers because a restore also writes
-        those."""
+        """The leader epoch of the last record.
+
+        Transaction markers are ignored, because a restore also writes markers.
+        """
         self.record_count = 0
         self.unknown_count = 0
         """The number of records that were skipped because this version doesn't recognize their type."""

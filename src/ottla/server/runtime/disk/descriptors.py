@@ -29,7 +29,10 @@ class Descriptors:
         self._open: OrderedDict[str, int] = OrderedDict()
 
     def get(self, path: str) -> int:
-        """Return a descriptor for `path`, creating the file if needed. Valid until the next `get`."""
+        """Return a descriptor for `path`, creating the file if needed.
+
+        The descriptor is only valid until the next call to `get`.
+        """
         fd = self._open.get(path)
         if fd is not None:
             self._open.move_to_end(path)

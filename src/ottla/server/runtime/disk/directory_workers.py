@@ -8,7 +8,8 @@ from ottla.server.runtime.disk.open_files import OpenFiles
 from ottla.server.runtime.disk.replacements import Replacements
 
 _SYNC_THREADS = 32
-"""Many threads help, because a disk completes concurrent fsyncs almost as quickly as a single one."""
+"""The number of fsync threads. It is high because concurrent fsyncs take little longer than a single
+fsync."""
 _THREADS = 8
 
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("ottla.server")
 _RUNNING_MAX: Final = 64
-"""The limit per log directory, so that a hung disk can't use up all of the kernel's workers."""
+"""The most fsyncs in flight per log directory, so that a hung disk can't use up the kernel's workers."""
 
 
 class KernelSyncs:
@@ -74,7 +74,11 @@ class KernelSyncs:
             loop.add_reader(self._kernel.eventfd, self._collect, self._kernel, loop)
 
     def _submit(self, kernel: "AsyncFsync") -> None:
-        """Start the queued fsyncs. Descriptors are only looked up now, as the cache may close them."""
+        """Start the queued fsyncs.
+
+        Descriptors are looked up here rather than when an fsync is queued, because the cache may close them
+        in between.
+        """
         queued = self._queued
         self._queued = {}
 
@@ -88,10 +92,10 @@ class KernelSyncs:
             self._sync_in_thread(path, done)
 
     def _find(self, path: str) -> int | None:
-        """Return the descriptor for `path`, provided that the file is open and still exists there.
+        """Return the descriptor for `path`, provided that the file is open and still exists at that path.
 
-        The kernel would happily sync a file whose directory has been removed, even though its records are
-        lost.
+        The kernel would successfully sync a file whose directory has been removed, even though the file's
+        records are lost.
         """
         descriptor = self._descriptors.find(path)
         return descriptor if descriptor is not None and os.access(path, os.F_OK) else None

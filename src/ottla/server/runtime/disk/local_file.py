@@ -43,7 +43,10 @@ class Reads(CacheOnly):
 
 
 class LocalFile:
-    """A file that looks up its descriptor for every operation, since the cache may have closed it."""
+    """A file on the local disk.
+
+    Every operation looks up the file's descriptor again, because the descriptor cache may have closed it.
+    """
 
     __slots__ = ("_can_probe", "_descriptors", "_loaded", "_reads", "path")
 
@@ -112,7 +115,11 @@ class LocalFile:
     # The page cache
 
     def require_cached(self, position: int, size: int) -> None:
-        """Raise ColdRead unless the range's first page, and its last page in each block, are cached."""
+        """Raise ColdRead unless a range of the file is in the page cache.
+
+        Only some pages are checked: the first page of the range, and the last page that the range covers in
+        each block.
+        """
         fd = self._descriptors.get(self.path)
         last = position + size - 1
         while position <= last:

@@ -1,7 +1,7 @@
 """A node's timers, kept in one heap of deadlines that is driven by one event loop timer.
 
-Most deadlines are timeouts that end up being cancelled, so cancelling only marks the entry, and it is removed
-later. Using `call_later` for each deadline would cost more than handling a small produce request.
+Most deadlines are timeouts that end up being cancelled, so cancelling only marks the heap entry, which is
+removed later. Using `call_later` for each deadline would cost more than handling a small produce request.
 
 After the event loop has been blocked, requests and responses may be waiting unread in the sockets. Deadlines
 are postponed in that case, so that those messages are read before anything times out.
@@ -14,11 +14,17 @@ from heapq import heapify, heappop, heappush
 from ottla.server.runtime.loop.clock import Clock
 
 _LATE_MS = 200
-"""A timer that is later than this means the loop was blocked, and deadlines are postponed by this much."""
+"""How late a timer must be for the event loop to count as blocked.
+
+When that happens, deadlines are postponed by this same amount.
+"""
 _POSTPONEMENTS_MAX = 5
 """The maximum number of consecutive postponements, so that deadlines still fire under sustained overload."""
 DEADLINES_PER_ITERATION_MAX = 250
-"""The limit per event loop iteration, since thousands of partitions can have deadlines due at once."""
+"""The maximum number of deadlines to run in one event loop iteration.
+
+Thousands of partitions can have deadlines due at once.
+"""
 
 
 class Deadline:

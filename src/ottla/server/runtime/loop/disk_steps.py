@@ -21,7 +21,7 @@ async def end_of(wait: DiskWait, share: FairShare | None = None) -> None:
 
 
 async def complete(steps: DiskSteps[T]) -> T:
-    """Run a computation and return its result. Other tasks only run if it has to wait."""
+    """Run a computation and return its result. Other tasks only run while the computation waits."""
     while True:
         try:
             wait = next(steps)
@@ -34,9 +34,9 @@ async def complete(steps: DiskSteps[T]) -> T:
 async def complete_all(computations: Iterable[DiskSteps[None]], share: FairShare | None = None) -> None:
     """Run several computations concurrently, without the overhead of one task each.
 
-    Other work gets to run both right after a computation yields `PAUSE` and right before it resumes.
-    Otherwise, the first or last steps of all the computations would add up to one long step. If `share` is
-    given, other work only runs once its time slice has ended.
+    Other work gets to run both right after a computation yields `PAUSE` and right before that computation
+    resumes. Otherwise, the first or last steps of all the computations would add up to one long step. If
+    `share` is given, other work only runs once the share's time slice has ended.
     """
     waits: dict[DiskSteps[None], DiskWait | None] = dict.fromkeys(computations)
     while waits:

@@ -175,7 +175,10 @@ class Cleaner:
         return True
 
     async def _measure_room(self, log: PartitionLog) -> None:
-        """Limit the next segment to half the free space, as a full disk would fail the directory."""
+        """Limit the next cleaned segment to half of the free disk space.
+
+        Filling the disk would make the log directory fail.
+        """
         directory = self._directories.directory_of(log.partition)
         usage = None if directory is None else await directory.measure()
         if usage is None:
@@ -187,7 +190,7 @@ class Cleaner:
             self._unthrottled_bytes += size
 
     async def _throttle(self) -> None:
-        """Pause long enough to keep the I/O within the rate limit, which may change meanwhile."""
+        """Pause long enough to keep I/O within the rate limit. The limit may change during the pause."""
         while 0 < (allowed := self.bytes_per_s * _THROTTLE_PAUSE_S) <= self._unthrottled_bytes:
             self._unthrottled_bytes -= allowed
             await asyncio.sleep(_THROTTLE_PAUSE_S)

@@ -8,8 +8,8 @@ that deletes it. Once the copy has caught up, the *switch* starts. Appends conti
 2. The copy catches up again, appending the last batches and replacing the log in one event loop iteration.
 3. The copy is flushed, and then the old log is deleted.
 
-Truncations and role changes wait until the switch has finished. As a result, a crash leaves two logs where
-one is a prefix of the other, and startup keeps the longer one.
+Truncations and role changes wait until the switch has finished. As a result, after a crash one of the two
+logs is always a prefix of the other, and startup keeps the longer log.
 """
 
 import asyncio
@@ -41,7 +41,7 @@ _SLICE_BYTES = 1 << 20
 _SLICE_BATCHES = 100
 _THROTTLED_S = 0.1
 _NO_SPACE = (errno.ENOSPC, errno.EDQUOT)
-"""Errors that are fixed by removing the copy, so the target directory can stay online."""
+"""Errors that removing the copy will fix, which means that the target directory can stay online."""
 
 
 class _Move(NamedTuple):
@@ -72,7 +72,10 @@ class DirectoryMoves:
         self._running: dict[TopicPartition, _Move] = {}
         self._copy_steps = StepQueue()
         self._switch_steps = StepQueue()
-        """Switches don't queue behind the other moves, because role changes wait for them."""
+        """A separate queue for the steps of switches.
+
+        A switch must not queue behind other moves, because role changes wait for the switch to finish.
+        """
 
     def start(self, partition: Partition, target: LogDirectory) -> None:
         """Move the partition to `target`. If it is already there, just cancel any move in progress."""
@@ -171,7 +174,7 @@ class DirectoryMoves:
             yield from wait_for(target.checkpoint_log_starts)
             yield from copy.flush()
         except OSError:
-            self._on_moved(partition)  # tell the controller that the replica fails with the target
+            self._on_moved(partition)  # tell the controller that the replica is now in the failed target
             raise
 
         source.delete_files(old, self._clock.now())
@@ -183,10 +186,14 @@ class DirectoryMoves:
         _log.info("Partition %s has moved to %s", topic_partition, target.path)
 
     def _copy_backlog(self, copy: "_Copy") -> DiskSteps[None]:
-        """Copy what was appended during the flush and rename, without pausing after the last batch."""
+        """Copy the batches that were appended while the copy was being flushed and renamed.
+
+        There is no pause after the last batch.
+        """
         lag_at_pause = copy.lag
         while (yield from copy.extend()):
-            # Only pause after gaining on the producers, or they could keep the switch from ever finishing.
+            # Only pause when the lag has shrunk. Otherwise, the producers could keep the switch from ever
+            # finishing.
             if 0 < copy.lag < lag_at_pause:
                 lag_at_pause = copy.lag
                 yield self._switch_steps.pause()
@@ -222,7 +229,7 @@ class DirectoryMoves:
 
 
 def _check_space(target: LogDirectory, remaining_bytes: int) -> None:
-    """Raise OSError if the copy would fill the volume, which would make its other logs fail."""
+    """Raise OSError if the copy would fill the volume, which would make the volume's other logs fail."""
     usable = writable_bytes(*target.usage())
     needed = remaining_bytes + _SLICE_BYTES
     if usable < needed:
@@ -230,7 +237,7 @@ def _check_space(target: LogDirectory, remaining_bytes: int) -> None:
 
 
 class _Copy:
-    """Copies a log in chunks, keeping `future` a prefix of the log even if it changes in between."""
+    """Copies a log in chunks. `future` stays a prefix of the log, even if the log changes meanwhile."""
 
     def __init__(self, partition: Partition, future: PartitionLog, clock: Clock) -> None:
         self._partition = partition

@@ -5,7 +5,7 @@ A fetch session only reads the partitions that may have changed, so idle partiti
 
 Records that aren't in the page cache are skipped until a worker has loaded them. If a consumer's fetch finds
 no other records, it waits for that worker even beyond its `max_wait_ms`. When the records come from an object
-store, it waits no longer than `max_wait_ms` or `remote.fetch.max.wait.ms`, whichever is greater.
+store, the fetch waits no longer than `max_wait_ms` or `remote.fetch.max.wait.ms`, whichever is greater.
 """
 
 import asyncio
@@ -79,8 +79,10 @@ class PendingFetch:
             and session is not None
             and partitions.config.replica_selector_class is not None
         )
-        """Whether to send a follower each new high watermark right away, because its own consumers are
-        waiting for it."""
+        """Whether to send each new high watermark to the follower right away.
+
+        This is needed when the follower has consumers of its own that are waiting for the high watermark.
+        """
 
         self._deferred: Deferred[list[FetchResult]]
         """The deferred results. This attribute is only set if the request has to wait."""
@@ -88,7 +90,7 @@ class PendingFetch:
         self._deadline: Deadline | None = None
         self._is_scheduled = self._is_over = self._is_overdue = False
         self._is_loading = False
-        """Whether all the records that the last read found still have to be loaded into the page cache."""
+        """Whether every record found by the last read is still waiting to be loaded into the page cache."""
         self._remote_deadline: Deadline | None = None
         self._has_waited_for_store = False
 
@@ -150,9 +152,9 @@ class PendingFetch:
     def _read_again_soon(self) -> None:
         """Read again after this event loop iteration, so that one response covers all its changes.
 
-        A follower waits one extra iteration. Producers that have just received their responses send their
-        next requests in quick succession, and without this delay each fetch would only return the first of
-        them.
+        A follower's fetch waits one extra iteration. Producers that have just received their responses send
+        their next requests in quick succession, and without this delay each fetch would only return the
+        records from the first of those requests.
         """
         if not self._is_scheduled:
             self._is_scheduled = True
@@ -199,7 +201,8 @@ class PendingFetch:
             size += result.size
 
         if self._is_overdue and self._params.follower is not None:
-            return True  # its next fetch proves it's alive, even if this disk hangs (`hanging_disk.py`)
+            # Its next fetch proves the follower alive, even if this disk hangs (`hanging_disk.py`).
+            return True
         return not self._is_loading and (self._is_overdue or size >= self._params.min_bytes)
 
     # Reading

@@ -38,7 +38,7 @@ def apply_effects(
     now: Now,
     steps: AppendSteps | None = None,
 ) -> DiskSteps[Locate | None]:
-    """Apply `effects` until one needs a request to the leader, and return that effect.
+    """Apply `effects` in order. Stop at the first that needs a request to the leader, and return it.
 
     Readers are woken even if there are no effects, because the follower may have learned a new high
     watermark. Partitions from the same response share their `steps`.

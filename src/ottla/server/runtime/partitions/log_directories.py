@@ -80,9 +80,9 @@ class LogDirectories:
     def finish_moves(self, reported_directory: Callable[[TopicPartition], Uuid | None]) -> None:
         """Delete the old log of any partition that an interrupted move left in two directories.
 
-        The old log is the one that is missing records. If the two are identical, it is the one in the
-        directory listed in the metadata, which `reported_directory` returns. If the log in that directory is
-        the one that is kept, the move starts again.
+        The old log is the one that is missing records. If the two logs are identical, the old log is the one
+        in the directory that the metadata lists, which `reported_directory` returns. If the log that is kept
+        is in that listed directory, the move starts again.
         """
 
         def recency(partition: TopicPartition, directory: LogDirectory) -> tuple[int, int, bool]:
@@ -131,7 +131,10 @@ class LogDirectories:
                 )
 
     def prepare_for(self, partition: TopicPartition) -> DiskSteps[None]:
-        """Wait until a crash could no longer confuse a new log for `partition` with a deleted one."""
+        """Wait until it is safe to create a new log for `partition`.
+
+        Until then, recovery after a crash could confuse the new log with a deleted log.
+        """
         for directory in self._directories:
             if not directory.offline and partition not in directory:
                 with suppress(OSError):  # the directory reports any failure itself

@@ -101,8 +101,10 @@ class LogDirectory:
         self.interrupted: list[TopicPartition] = []
         """Partitions that were being moved to this directory when the node stopped."""
         self.shortened: dict[TopicPartition, int] = {}
-        """The checkpointed recovery point of each log that turned out to end before that point when it was
-        loaded."""
+        """The logs that ended before their checkpointed recovery point when they were loaded.
+
+        Each partition maps to that recovery point.
+        """
         self.missing: set[TopicPartition] = set()
         """Partitions that had records according to the checkpoint, but whose directory was missing at
         startup."""
@@ -239,7 +241,10 @@ class LogDirectory:
             )
 
     def _clashing_name(self, partition: TopicPartition) -> str | None:
-        """Return the directory that the partition's path resolves to, if its name differs in case."""
+        """Return the name of a directory that differs from the partition's only in case, or None.
+
+        A directory only counts if the partition's path resolves to it.
+        """
         name = str(partition)
         if not self._disk.is_dir(f"{self.path}/{name}"):
             return None
@@ -250,7 +255,10 @@ class LogDirectory:
         return next((other for other in listed if other.lower() == name.lower()), None)
 
     def create_future(self, partition: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
-        """Create an empty future log for a partition that is moving here. Startup never loads it."""
+        """Create an empty future log for a partition that is moving here.
+
+        Future logs aren't loaded at startup.
+        """
         partition_dir = f"{self.path}/{marked_directory_name(partition, self._entropy.uuid().hex(), FUTURE)}"
         try:
             log = self.futures[partition] = self._new_log(partition_dir, partition, now)
@@ -286,16 +294,19 @@ class LogDirectory:
             self.delete_files(future, now)
 
     def promote_future(self, partition: TopicPartition, topic_id: bytes) -> None:
-        """Make a complete copy, which already has its final name, the partition's current log."""
+        """Make a complete future log the partition's current log.
+
+        The future log must already have its final name.
+        """
         self._logs[partition] = self.futures.pop(partition)
         self._topic_ids[partition] = Uuid(topic_id)
 
     def _write_topic_id(self, log: PartitionLog, topic_id: bytes) -> None:
-        """Write `partition.metadata` before any records, as startup doesn't keep logs without it.
+        """Write `partition.metadata` before any records, because startup doesn't keep logs without it.
 
-        The plain write survives the process being killed, and the atomic replacement also survives a power
-        failure. The replacement completes before the log's first flush, because that flush starts by
-        replacing the leader epoch file, which is queued behind it.
+        The file is written twice. A plain write survives the process being killed, and an atomic replacement
+        also survives a power failure. The replacement completes before the log's first flush, because that
+        flush starts by replacing the leader epoch file, and replacements run in order.
         """
         content = partition_metadata(topic_id)
         file = self._disk.open(f"{log.directory}/{PARTITION_METADATA}")
@@ -425,7 +436,7 @@ class LogDirectory:
                 yield
 
     def checkpoint_log_start(self, partition: TopicPartition, done: Callable[[], None]) -> None:
-        """Checkpoint a log's start offset in the background, then call `done` unless that fails."""
+        """Checkpoint a log's start offset in the background, and call `done` if the write succeeds."""
         self._files[LOG_STARTS].update(partition, self._logs[partition].log_start_offset, done)
 
     def checkpoint_log_starts(self, done: Done) -> None:

@@ -42,9 +42,10 @@ class OffsetFile:
             yield from wait_for(partial(self.write_later, kept))
 
     def write_later(self, offsets: Mapping[TopicPartition, int], done: Done | None = None) -> None:
-        """Write `offsets` in the background unless they match the file. Don't modify them afterwards.
+        """Write `offsets` in the background, unless the file already contains them.
 
-        `done` is called once the file contains these offsets or newer ones.
+        The caller must not modify `offsets` afterwards. `done` is called once the file contains these offsets
+        or newer ones.
         """
         if done is not None:
             self._callbacks.append(done)

@@ -154,7 +154,7 @@ class Partition:
         self.replica = self.leader = replica
         self.log.epochs.assign(replica.epoch, self.log.log_end_offset)
         self.log.first_gap = None  # followers will replicate this log, gaps included
-        if self.log.must_flush:  # records from earlier epochs must also be on disk to count
+        if self.log.must_flush:  # records from earlier epochs also only count once they are on disk
             replica.log_end = max(replica.high_watermark, self.log.recovery_point)
 
         self.advance_high_watermark(self._host.now())
@@ -196,7 +196,7 @@ class Partition:
 
         traffic = self.traffic
         traffic.produces += 1
-        traffic.records_in += appended[1] - appended[0] + 1  # offsets by index, which is faster than by name
+        traffic.records_in += appended[1] - appended[0] + 1  # indexing is faster than using the field names
         traffic.bytes_in += len(data)
         self._appended(leader, now)
         return appended
@@ -411,7 +411,10 @@ class Partition:
             cold.load(on_loaded)
 
     def preload(self, read: Callable[[PartitionLog], object]) -> DiskSteps[None]:
-        """Call `read` without blocking, so that the log caches its values. Disk errors are handled."""
+        """Call `read` without blocking the event loop, so that the log caches the values that are read.
+
+        A disk error takes the log directory offline instead of being raised.
+        """
         try:
             if not self.is_offline:
                 yield from self.log.read_when_cached(partial(read, self.log))
@@ -421,7 +424,7 @@ class Partition:
             self.disk_failed("reading records of", error)
 
     def flush_recovered(self) -> DiskSteps[None]:
-        """Flush the recovered records, if they only count towards the high watermark once flushed.
+        """Flush the recovered records, if this log requires a flush before the high watermark can advance.
 
         This keeps clients from seeing the high watermark go backwards. A log with a gap isn't flushed yet,
         because the next recovery has to find the gap again.
@@ -489,7 +492,10 @@ class Partition:
         self.require_role(replica)
 
     def require_role(self, replica: LeaderReplica | FollowerReplica) -> None:
-        """Raise LogGone if `replica` may no longer change the log, which can happen during any pause."""
+        """Raise LogGone if `replica` is no longer allowed to change the log.
+
+        A replica can lose that right during any pause.
+        """
         if self.replica is not replica or self.is_offline or self.log.is_deleted:
             raise LogGone
 
@@ -508,7 +514,7 @@ def _call(watchers: dict[object, Watcher]) -> None:
 def wait_until_committed(
     partition: Partition, offset: Offset, deadline_ms: int, now: Now
 ) -> Deferred[ErrorCode] | None:
-    """Wait for the records below `offset` to commit. Return None if, as usual, they already have."""
+    """Wait for the records below `offset` to commit. Return None if they already have (the usual case)."""
     if partition.high_watermark >= offset:
         return None
     return partition.wait_committed(offset, deadline_ms, now)

@@ -1,4 +1,4 @@
-"""Creates, finds and deletes this broker's partitions, and applies their metadata state to them."""
+"""Creates, finds and deletes this broker's partitions, and applies cluster metadata to them."""
 
 import logging
 from collections.abc import Callable, Collection, Iterator
@@ -99,7 +99,7 @@ class Partitions:
         return list(self._by_name.get(topic, {}).values())
 
     def find_leader(self, topic: str, topic_id: bytes, index: int) -> tuple[Partition | None, ErrorCode]:
-        """Find a partition by topic id or name, with an error if this broker doesn't lead it."""
+        """Find a partition by topic id or name. Return an error if this broker doesn't lead it."""
         partition, error = self.find_replica(topic, topic_id, index)
         if partition is None or partition.leader is not None:
             return partition, error
@@ -111,7 +111,7 @@ class Partitions:
         """Find a partition, and validate the request's leader epoch (KIP-320).
 
         `epoch` is -1 if the request has no leader epoch. The epoch is checked before leadership, so that even
-        a follower's error shows whether it is the client or the broker that has stale metadata.
+        on a follower, the error shows whether the client or the broker has stale metadata.
         """
         partition, error = self.find_replica(topic, ZERO, index)
         if partition is not None:
@@ -121,7 +121,7 @@ class Partitions:
         return None if error else partition, error
 
     def find_replica(self, topic: str, topic_id: bytes, index: int) -> tuple[Partition | None, ErrorCode]:
-        """Find a partition by topic id or name, with an error if this broker has no replica of it."""
+        """Find a partition by topic id or name. Return an error if this broker has no replica of it."""
         if topic_id != ZERO:
             topic = self._names.get(topic_id, "")
 
@@ -180,7 +180,7 @@ class Partitions:
     def lead(self, topic: Topic, index: int, state: PartitionRegistration, now: Now) -> Partition | None:
         """Become a partition's leader, or apply its new state if this broker already leads it.
 
-        The log is created if it doesn't exist. Returns None if it is in a failed directory.
+        The log is created if it doesn't exist. Returns None if the log is in a failed directory.
         """
         partition = self._get_or_create(topic, index, state, now)
         if partition is None or partition.is_offline:

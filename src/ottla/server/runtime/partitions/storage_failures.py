@@ -1,8 +1,8 @@
 """Takes a log directory offline when its disk fails (`ReplicaManager.handleLogDirFailure`).
 
-The node stops if every log directory has failed, or if the one that holds the metadata log has. A failed
-operation is never retried, because the kernel may drop the dirty pages after a failed fsync, and a second
-fsync would then report success.
+The node stops if every log directory has failed, or if the directory that holds the metadata log has failed.
+A failed operation is never retried, because the kernel may drop the dirty pages after a failed fsync, and a
+second fsync would then report success.
 """
 
 import logging

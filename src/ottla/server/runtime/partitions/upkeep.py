@@ -124,7 +124,8 @@ class Upkeep:
 
     async def _make_room(self, partition: Partition) -> None:
         if self._partitions.short_directories:
-            # Do this first, so responses can still read newly expired files.
+            # Remove previously deleted files before expiring more, so that responses can still read the newly
+            # expired files.
             partition.log.remove_deleted_files()
         await self._delete_expired(partition)
 

@@ -45,11 +45,14 @@ class BrokerChannels:
         try:
             return await channel.request(request, timeout_s=timeout_s)
         except Disconnected:
-            channel.close()  # even if the broker is just slow, stop expecting its responses
+            channel.close()  # even if the broker is merely slow, stop waiting for its responses
             raise
 
     async def probe(self, broker_id: int, request: Message, timeout_s: float) -> Any:
-        """Return a broker's response, or None if it doesn't respond. `timeout_s` also limits connecting."""
+        """Return a broker's response, or None if the broker doesn't respond.
+
+        `timeout_s` also limits the time spent connecting.
+        """
         try:
             channel = await self._open(broker_id, timeout_s, may_be_fenced=True)
             return await channel.request(request, timeout_s=timeout_s)
@@ -57,7 +60,10 @@ class BrokerChannels:
             return None
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
-        """Stop waiting for newly fenced brokers, whose connections stay open after a power failure."""
+        """Stop waiting for responses from newly fenced brokers.
+
+        If a broker has lost power, our connections to it would otherwise stay open.
+        """
         for change in delta.brokers():
             if change.after is not None and change.after.fenced:
                 if (channel := self._channels.get(change.after.id)) is not None:

@@ -1,7 +1,7 @@
 """Registers a broker with the controller, sends heartbeats, and requests a controlled shutdown.
 
-Like Kafka's `BrokerLifecycleManager`, it sends a heartbeat every `broker.heartbeat.interval.ms`. Heartbeats
-are much more frequent while the broker is waiting to be unfenced or to shut down.
+Like Kafka's `BrokerLifecycleManager`, this module sends a heartbeat every `broker.heartbeat.interval.ms`.
+Heartbeats are much more frequent while the broker is waiting to be unfenced or to shut down.
 """
 
 import asyncio

@@ -71,8 +71,10 @@ class ControllerChannel:
         self._last_failure = ""
         """Why the last attempt to reach the controller failed."""
         self.absent_s = 0.0
-        """Total backoff time since the last response. It grows while no controller is active, but not while
-        one is merely slow."""
+        """The total backoff time since the last response.
+
+        It grows while no controller is active, but not while the active controller is merely slow.
+        """
 
     async def request(self, request: Message, timeout_s: float, *, is_from_client: bool = False) -> Any:
         """Return the active controller's response. Raises ControllerUnreachable, UnsupportedVersion."""

@@ -1,7 +1,7 @@
 """Registers a controller with the active controller, so that brokers and tools can find it (KIP-919).
 
-As in Kafka, it registers once the metadata.version supports registration, and registers again whenever the
-metadata lists a different incarnation of this node.
+As in Kafka, a controller registers once the metadata.version supports registration, and registers again
+whenever the metadata lists a different incarnation of this node.
 """
 
 import asyncio

@@ -1,8 +1,8 @@
 """Reports the log directory of each replica to the controller (KIP-858).
 
 This corresponds to Kafka's `AssignmentsManager`. A broker with several directories chooses one for each
-replica. If a directory fails, the controller needs to know which partitions it held in order to elect new
-leaders for them.
+replica. If a directory fails, the controller needs to know which partitions were in it, so that it can elect
+new leaders for them.
 
 A replica that has lost records may be reported in LOST_DIRECTORY instead
 (`core/replication/election_guard.py`).
@@ -46,7 +46,7 @@ Replica = tuple[Uuid, int]
 class DirectoryAssignments:
     """Sends directory assignments to the controller, one request at a time.
 
-    It receives each new metadata image after that image has been applied to the partitions.
+    This object receives each new metadata image after that image has been applied to the partitions.
     """
 
     def __init__(
@@ -88,7 +88,10 @@ class DirectoryAssignments:
         self._is_first_image = False
 
     async def wait_until_withheld(self) -> None:
-        """Wait until the controller can't elect any withheld replica. Call this before unfencing."""
+        """Wait until the controller can no longer elect any withheld replica as leader.
+
+        A withheld replica is one that this broker reports in LOST_DIRECTORY. Call this before unfencing.
+        """
         if self._withheld and self._sending is not None:
             await asyncio.wait([self._sending])
 

@@ -79,7 +79,7 @@ class DiskSpaceWatch:
         return measured
 
     async def _ask(self, broker: int) -> list[DirectorySpace] | None:
-        """Return the space in another broker's directories, or None if it doesn't respond."""
+        """Return the space in another broker's directories, or None if that broker doesn't respond."""
         if not self._image().brokers.is_active(broker):
             return None
 

@@ -64,7 +64,11 @@ class FencingWatch:
         return self._lifecycle.may_be_fenced and not self._lifecycle.may_stop.is_set()
 
     async def _find_witnesses(self) -> list[int]:
-        """Return the unfenced brokers that respond, or none if any of them still lists this broker."""
+        """Return the other brokers that confirm that this broker is fenced.
+
+        These are the unfenced brokers that respond. If any of them still lists this broker as unfenced,
+        return an empty list.
+        """
         own_id = self._lifecycle.broker_id
         others = [broker.id for broker in self._image().brokers.sorted() if broker.id != own_id]
         lists = await asyncio.gather(*map(self._listed_by, others))
@@ -72,7 +76,7 @@ class FencingWatch:
         return [] if any(own_id in listed for listed in valid.values()) else list(valid)
 
     async def _listed_by(self, broker_id: int) -> set[int]:
-        """Return the brokers that `broker_id` lists as unfenced, or none if it doesn't respond."""
+        """Return the brokers that `broker_id` lists as unfenced, or an empty set if it doesn't respond."""
         response = await self._channels.probe(broker_id, MetadataRequest(topics=[]), _TIMEOUT_S)
         if response is None or response.cluster_id != self._cluster_id:
             return set()

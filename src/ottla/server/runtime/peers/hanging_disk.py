@@ -1,9 +1,9 @@
-"""Makes a broker step down while its disk hangs, since its heartbeats would keep it the leader.
+"""Makes a broker step down while its disk hangs. Its heartbeats would otherwise keep it the leader.
 
 The broker asks to be fenced when all of the following are true:
 
-1. Acknowledgements have been waiting on an fsync for `broker.session.timeout.ms`, and no log has completed
-   one in that time.
+1. Acknowledgements have been waiting on an fsync for `broker.session.timeout.ms`, and no log has completed an
+   fsync in that time.
 2. In at least one affected partition, the followers are ahead of the leader. This proves that their disks
    work, so a cluster whose disks all hang keeps its leaders.
 3. The broker's session is valid, which means that a controller is available to elect new leaders.

@@ -25,7 +25,10 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 _log = logging.getLogger("kafka.server.DefaultAlterPartitionManager")
 _RETRY_S = 0.05
 _PROPOSALS_PER_REQUEST_MAX = 100
-"""Limits each request, because the controller handles it in one step that blocks other requests."""
+"""The maximum number of proposals in one request.
+
+The controller handles each request in a single step, which blocks other requests.
+"""
 _Proposals = dict[tuple[bytes, int], tuple[Partition, ProposeIsr]]
 
 

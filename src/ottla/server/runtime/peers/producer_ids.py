@@ -29,7 +29,10 @@ class ProducerIds:
         self._is_requesting = False
 
     def generate(self) -> int | Deferred[int | None]:
-        """Return a new id, or a deferred one that is None if the controller doesn't respond in time."""
+        """Return a new id, or a Deferred if no id is available yet.
+
+        The deferred result is None if the controller doesn't respond in time.
+        """
         producer_id = self._next()
         if producer_id is not None:
             return producer_id

@@ -30,7 +30,10 @@ from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.server.ReplicaFetcherThread")
 _TRUNCATION_WAIT_S = 0.25
-"""How long truncations may delay the next fetch, which also acknowledges other partitions' records."""
+"""How long truncations may delay the next fetch.
+
+The delay is limited because that fetch also acknowledges other partitions' records.
+"""
 SkipRemotePrefix = Callable[[Partition, FollowerReplica], Awaitable[bool]]
 """Moves a log past the records that only exist in tiered storage, and returns whether that succeeded."""
 
@@ -89,7 +92,10 @@ class ReplicaFetcher:
 
     @property
     def has_lost_leader(self) -> bool:
-        """Whether the connection is broken and hasn't been replaced yet, which can take a second."""
+        """Whether the connection is broken and hasn't been replaced yet.
+
+        Replacing a broken connection can take a second.
+        """
         return bool(self._partitions) and self._channel is not None and self._channel.is_broken
 
     async def run(self) -> None:
@@ -155,9 +161,9 @@ class ReplicaFetcher:
             await self._truncate_all(truncations)
 
     async def _truncate_all(self, truncations: list[PartitionEffects]) -> None:
-        """Truncate logs in the background. Their partitions aren't fetched until they are done.
+        """Truncate logs in the background. A partition isn't fetched until its truncation has finished.
 
-        Most truncations finish in time for the next fetch. A deep one can take many seconds.
+        Most truncations finish in time for the next fetch, but a deep truncation can take many seconds.
         """
         for change in truncations:
             change.replica.is_truncating = True

@@ -53,7 +53,7 @@ class ReplicaFetchers:
     def follow(self, partition: Partition) -> None:
         """Start replicating the partition from its current leader.
 
-        If it has no leader, or this broker is its leader, replication stops instead.
+        If the partition has no leader, or this broker is its leader, replication stops instead.
         """
         replica = partition.replica
         self.forget(partition)

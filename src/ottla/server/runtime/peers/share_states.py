@@ -103,7 +103,10 @@ class ShareStates:
         entropy: Entropy,
         create_topic: Callable[[str], None],
     ) -> None:
-        """`coordinators` are this broker's own, and `create_topic` creates their internal topic."""
+        """`coordinators` are this broker's share coordinators.
+
+        `create_topic` creates their internal topic.
+        """
         self._broker_id = broker_id
         self._coordinators = coordinators
         self._image = image
@@ -171,7 +174,7 @@ class ShareStates:
                     self._on_result(sent, result)
 
     async def _request(self, broker_id: int, request: Any) -> dict[tuple[bytes, int], Any]:
-        """Return the results keyed by topic id and partition, or nothing if there is no response."""
+        """Return the results by topic id and partition, or an empty dict if there is no response."""
         timeout_s = self._coordinators.config.write_timeout_ms / 1000
         try:
             response = await self._channels.request(broker_id, request, timeout_s)

@@ -7,8 +7,8 @@ Invariants:
 
 - A transaction is complete only when every partition has replicated its marker or has been deleted.
 - Retries are unlimited, and each one looks up the leader again. A missing response counts as a failure.
-- A replaced coordinator stops sending. Markers carry its epoch so that partitions can reject a late one,
-  which could otherwise end the producer's next transaction.
+- A replaced coordinator stops sending. Markers carry the coordinator's epoch so that partitions can reject a
+  late marker, which could otherwise end the producer's next transaction.
 
 For example, a transaction wrote to partitions A and B. A acknowledges its marker, but B has no leader, so we
 keep retrying B. If the coordinator fails now, its successor finds the transaction still prepared, and sends

@@ -65,7 +65,8 @@ class _Verification:
     refused: Deferred[Errors] = field(default_factory=Deferred)
     """The partitions that the producer must not write to, with their errors.
 
-    This only settles after the producer's earlier verifications have, which keeps the batches in order.
+    This result only settles after the producer's earlier verifications have settled, which keeps the batches
+    in order.
     """
     failures: int = 0
     waited_ms: int = 0
@@ -136,7 +137,7 @@ class TransactionVerifier:
         """Return the partitions that the producer must not write to, with their errors.
 
         Results are settled in the order of the producer's requests. If `add` is true, the coordinator also
-        adds the partitions to the transaction, for clients that expect it to.
+        adds the partitions to the transaction, for clients that don't add them themselves.
         """
         verification = _Verification(transactional_id, producer, frozenset(partitions), add)
         self._queues.setdefault(producer, _Queue()).verifications.append(verification)
@@ -188,7 +189,7 @@ class TransactionVerifier:
         self._set_results(verification.producer)
 
     def _set_results(self, producer: ProducerIdAndEpoch) -> None:
-        """Settle a producer's verifications in order, stopping at the first without a response."""
+        """Settle a producer's verifications in order, stopping at the first that has no response yet."""
         queue = self._queues[producer]
         while queue.verifications and (errors := queue.verifications[0].errors) is not None:
             verification = queue.verifications.popleft()

@@ -57,7 +57,7 @@ class BrokerMetadataPublisher:
         self._is_stopped = False
 
     def offset(self, newest: MetadataImage) -> int:
-        """Return the last applied image's offset, or the offset of `newest` until the logs are open."""
+        """Return the offset of the last applied image. Until the logs are open, use `newest` instead."""
         return (self._applied or newest).provenance.offset
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:

@@ -1,4 +1,4 @@
-"""Applies changes to topic configurations and this broker's own (`DynamicConfigPublisher`)."""
+"""Applies changes to topic configurations and to this broker's configuration (`DynamicConfigPublisher`)."""
 
 from collections.abc import Mapping
 
@@ -34,8 +34,8 @@ class ConfigsPublisher:
         assert self._image is not None, "logs are opened after the first image"
         overrides = self._image.configs.in_effect(ConfigResource(ConfigResourceType.TOPIC, topic))
         if topic == REMOTE_LOG_METADATA_TOPIC:
-            # Even its oldest record may describe a remote segment, so disable retention, compaction and
-            # DeleteRecords.
+            # Even this topic's oldest record may describe a remote segment, so disable retention, compaction
+            # and DeleteRecords.
             overrides = {**overrides, "cleanup.policy": ""}
         if not overrides:
             return self._default_log_config

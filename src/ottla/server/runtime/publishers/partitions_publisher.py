@@ -32,7 +32,7 @@ class PartitionsPublisher:
         self._clock = clock
 
     def stop_leading(self, deleted: Iterable[Topic]) -> None:
-        """Stop leading deleted topics' partitions right away, as a new topic may reuse the name."""
+        """Stop leading the partitions of deleted topics right away, because a new topic may reuse a name."""
         now = self._clock.now()
         for topic in deleted:
             for partition in self._partitions.of_topic(topic.name):

@@ -1,7 +1,7 @@
 """Fences a broker whose process has exited, without waiting for `broker.session.timeout.ms`.
 
-If only the broker's proxy has exited, the broker's next heartbeat unfences it. It won't be fenced again,
-because a broker is only watched after it has accepted a connection.
+If only the broker's proxy has exited, the broker's next heartbeat unfences the broker. The watch won't fence
+it again, because a broker is only watched after it has accepted a connection.
 """
 
 import asyncio

@@ -24,8 +24,8 @@ class CommittedBatchFile:
     def update(self, batch: CommittedBatch, image: MetadataImage) -> None:
         """Record `batch`, the last batch in `image`, if the topics have changed.
 
-        The call is skipped if a write is in progress. The next batch makes up for that, since even an idle
-        quorum keeps appending batches.
+        The update is skipped if a write is in progress. A later batch is then recorded instead, since even an
+        idle quorum keeps appending batches.
         """
         if self._is_writing or image.topics is self._topics or (self.batch and batch <= self.batch):
             return

@@ -31,7 +31,7 @@ _RETRY_MS = 100
 _RENEWAL_MAX_S = 30.0
 _SEARCH_BACKOFF = Backoff(initial_ms=_RETRY_MS, max_ms=60_000)
 _RECONNECT_BACKOFF = Backoff(initial_ms=_RETRY_MS, max_ms=1_000)
-"""A broker that closes every connection immediately already has too many, so the watch backs off."""
+"""The backoff for reconnecting. A broker that closes each connection at once has too many connections."""
 
 
 class _Outcome(Enum):
@@ -54,7 +54,7 @@ class ListenerWatch:
     """`connections.max.idle.ms`, after which a broker logs an incomplete TLS handshake as failed."""
 
     async def run(self, name: str, endpoints: Sequence[Endpoint], on_dead: Callable[[int], None]) -> None:
-        """Watch a broker until cancelled, ignoring listeners that don't accept connections at first.
+        """Watch a broker until cancelled. Listeners that don't accept connections initially are ignored.
 
         Args:
             name: How to refer to the broker in log messages.
@@ -69,7 +69,7 @@ class ListenerWatch:
             watched = await self._report_until_accepted(listeners, on_dead)
 
     async def _find(self, endpoints: Sequence[Endpoint]) -> list[Endpoint]:
-        """Wait until the broker accepts connections, and return the endpoints that do."""
+        """Wait until the broker accepts connections, and return the endpoints that accepted one."""
         without_tls = [endpoint for endpoint in endpoints if not _has_tls(endpoint)]
         failures = 0
         while True:
@@ -96,7 +96,7 @@ class ListenerWatch:
     async def _report_until_accepted(
         self, listeners: Sequence[Endpoint], on_dead: Callable[[int], None]
     ) -> Endpoint:
-        """Call `on_dead` while the broker is dead. Return the first listener that accepts again."""
+        """Call `on_dead` while the broker is dead. Return the first listener to accept a connection again."""
         is_dead = False
         while True:
             checked_ms = self.clock.mono_ms()
@@ -104,8 +104,8 @@ class ListenerWatch:
             if accepting := _accepting(outcomes):
                 return accepting[0]
 
-            # Stick to the verdict, because a container loses its name and address soon after its process
-            # exits.
+            # Once the broker counts as dead, keep it that way, because a container loses its name and address
+            # soon after its process exits.
             is_dead = is_dead or _indicates_exit(outcomes)
             if is_dead:
                 on_dead(checked_ms)
@@ -176,7 +176,7 @@ def _indicates_exit(outcomes: dict[Endpoint, _Outcome]) -> bool:
     """Return whether these failed attempts show that the broker's process has exited.
 
     With TLS, every listener must refuse the connection. Without TLS, one refusal is enough, because the other
-    listeners have failed to respond to ApiVersions, just as a proxy would without its broker.
+    listeners have failed to respond to ApiVersions, which is how a proxy behaves when its broker is gone.
     """
     refusals = [outcome is _Outcome.REFUSED for outcome in outcomes.values()]
     return all(refusals) if any(map(_has_tls, outcomes)) else any(refusals)

@@ -108,7 +108,7 @@ class MetadataLog:
         self.snapshots.remove(older)
 
     def read(self, offset: int, end: int, max_bytes: int) -> bytes:
-        """Return whole batches from `offset` up to `end`, always including the first if it exists."""
+        """Return whole batches from `offset` up to `end`. The first batch, if any, is always included."""
         found = self._log.read(Offset(offset), max_bytes, end_offset=Offset(end), min_one_message=True)
         return found.read()
 

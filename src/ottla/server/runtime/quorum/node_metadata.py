@@ -1,6 +1,6 @@
 """Builds images from this node's committed metadata log, and passes them to the publishers.
 
-It also activates and deactivates this node's controller when the quorum's leader changes.
+This module also activates and deactivates this node's controller when the quorum's leader changes.
 """
 
 import asyncio

@@ -27,5 +27,5 @@ class QuorumCounts:
             self.commit_time_ms += now_ms - self._uncommitted.popleft()[1]
 
     def forget_uncommitted(self) -> None:
-        """Stop timing uncommitted appends when leadership ends, as a new leader may replace them."""
+        """Stop timing uncommitted appends when leadership ends, because a new leader may overwrite them."""
         self._uncommitted.clear()

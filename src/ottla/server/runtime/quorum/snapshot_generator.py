@@ -1,4 +1,4 @@
-"""Creates metadata snapshots, and deletes old ones along with the log before them (KIP-630)."""
+"""Creates metadata snapshots, and deletes old snapshots and the log that precedes them (KIP-630)."""
 
 import asyncio
 import logging
@@ -92,7 +92,7 @@ class SnapshotGenerator:
         self._driver.step(SnapshotCreated(snapshot, size))
 
     def _clean(self) -> None:
-        """Delete snapshots that are past retention, and the log before the oldest one that remains."""
+        """Delete the snapshots that are past retention, and the log up to the oldest remaining snapshot."""
         while not self._driver.is_waiting and (start := self._next_start()) is not None:
             self._driver.step(LogCleaned(start))
             self._taken_at = {kept: time_ms for kept, time_ms in self._taken_at.items() if kept >= start}

@@ -13,8 +13,10 @@ from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.shares.log_batches import LogBatch
 
 _SMALL_GAP_MAX: Final = 100
-"""Smaller gaps are left for members to acquire and acknowledge, which is cheaper than reading the records
-here."""
+"""The largest gap that isn't worth looking for.
+
+Members acquire and acknowledge such gaps themselves, which is cheaper than reading the records here.
+"""
 _STEPS_MAX: Final = 2_000
 """The work budget for a single partition, kept small because a request can cover many partitions."""
 

@@ -96,7 +96,7 @@ class PendingShareFetch:
             ):
                 self._complete(results)
             else:
-                self._read_soon()  # those were all aborted, but more records may follow
+                self._read_soon()  # those records were all aborted, but more may follow
 
     def _time_out(self) -> None:
         if not self._is_over:

@@ -176,7 +176,7 @@ class SharePartitionLeader:
             self.close(ErrorCode.CORRUPT_MESSAGE)
 
     def _run(self, computation: WithJobs[None]) -> None:
-        """Run a computation on records, moving it to a worker thread if it takes long."""
+        """Run a computation on records, moving it to a worker thread if it is slow."""
 
         def on_fault(fault: Exception) -> None:
             _log.error("Unexpected error in share partition %s", self.key, exc_info=fault)

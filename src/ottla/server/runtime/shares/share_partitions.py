@@ -25,7 +25,7 @@ _WITH_DEAD_LETTERS: Final = 2
 
 
 class SharePartitions:
-    """Loads a share group's state on its first read, and drops it when the last member leaves."""
+    """Loads a share group's state on the first read, and drops the state when the last member leaves."""
 
     def __init__(
         self,
@@ -86,7 +86,7 @@ class SharePartitions:
         return self._leaders.get(key)
 
     def leave(self, session: ShareSession) -> Deferred[None]:
-        """Close a member's session and release its records, unless it is already closed."""
+        """Close a member's session and release the member's records, unless the session is already closed."""
         if not self.sessions.close(session):
             return settled_deferred(None)
         leaders = [self._leaders[key] for key in session.partitions if key in self._leaders]

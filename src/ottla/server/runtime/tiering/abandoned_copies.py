@@ -1,8 +1,8 @@
 """Deletes the remote segments of topics that have been deleted or are no longer tiered.
 
 The leader of each `__remote_log_metadata` partition does this for every segment listed in that partition,
-even if all of the topic's replicas were down. The topic's replicas help out, because that leader may be an
-Apache Kafka broker.
+even if all of the deleted topic's replicas were down. Those replicas also delete segments, because that
+leader may be an Apache Kafka broker.
 """
 
 import asyncio

@@ -74,7 +74,10 @@ class Downloads:
     def pending(
         self, key: Hashable, name: str, work: Callable[[], Coroutine[Any, Any, object]]
     ) -> RemoteRead:
-        """Return an error that makes a reader wait for `work`. Readers with the same `key` share one run."""
+        """Return an error that makes a reader wait for `work`.
+
+        Readers that pass the same `key` share a single run of `work`.
+        """
 
         async def wait(done: Done) -> None:
             task = self._start(key, work)

@@ -1,4 +1,7 @@
-"""Encrypts remote segments like Aiven's plug-in: AES-256-GCM, with an RSA-OAEP-wrapped key for each."""
+"""Encrypts remote segments in the same way as Aiven's plug-in.
+
+Each segment is encrypted with AES-256-GCM, using its own key, which is wrapped with RSA-OAEP.
+"""
 
 import os
 from base64 import b64decode, b64encode
@@ -26,7 +29,7 @@ class MissingKeyPair(ValueError):
 
 
 class Cipher:
-    """The cipher for unencrypted segments. All ciphers store an empty part unchanged."""
+    """The cipher for unencrypted segments. With any cipher, an empty part is stored unchanged."""
 
     overhead = 0
     wrapped_key: WrappedKey | None = None
@@ -75,7 +78,7 @@ class KeyRing:
         return _Gcm(key, WrappedKey(f"{self._current_id}:{wrapped}", os.urandom(_KEY_BYTES)))
 
     def cipher_of(self, wrapped_key: WrappedKey | None) -> Cipher:
-        """Return an existing segment's cipher, which takes milliseconds. Raises MissingKeyPair."""
+        """Return an existing segment's cipher. This call takes milliseconds. Raises MissingKeyPair."""
         if wrapped_key is None:
             return Cipher()
 

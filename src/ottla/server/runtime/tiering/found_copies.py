@@ -1,4 +1,4 @@
-"""Checks that a broker can read a remote segment itself before it deletes the local records.
+"""Checks that this broker can read a remote segment before deleting the segment's local records.
 
 Remote log metadata can't prove this, because the leader may be using different keys, another bucket or an
 unmounted share.

@@ -170,7 +170,10 @@ def new_topic(settings: MetadataTopicSettings, broker_count: int) -> CreatableTo
 
 
 def apply_batches(data: memoryview, catalog: Catalog, partition: TopicPartition) -> None:
-    """Apply whole batches, stopping at an undecodable record because it might list a remote segment."""
+    """Apply whole batches to the catalog.
+
+    Stop at a record that can't be decoded rather than skipping it, because it might list a remote segment.
+    """
     try:
         for position, header in batches(data):
             for record in () if header.is_control else records(data, position, header):

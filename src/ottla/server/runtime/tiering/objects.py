@@ -131,7 +131,10 @@ class Objects:
         return await self._download(copy, INDEXES, None, read_indexes)
 
     async def prefix(self, copy: RemoteSegmentMetadata, start: int) -> RemotePrefix:
-        """Download what a replica needs to continue after `copy`. Its log starts at offset `start`."""
+        """Download what a replica needs in order to continue its log after `copy`.
+
+        `start` is the replica's log start offset.
+        """
         indexes = (await self.open(copy)).indexes
 
         key = self._key(copy, INDEXES)

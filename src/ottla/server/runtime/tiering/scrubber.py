@@ -11,11 +11,14 @@ from ottla.server.core.tiering.tiered_segments import describe_gap
 from ottla.server.runtime.tiering.tier import Tier
 
 _BYTES_PER_ROUND: Final = 256 * 1024
-"""A check that reads more than this counts as several rounds. A segment's indexes alone can be megabytes."""
+"""How many bytes a check may read per round. A check that reads more counts as several rounds.
+
+A segment's indexes alone can be several megabytes.
+"""
 
 
 class Scrubber:
-    """Checks one segment per round, oldest first, and doesn't move past one that it can't read."""
+    """Checks one segment per round, oldest first, and doesn't move past an unreadable segment."""
 
     def __init__(self, partition: TopicPartition, tier: Tier) -> None:
         self.has_failed = False

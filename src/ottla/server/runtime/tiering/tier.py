@@ -33,7 +33,7 @@ class Tier:
     _check_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_CHECKS_MAX))
 
     async def check(self, copy: RemoteSegmentMetadata) -> int:
-        """Read a segment's indexes and last block with this broker's keys, and return their size.
+        """Read a segment's indexes and last block with this broker's keys. Return the number of bytes read.
 
         Returns 0 if the segment has just expired. Raises PeerUnavailable, StoreUnavailable and
         CorruptRemoteSegment.

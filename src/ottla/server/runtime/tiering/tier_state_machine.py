@@ -1,4 +1,4 @@
-"""Lets a follower skip the records that its leader only has in the store (`TierStateMachine`)."""
+"""Lets a follower skip the records that its leader keeps only in the object store (`TierStateMachine`)."""
 
 from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
     OffsetForLeaderEpochRequest,

@@ -50,7 +50,7 @@ class TieredPartition:
         self._history_of: tuple[PartitionLog, int] | None = None
         """The log that the history was loaded for, and its truncation count at that time."""
         self._failing_since_ms: int | None = None
-        """When the current streak of rounds with a failed request to another node started."""
+        """The start time of the current run of rounds in which a request to another node has failed."""
         self._is_failing = False
         """Whether a request to another node has failed during the current round."""
 
@@ -111,8 +111,8 @@ class TieredPartition:
         return has_more or has_found
 
     async def _lead(self, catalog: Catalog) -> bool:
-        # Try both, since a full store still allows deletions, and one that forbids them still accepts
-        # uploads.
+        # Try both deleting and uploading: a full store still allows deletions, and a store that forbids
+        # deletions still accepts uploads.
         has_deleted = await self._attempt("Expired copies remain in the store.", self._expire)
         has_copied = await self._attempt(
             "Segments are not being copied, so the disks will fill up.", partial(self._copy, catalog)
@@ -222,7 +222,8 @@ class TieredPartition:
         needless = self.needless[:DELETIONS_MAX]
 
         if start > log.log_start_offset or needless:
-            # Persist the new start offset first, so a crash can't restore one whose objects are gone.
+            # Persist the new start offset first, so that a crash can't restore an old start offset whose
+            # objects are gone.
             is_durable = asyncio.Event()
             partition.advance_log_start(start, is_durable.set)
             with suppress(TimeoutError):  # the directory has failed

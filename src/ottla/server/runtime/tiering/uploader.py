@@ -28,8 +28,8 @@ _VERIFIED_BYTES: Final = 128 * 1024
 class Uploader:
     """Uploads one segment at a time.
 
-    After a failure it retries the same remote segment, so an outage doesn't leave a trail of abandoned ones.
-    Its methods raise PeerUnavailable and StoreUnavailable.
+    After a failure, the uploader retries the same remote segment, so that an outage doesn't leave many
+    abandoned segments behind. The methods raise PeerUnavailable and StoreUnavailable.
     """
 
     def __init__(self, partition: Partition, partition_id: PartitionId, tier: Tier, entropy: Entropy) -> None:
@@ -50,14 +50,17 @@ class Uploader:
             self.current = None
 
     async def abandon(self) -> None:
-        """Abandon the current upload, after `settle`. Its record is removed once it is replaced."""
+        """Abandon the current upload. Call `settle` first.
+
+        The upload's metadata record is removed once another upload replaces it.
+        """
         copy = self.current
         if copy is not None and copy.state is CopyState.STARTED:
             await self._tier.objects.delete([copy])
         self.current = None
 
     async def copy(self, closed: ClosedSegment) -> None:
-        """Upload a segment. Also raises log errors, and LogGone if this broker stops leading."""
+        """Upload a segment. May also raise log errors, or LogGone if this broker is no longer the leader."""
         log = self._partition.log
         metadata = self._tier.metadata
         async with self._tier.objects.upload_slots:
@@ -104,7 +107,10 @@ class Uploader:
         return copy, indexes
 
     async def _verify(self, log: PartitionLog, closed: ClosedSegment) -> None:
-        """Raise CorruptBatch if the segment is corrupt, so it can't replace the followers' valid ones."""
+        """Raise CorruptBatch if the segment is corrupt.
+
+        A corrupt upload must not replace the followers' valid copies of the segment.
+        """
         end = Offset(closed.end_offset)
 
         def verify_from(offset: int) -> int:
@@ -134,7 +140,7 @@ class Uploader:
 
         try:
             return await complete(log.read_when_cached(read))
-        except OSError as error:  # or it would be mistaken for a store error
+        except OSError as error:  # otherwise, this would be mistaken for a store error
             self._partition.disk_failed("reading records of", error)
             raise LogGone from error
 

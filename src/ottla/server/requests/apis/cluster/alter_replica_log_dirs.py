@@ -1,6 +1,6 @@
 """AlterReplicaLogDirs (key 34): move replicas between this broker's log directories (KIP-113).
 
-If a replica doesn't exist yet, the request returns an error for it, but the replica is later created in the
+If a replica doesn't exist yet, the response reports an error for it, but the replica is later created in the
 requested directory. If a request lists a partition twice, the last directory wins.
 
 Versions: 1 and 2. Version 2 uses the flexible encoding.

@@ -4,8 +4,9 @@ Versions: v3 adds features, but omits those whose minimum level is 0, because ol
 includes those too; v5 lets a request name the cluster and node that it is meant for (KIP-1242).
 
 Errors: INVALID_REQUEST if the client's software name or version contains illegal characters, or if the
-request names only one of the cluster and the node; REBOOTSTRAP_REQUIRED if the request is meant for another
-broker. If the request's version is unknown, the pipeline returns UNSUPPORTED_VERSION in a v0 response.
+request names the cluster without the node or vice versa; REBOOTSTRAP_REQUIRED if the request is meant for
+another broker. If the request's version is unknown, the pipeline returns UNSUPPORTED_VERSION in a v0
+response.
 
 Permission: none.
 """

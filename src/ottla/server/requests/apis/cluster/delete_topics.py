@@ -4,8 +4,8 @@ Versions: 1 to 6. Version 4 adds the flexible encoding, v5 error messages, and v
 
 Errors, per topic: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REQUEST, NOT_CONTROLLER.
 
-Permission: DELETE on the cluster or on the topic. A client that deletes by id is told the topic's name only
-if it also has DESCRIBE.
+Permission: DELETE on the cluster or on the topic. When a client deletes by id, the response includes the
+topic's name only if the client also has DESCRIBE.
 """
 
 from ottla.protocol.authorization import CLUSTER, Operation, allow_all

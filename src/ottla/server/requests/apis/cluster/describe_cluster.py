@@ -79,7 +79,10 @@ def _controllers(context: RequestContext) -> list[DescribeClusterBroker]:
 
 
 def _controller_id(context: RequestContext, nodes: list[DescribeClusterBroker]) -> int:
-    """Return the id to report as the controller: a broker's, except on controller listeners."""
+    """Return the node id to report as the controller.
+
+    This is a broker's id, unless the request arrived on a controller listener.
+    """
     if context.listener.kind == "controller":
         leader = context.controller.metadata.leader
         return -1 if leader is None or leader.leader_id is None else leader.leader_id

@@ -75,7 +75,10 @@ def _validate(request: DescribeTopicPartitionsRequest) -> ErrorCode | None:
 def _topic(
     name: str, first: int, limit: int, context: RequestContext
 ) -> tuple[DescribeTopicPartitionsResponseTopic, int | None]:
-    """Describe a topic from partition `first`, and return where to resume if the rest don't all fit."""
+    """Describe up to `limit` of a topic's partitions, starting at partition `first`.
+
+    Also return the partition to resume from on the next page, or None if no partitions remain.
+    """
     existing = context.image.topics.by_name(name)
     operations = authorized_operations(Resource(ResourceType.TOPIC, name), context)
     if existing is None:

@@ -79,7 +79,7 @@ def metadata(request: MetadataRequest, context: RequestContext) -> Steps[Metadat
 
 
 def _without_duplicates(topics: list[MetadataRequestTopic]) -> Iterable[MetadataRequestTopic]:
-    """Remove duplicate topics. If any topic has an id, also drop the topics that don't."""
+    """Remove duplicate topics. If any topic has an id, also drop the topics that have no id."""
     if any(topic.topic_id != ZERO for topic in topics):
         topics = [topic for topic in topics if topic.topic_id != ZERO]
     return {(topic.topic_id, topic.name): topic for topic in topics}.values()

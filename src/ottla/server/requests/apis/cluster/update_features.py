@@ -33,7 +33,10 @@ def update_features(
         return controller.submit(AwaitQuorumUpgrade(response)).then(check_upgraded)
 
     def check_upgraded(response: UpdateFeaturesResponse) -> UpdateFeaturesResponse:
-        """Check that the upgrade happened, as Raft skips it if a voter has since withdrawn support."""
+        """Check that the upgrade took effect.
+
+        Raft skips the upgrade if a voter has withdrawn its support in the meantime.
+        """
         if response.error_code or controller.active_controller.config.quorum().kraft_version:
             return response
         reason = "kraft.version was not upgraded, because not all of the voters support it."

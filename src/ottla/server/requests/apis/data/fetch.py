@@ -98,8 +98,8 @@ def _fetch_as_requested(
     def respond(results: list[FetchResult]) -> _Response:
         throttle_ms = _throttle_ms(results, context) if params.follower is None else 0
         if throttle_ms:
-            # The client will ask for the same records again, so close a new session, which wouldn't know that
-            # they were never sent.
+            # The client will ask for the same records again. If the session is new, close it, because it
+            # wouldn't know that those records were never sent.
             if session is not None and continued is None:
                 context.broker.fetch_sessions.close(session.session_id)
             session_id = INVALID_SESSION if continued is None else continued.session_id
@@ -125,7 +125,7 @@ def _read(
     session: FetchSession | None,
     respond: Callable[[list[FetchResult]], _Response],
 ) -> _Response | Deferred[_Response]:
-    """Read `partitions`, or those due in `session`, and respond once there are enough records."""
+    """Read `partitions` or the session's due partitions, and respond once there are enough records."""
     fetch = PendingFetch(
         context.broker.partitions,
         context.deadlines,
@@ -144,7 +144,7 @@ def _read(
 
 
 def _throttle_ms(results: list[FetchResult], context: RequestContext) -> int:
-    """Return how long the client must wait for these records if it has used up its quota, or 0."""
+    """Return how long the client must wait for these records, or 0 if it is within its quota."""
     quotas = context.quotas
     if quotas is None:
         return 0

@@ -114,7 +114,7 @@ def _verify_and_append(
     partitions = _transactional_partitions(request, context)
 
     def append(refused: Mapping[TopicPartition, ErrorCode]) -> _Result:
-        # This broker may have become the leader for more partitions in the meantime, and those haven't been
+        # In the meantime, this broker may have become the leader for more partitions, which haven't been
         # verified.
         new = {
             partition.topic_partition
@@ -253,7 +253,10 @@ def _append(
 
 
 def _note_refusal(refused: AppendRefused, batch: Buffer, *, partition: Partition, now: Now) -> None:
-    """Stop a new producer's later batches from overtaking one rejected for lack of disk space."""
+    """Record a new producer's batch that was rejected for lack of disk space.
+
+    This stops the producer's later batches from overtaking the rejected batch.
+    """
     if refused.error is not ErrorCode.KAFKA_STORAGE_ERROR:
         return
 
@@ -347,7 +350,10 @@ def _transactional_producer(request: ProduceRequest) -> ProducerIdAndEpoch | Non
 
 
 def _transactional_partitions(request: ProduceRequest, context: RequestContext) -> list[Partition]:
-    """Return the partitions with transactional batches that this broker leads and the client may write to."""
+    """Return the partitions that the request has transactional batches for.
+
+    A partition is only included if this broker leads it and the client may write to it.
+    """
     leaders = [
         context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)[0]
         for topic in request.topic_data

@@ -60,7 +60,10 @@ def consumer_group_heartbeat(
 def _log_refusal(
     context: RequestContext, response: HeartbeatResponse | CommandRefused
 ) -> HeartbeatResponse | CommandRefused:
-    """Log why a group of another type rejected a new member, as some clients show only the error code."""
+    """Log the reason when a new member is rejected because the group is of another type.
+
+    Some clients show only the error code.
+    """
     if isinstance(response, CommandRefused) and response.error is ErrorCode.GROUP_ID_NOT_FOUND:
         context.refused_consumers.warning(
             context.clock.now(),

@@ -1,4 +1,4 @@
-"""OffsetDelete (key 47): delete a group's offsets for topics that it isn't subscribed to (KIP-496).
+"""OffsetDelete (key 47): delete a group's offsets for topics that it doesn't subscribe to (KIP-496).
 
 Versions: 0.
 

@@ -174,7 +174,7 @@ def _offsets(offsets: Sequence[TaskOffset] | None) -> Mapping[TaskId, int] | Non
 
 
 def _create_topics(response: HeartbeatResponse, context: RequestContext) -> HeartbeatResponse:
-    """Create the application's missing topics, or report that the client isn't authorized to."""
+    """Create the application's missing topics, or report that the client may not create them."""
     names = [topic.name for topic in response.missing_topics]
     if not context.authorize(Operation.CREATE, CLUSTER, if_denied=TRACE):
         refused = sorted(set(names) - permitted_topics(Operation.CREATE, names, context))

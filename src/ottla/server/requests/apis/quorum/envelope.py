@@ -1,7 +1,8 @@
 """Envelope (key 58): forward a client's request from a broker to the active controller (KIP-590).
 
 Errors: NOT_CONTROLLER; PRINCIPAL_DESERIALIZATION_FAILURE; INVALID_REQUEST for an API that brokers don't
-forward; UNSUPPORTED_VERSION if the embedded request can't be decoded; UNKNOWN_SERVER_ERROR if it hits a bug.
+forward; UNSUPPORTED_VERSION if the embedded request can't be decoded; UNKNOWN_SERVER_ERROR if the embedded
+request triggers a bug.
 
 Permission: CLUSTER_ACTION on the cluster. The embedded request is authorized separately, with the client's
 own permissions.
@@ -79,7 +80,7 @@ def _session(request: EnvelopeRequest) -> Session:
 def _wrap_late(
     request: EnvelopeRequest, context: RequestContext, response: ResponseFrame
 ) -> EnvelopeResponse:
-    """Wrap a deferred response, making the broker retry if this controller has resigned in between."""
+    """Wrap a deferred response. If this controller has since resigned, make the broker retry."""
     if response is not None and not context.controller.active_controller.is_active:
         header = read_header(request.request_data)
         body = response[4:]

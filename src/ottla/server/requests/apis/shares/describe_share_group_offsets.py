@@ -47,7 +47,8 @@ Described = DescribeShareGroupOffsetsResponseGroup
 def describe_share_group_offsets(
     request: DescribeShareGroupOffsetsRequest, context: RequestContext
 ) -> Steps[Deferred[DescribeShareGroupOffsetsResponse]]:
-    # A small request could list a large group many times, so look up all its offsets only once.
+    # A small request could list the same large group many times, so look up each group's full set of offsets
+    # only once.
     keys = [
         group.group_id if group.topics is None else position for position, group in enumerate(request.groups)
     ]

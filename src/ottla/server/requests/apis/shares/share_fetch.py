@@ -180,7 +180,10 @@ def _fetch(
 
 
 def _permission_check(context: RequestContext) -> Callable[[SharePartitionKey], ErrorCode]:
-    """Return a function that repeats the request's checks if the ACLs changed while it was waiting."""
+    """Return a function that repeats the request's permission checks for a partition.
+
+    The checks only run again if the ACLs changed while the request was waiting.
+    """
     authorizer = context.authorizer
     checked_version = 0 if authorizer is None else authorizer.version
 
@@ -188,8 +191,8 @@ def _permission_check(context: RequestContext) -> Callable[[SharePartitionKey], 
         if authorizer is None or authorizer.version == checked_version:
             return ErrorCode.NONE
         if not context.authorize_group(Operation.READ, key.group_id):
-            # Clients can't handle a group error on a partition, so leave the exact error for their next
-            # request.
+            # Clients can't handle a group error on a partition, so return a topic error. Their next request
+            # will receive the exact error.
             return ErrorCode.TOPIC_AUTHORIZATION_FAILED
         return partition_error(key, context)
 
@@ -197,7 +200,7 @@ def _permission_check(context: RequestContext) -> Callable[[SharePartitionKey], 
 
 
 def _throttle_ms(fetched: list[ShareFetched], context: RequestContext) -> int:
-    """Charge the records to the client's quota, and return how long it must wait afterwards."""
+    """Charge the records to the client's quota, and return how long the client must then wait."""
     quotas = context.quotas
     if quotas is None:
         return 0

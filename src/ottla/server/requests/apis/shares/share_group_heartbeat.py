@@ -72,7 +72,7 @@ def _check(request: ShareGroupHeartbeatRequest) -> None:
 
 
 def _initialize(command: ShareHeartbeat, context: RequestContext, first: Result) -> Deferred[Result]:
-    """Initialize new partitions, then repeat the heartbeat so that the member gets them right away."""
+    """Initialize new partitions, then repeat the heartbeat to assign them to the member right away."""
     if isinstance(first, CommandRefused) or not first.uninitialized:
         return settled_deferred(first)
 

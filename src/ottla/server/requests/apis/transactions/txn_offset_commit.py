@@ -127,7 +127,7 @@ def _translate(errors: _Errors, version: int) -> _Errors:
     elif error in _MEMBER_ERRORS and version < _MEMBER_ERRORS_FROM:
         error = ErrorCode.ILLEGAL_GENERATION
     elif error is ErrorCode.NETWORK_EXCEPTION:
-        error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # retried without a FindCoordinator
+        error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # clients retry this without a FindCoordinator
 
     if error is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS and version < _LOAD_IN_PROGRESS_FROM:
         error = ErrorCode.COORDINATOR_NOT_AVAILABLE
