@@ -45,7 +45,7 @@ def check_change(old: BrokerValues, new: BrokerValues) -> None:
 
 
 def _check_listeners(old: BrokerValues, new: BrokerValues) -> None:
-    """Check that the listeners' settings are unchanged, apart from their certificates.
+    """Check that only the listener settings in `_CHANGEABLE`, such as certificates, are changing.
 
     Any other change to a listener requires a restart.
     """

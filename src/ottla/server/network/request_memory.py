@@ -121,7 +121,7 @@ class RequestMemory:
         client.check = self._deadlines.after(_STALL_TIMEOUT_MS, check)
 
     def _check_oldest(self, session: Session, client: _Client, before: tuple[asyncio.Transport, int]) -> None:
-        """Close the connection with the oldest incomplete request if no new bytes have arrived on it."""
+        """Close the connection with the oldest incomplete request if it has stalled since the last check."""
         self._watch_oldest(session, client)
         if client.oldest == before:
             _log.info("Closing connection from %s: it stalled partway through a request", session.client_host)

@@ -96,7 +96,7 @@ class LargeRequests:
 
     def _start(self, api: Api, call: _Call, size: int, context: RequestContext) -> Deferred[ResponseFrame]:
         if not context.is_forwarded:  # a broker's connection must outlive a failed request
-            # Or a later produce request would overtake this one.
+            # Pause the connection, so that a later produce request can't overtake this request.
             context.connection.pause(PauseReason.LARGE_REQUEST)
         return self._run(self._serve(api, call, size, context))
 

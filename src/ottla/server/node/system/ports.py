@@ -24,7 +24,7 @@ def check_ports(listeners: tuple[Listener, ...]) -> None:
 
 
 def check_metrics_port(port: int, listeners: tuple[Listener, ...]) -> None:
-    """Raise PortTaken if the metrics listener, which is already open, uses a listener's address."""
+    """Raise PortTaken if the metrics listener, which is already open, uses another listener's address."""
     for listener in listeners:
         if listener.port == port and _listener_error(listener) is not None:
             raise PortTaken(

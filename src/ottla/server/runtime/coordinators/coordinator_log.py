@@ -26,7 +26,7 @@ _Encoded = tuple[bytes, bytes | None]
 """A record's encoded key and value."""
 _log = logging.getLogger("ottla.coordinators")
 _RECORD_OVERHEAD_MAX = 32
-"""The maximum size of a record's other fields (seven varints), excluding its key and value."""
+"""The maximum size of a record without its key and value. The remaining fields are seven varints."""
 
 
 class CoordinatorLog(Generic[Record]):

@@ -201,7 +201,7 @@ class PendingFetch:
             size += result.size
 
         if self._is_overdue and self._params.follower is not None:
-            # Its next fetch proves the follower alive, even if this disk hangs (`hanging_disk.py`).
+            # The follower's next fetch proves that it is alive, even if this disk hangs (`hanging_disk.py`).
             return True
         return not self._is_loading and (self._is_overdue or size >= self._params.min_bytes)
 

@@ -306,7 +306,7 @@ class LogDirectory:
 
         The file is written twice. A plain write survives the process being killed, and an atomic replacement
         also survives a power failure. The replacement completes before the log's first flush, because that
-        flush starts by replacing the leader epoch file, and replacements run in order.
+        flush starts by replacing the leader epoch file, and files in one directory are replaced in order.
         """
         content = partition_metadata(topic_id)
         file = self._disk.open(f"{log.directory}/{PARTITION_METADATA}")

@@ -31,7 +31,10 @@ _RETRY_MS = 100
 _RENEWAL_MAX_S = 30.0
 _SEARCH_BACKOFF = Backoff(initial_ms=_RETRY_MS, max_ms=60_000)
 _RECONNECT_BACKOFF = Backoff(initial_ms=_RETRY_MS, max_ms=1_000)
-"""The backoff for reconnecting. A broker that closes each connection at once has too many connections."""
+"""The backoff for reconnecting.
+
+A broker that closes every new connection immediately already has too many, so the watch must not add load.
+"""
 
 
 class _Outcome(Enum):

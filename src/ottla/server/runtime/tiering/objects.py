@@ -133,7 +133,7 @@ class Objects:
     async def prefix(self, copy: RemoteSegmentMetadata, start: int) -> RemotePrefix:
         """Download what a replica needs in order to continue its log after `copy`.
 
-        `start` is the replica's log start offset.
+        `start` is the offset at which the replica's log will start.
         """
         indexes = (await self.open(copy)).indexes
 

@@ -11,7 +11,7 @@ from ottla.server.core.tiering.tiered_segments import describe_gap
 from ottla.server.runtime.tiering.tier import Tier
 
 _BYTES_PER_ROUND: Final = 256 * 1024
-"""How many bytes a check may read per round. A check that reads more counts as several rounds.
+"""The number of bytes that count as one round. A check that reads more counts as several rounds.
 
 A segment's indexes alone can be several megabytes.
 """
