@@ -15,7 +15,10 @@ _INSTALLED_BY_MAKE: Final = ("streams", "connect", "server", "schemas")
 
 
 class MissingExtra(ModuleNotFoundError):
-    """A package from an extra isn't installed. The one-line message ends with how to install it."""
+    """Raised when a package from an extra isn't installed.
+
+    The message is a single line that ends with the installation instructions.
+    """
 
     def __init__(self, package: str | None, extra: str, arguments: Sequence[str] | None = None) -> None:
         advice = install_advice(extra, arguments)
@@ -49,12 +52,13 @@ def install_advice(extra: str, arguments: Sequence[str] | None = None) -> str:
 
     Args:
         arguments: The arguments of the `ottla` command that needs the extra. They may contain secrets, so
-            only pass them for a message to the user who typed them.
+            pass them only if the message will be shown to the user who typed them.
     """
     if is_checkout() or uv_cache_bucket() is None:
         return f"Install the extra `{extra}` with: {_install_command(extra)}"
 
-    # uv shares its cached environments and may delete them, so ask it for another one instead.
+    # uv shares its cached environments and may delete them, so suggest asking uv for a new environment
+    # instead of installing into this one.
     if arguments is None:
         return "Add this option to `uvx` or `uv run`: " + shell_command("--with", f"ottla[{extra}]")
 

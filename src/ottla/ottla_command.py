@@ -34,7 +34,7 @@ def shell_command(*words: str) -> str:
     """Quote and join `words` into a command line for this platform's shell."""
     if sys.platform == "win32":
         line = " ".join(map(_quote_for_windows, words))
-        # Without `&`, PowerShell would treat it as a string.
+        # Without `&`, PowerShell would treat a quoted program name as a string.
         return f"& {line}" if line.startswith('"') else line
     return " ".join(map(_quote, words))
 
@@ -45,7 +45,10 @@ def with_runnable_commands(text: str) -> str:
 
 
 def launcher() -> tuple[str, ...]:
-    """Return the arguments that start `ottla` from any directory: its name if on the PATH, or its path."""
+    """Return the arguments that start `ottla` from any directory.
+
+    The program is given by name if it is on the PATH, and by its path otherwise.
+    """
     on_path = which("ottla")
     if not is_checkout():
         # uvx adds its environment to this process's PATH, but the user's shell doesn't see it.
@@ -65,7 +68,8 @@ def uv_cache_bucket() -> str | None:
     """Return the part of uv's cache that contains this environment, or None if it is outside the cache.
 
     `uvx` keeps its environments in `CACHE/archive-v0/ID`. `uv run --with` creates one in
-    `CACHE/builds-v0/ID`, and deletes it on exit. uv doesn't document this layout, so only use it for advice.
+    `CACHE/builds-v0/ID`, and deletes it on exit. uv doesn't document this layout, so use the result only to
+    give advice.
     """
     cache, directory = os.path.split(os.path.dirname(os.path.realpath(sys.prefix)))
     bucket = re.fullmatch(r"(\w+)-v\d+", directory)

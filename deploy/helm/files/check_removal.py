@@ -1,4 +1,7 @@
-"""A pre-upgrade and pre-rollback hook that blocks removing a controller, or a broker that is in use."""
+"""A pre-upgrade and pre-rollback hook that blocks unsafe node removals.
+
+It rejects the removal of any controller, and of any broker that is still in use.
+"""
 
 import os
 import sys

@@ -1,4 +1,7 @@
-"""Write the Kubernetes node's zone to a file before a broker starts. The file is empty if it has none."""
+"""Write the Kubernetes node's zone to a file before a broker starts.
+
+The file is empty if the node has no zone.
+"""
 
 import sys
 from pathlib import Path

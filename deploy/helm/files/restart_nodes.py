@@ -43,12 +43,18 @@ class Node(NamedTuple):
         return self.status().get("started", False) and not is_standby
 
     def refresh_secrets(self) -> None:
-        """Touch an annotation to update the pod's files now, since Kubernetes can take up to a minute."""
+        """Change an annotation, so that Kubernetes updates the pod's secret files immediately.
+
+        Otherwise, the update can take up to a minute.
+        """
         annotations = {"ottla/refreshed-by": os.environ["POD"]}  # unique to each run of the hook
         call("PATCH", f"{PODS}/{self.name}", {"metadata": {"annotations": annotations}})
 
     def has_current_secrets(self, domain: str) -> bool:
-        """Return whether the node accepts this pod's certificate. Nodes that aren't ready are skipped."""
+        """Return whether the node accepts the certificate of the pod that runs this hook.
+
+        A node that isn't ready to serve clients isn't checked, and counts as up to date.
+        """
         status = self.status()
         if not status.get("ready") or not self.serves_clients():
             return True
@@ -92,11 +98,11 @@ def main(
     waits = Waits(timeout_s, pending_s)
     nodes = [node for role in _FIRST_IDS for node in _nodes(release, role, timeout_s)]
 
-    for node in nodes:  # the next upgrade may stop trusting the CA of their old certificates
+    for node in nodes:  # the next upgrade may stop trusting the CA that signed their old certificates
         node.refresh_secrets()
 
-    # Restart the nodes that aren't serving clients first, and all at once: this upgrade may be the fix for a
-    # node that can't start, and promoted standbys have to start together.
+    # First restart all the nodes that aren't serving clients, at the same time. This upgrade may be the fix
+    # for a node that can't start, and promoted standbys have to start together.
     _replace([node for node in nodes if node.is_outdated() and not node.serves_clients()], waits)
     for node in nodes:
         _wait(

@@ -9,7 +9,11 @@ from ottla.client.schemas import SchemaRegistry
 
 
 def _client_properties() -> dict[str, str]:
-    """Return a service's `KAFKA_*` settings, or the demo's client file for programs that you run by hand."""
+    """Return the Kafka client properties.
+
+    A service takes them from the `KAFKA_*` variables. A program that you run by hand takes them from the
+    demo's client file.
+    """
     path = os.environ.get("OTTLA_COMMAND_CONFIG")
     if not path or "KAFKA_BOOTSTRAP_SERVERS" in os.environ:
         return environment_properties()

@@ -56,7 +56,7 @@ UNIX_COMMANDS: Final = {
     **dict.fromkeys(("connect-distributed", "connect-standalone"), "A Connect worker"),
     **dict.fromkeys(("backup", "restore", "standby", "storage", "metadata-shell"), "This command"),
 }
-"""Commands that can't run on Windows, mapped to the subject of the error message.
+"""Commands that can't run on Windows, mapped to the name that the error message uses for them.
 
 `server-start` and `connect` do their own check, because some of their features work on any system.
 """

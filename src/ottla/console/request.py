@@ -47,7 +47,7 @@ class Console:
         return self.tickets.credentials(headers)
 
     def log_out(self, headers: Mapping[str, str]) -> None:
-        """Revoke a browser's ticket, and stop polling for the user if it was their last one."""
+        """Revoke a browser's ticket. If that was the user's last ticket, stop polling for the user."""
         credentials = self.tickets.credentials(headers)
         self.tickets.revoke(headers)
         if credentials and not self.tickets.is_held(credentials):
@@ -98,8 +98,8 @@ class ConsoleRequest:
         self.parts = {key: decode_path_segment(part) for key, part in http.parts.items()}
         self.query = dict(http.parameters)
         self.credentials = http.credentials
-        """The user's verified credentials. The login and logout pages are public, so they set this
-        themselves."""
+        """The user's verified credentials. The login and logout pages are public, so their handlers set this
+        attribute themselves."""
         self.templates = console.templates_for(http.headers)
         self.url = self.templates.url
         self.audited: tuple[str, Mapping[str, object]] | None = None

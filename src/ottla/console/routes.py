@@ -95,7 +95,7 @@ def error_page(console: Console, error: HttpError, headers: Mapping[str, str], a
 
     if error.status == HTTPStatus.UNAUTHORIZED:
         console.log_out(headers)  # otherwise every later request would count as a failed login
-        if "X-Ottla-Script" in headers:  # the browser would prompt for a password and cache it past logout
+        if "X-Ottla-Script" in headers:  # avoid the browser's password prompt, whose cache outlives a logout
             error = HttpError(error.status, Text("Your session has expired. Reload the page to log in."))
 
     if "text/html" not in headers.get("Accept", ""):
@@ -114,7 +114,7 @@ def _token_rejection(
     has_token = console.browser_credentials(headers) is not None
     is_page = "text/html" in headers.get("Accept", "")
     if not (has_token or is_page or "X-Ottla-Script" in headers):
-        return error_response(error)  # a program that sends a password, such as Prometheus
+        return error_response(error)  # the client is a program that sends a password, such as Prometheus
 
     explained = HttpError(error.status, explain_rejection(console.config.sso_token_header, headers))
     if not is_page:

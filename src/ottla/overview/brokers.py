@@ -35,8 +35,8 @@ class Brokers(NamedTuple):
 async def call_once(cluster: Cluster, call: Call[Result], timeout_s: float = _ANSWER_S) -> Result:
     """Make a call without retrying. Raises ApiError, CallTimedOut or UnsupportedVersion.
 
-    A timeout closes the connection, so that later calls that can go to any broker won't pick the unresponsive
-    one.
+    A timeout closes the connection. This keeps later calls from picking the unresponsive broker when any
+    broker would do.
     """
     try:
         async with asyncio.timeout(timeout_s):
@@ -120,7 +120,7 @@ async def broker_with_controller(cluster: Cluster, brokers: Sequence[int]) -> No
         try:
             await call_once(cluster, replace(describe_quorum(), to=Node(broker)), _CONTROLLER_S)
         except FAILURES as error:
-            # A rejection proves that it got through.
+            # A rejection proves that the request reached the controller.
             return isinstance(error, ApiError) and not error.code.retriable
         return True
 
@@ -131,8 +131,8 @@ async def broker_with_controller(cluster: Cluster, brokers: Sequence[int]) -> No
 def may_have_leader(partition: PartitionView) -> bool:
     """Return whether any in-sync replica is online.
 
-    A broker omits a leader from its metadata as soon as it loses its own connection to that leader. A missing
-    leader therefore only reflects the controller's view if no replica could take over.
+    A broker omits a leader from its metadata as soon as it loses its own connection to that leader. So if the
+    metadata shows no leader, we can only be sure that the controller agrees when no replica could take over.
     """
     return not set(partition.isr) <= set(partition.offline)
 

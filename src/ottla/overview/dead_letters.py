@@ -193,8 +193,8 @@ class DeadLetterTopic:
     async def expiries_ms(self) -> dict[str, int]:
         """Return, for each reader, when `retention.ms` may delete its oldest open dead letter.
 
-        Times are in milliseconds since the epoch. If the user isn't allowed to read the retention setting, it
-        is assumed to be 0.
+        Times are in milliseconds since the epoch. If the user isn't allowed to read the retention setting,
+        the retention is assumed to be 0.
         """
         retention_ms = await self._retention_ms()
 
@@ -298,9 +298,9 @@ class Summary(NamedTuple):
 class DeadLetterTopics:
     """Discovers and indexes a cluster's dead-letter topics.
 
-    Ottla's readers mark a dead-letter topic by creating a state topic for it, but brokers and Java clients
-    don't. Their topics are recognized by a conventional name and a dead letter as the first record. Other
-    topics are never read.
+    Ottla's readers mark a dead-letter topic by creating a state topic for it. Brokers and Java clients don't,
+    so their dead-letter topics are recognized by two signs: the name follows a convention, and the first
+    record is a dead letter. Other topics are never read.
     """
 
     def __init__(self, cluster: Cluster) -> None:
@@ -320,7 +320,10 @@ class DeadLetterTopics:
         return topic
 
     async def summary(self, timeout_s: float | None = None) -> Summary:
-        """Count the open dead letters. After a timeout, the next call resumes. Raises KafkaError."""
+        """Count the open dead letters. Raises KafkaError.
+
+        If the count times out, the next call resumes where this one stopped.
+        """
         names = set((await self._cluster.refresh(None)).topics)
         self._topics = {name: topic for name, topic in self._topics.items() if name in names}
         counts = {}

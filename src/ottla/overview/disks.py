@@ -79,7 +79,10 @@ async def survey_disks(cluster: Cluster, brokers: Iterable[int]) -> DiskSurvey:
 
 
 async def fetch_disks(cluster: Cluster, brokers: Iterable[int]) -> list[Disk]:
-    """Return responding brokers' log directories, or nothing if the user can't describe the cluster."""
+    """Return the log directories of the brokers that respond.
+
+    The list is empty if the user isn't allowed to describe the cluster.
+    """
     return list((await survey_disks(cluster, brokers)).disks)
 
 

@@ -66,7 +66,10 @@ class Position(NamedTuple):
 
 
 class CoordinatedGroup(NamedTuple):
-    """A group as described by its coordinator. `members` is None if they're unknown or not consumers."""
+    """A group as described by its coordinator.
+
+    `members` is None if the members are unknown, or if they aren't consumers.
+    """
 
     listing: GroupListing
     coordinator: int
@@ -84,7 +87,7 @@ class _Api(Generic[Result]):
     field: str
     """The name of the request field that lists the groups."""
     convert: Callable[[Any, Any], Result]
-    """Builds the result from a single group's call result and its part of the raw response."""
+    """Builds one group's result from the result of its call and from its part of the raw response."""
 
 
 async def groups_of(cluster: Cluster, node: int, name: str | None) -> list[CoordinatedGroup]:

@@ -36,7 +36,7 @@ class RecordTime(NamedTuple):
 
     written_ms: int | None
     is_final: bool
-    """False if the result could still change, when a new record or an abort marker is appended."""
+    """False if the result could still change when a new record or an abort marker is appended."""
 
 
 class PartitionProgress(NamedTuple):
@@ -70,13 +70,16 @@ class PartitionProgress(NamedTuple):
         return max(self.committed or 0, self.start or 0)
 
     def with_lag_time(self, written_ms: int | None, now_ms: int) -> "PartitionProgress":
-        """Apply the result of `fetch_record_time`. Markers and aborted records alone don't count as lag."""
+        """Return a copy that includes the result of `fetch_record_time`.
+
+        If only transaction markers and aborted records remain, the lag is 0.
+        """
         if written_ms is None:
             return self._replace(lag=0, behind_ms=0)
         return self._replace(behind_ms=max(0, now_ms - written_ms))
 
     def unreadable(self) -> "PartitionProgress":
-        """Return a copy that reflects that the user isn't allowed to read the topic."""
+        """Return the progress to report when the user isn't allowed to read the topic."""
         return self._replace(behind_ms=None, may_be_marker=True) if self.lag == 1 else self
 
 
@@ -184,7 +187,8 @@ def _topics(group: CoordinatedGroup) -> set[str]:
 def _within_topics(view: ClusterView, group: CoordinatedGroup) -> CoordinatedGroup:
     """Remove partitions that do not exist from the assignments.
 
-    A Streams application has a task for each partition of its largest topic, even if other topics have fewer.
+    A Streams application has one task for each partition of its largest topic, even if its other topics have
+    fewer partitions.
     """
     if group.listing.type is not GroupType.STREAMS or not group.members:
         return group
@@ -331,7 +335,7 @@ async def fetch_record_time(
     """Return the time of the first non-aborted record between `offset` and `end`. Raises KafkaError.
 
     A `read_committed` fetch can stop at an open transaction, or partway through a long aborted one. In that
-    case, fall back to the first record, whether or not it was committed.
+    case, the time of the first record is returned, whether or not that record was committed.
     """
     for read_committed in (True, False):
         for _ in range(_FETCHES_MAX):

@@ -71,7 +71,11 @@ class LagTimes:
                 self._ends[index] = at_ms, {name: end for name, end in ends.items() if name.topic not in old}
 
     def _forget(self, wanted: Mapping[_Place, int], now_ms: int) -> None:
-        """Drop cached timestamps if the log was truncated, or if it grew after a provisional result."""
+        """Drop the cached timestamps that may be out of date.
+
+        A timestamp is dropped if the log was truncated, or if the timestamp was provisional and the log has
+        since grown.
+        """
         self._reads = {
             place: read
             for place, read in self._reads.items()

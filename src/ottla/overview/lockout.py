@@ -94,9 +94,10 @@ def own_deletion_error(user: str, settings: ClientSettings) -> Text | None:
 
 
 def possible_own_principals(settings: ClientSettings, existing: Iterable[Acl]) -> set[str]:
-    """Return the administrator principals that this client might be, or none if its own is known.
+    """Return the administrator principals that might belong to this client.
 
-    Brokers can map a certificate or a token to any name, and no API reveals the result.
+    The set is empty if the client's principal is known. It isn't always known, because brokers can map a
+    certificate or a token to any name, and no API reveals the result.
     """
     user = user_of(settings)
     administrators = _principals_allowed(Operation.ALTER, existing)
@@ -107,7 +108,8 @@ def possible_own_principals(settings: ClientSettings, existing: Iterable[Acl]) -
 async def application_principals(cluster: Cluster) -> set[str]:
     """Return the principals that have ACLs, but none on the cluster resource.
 
-    These are assumed not to be brokers, because a broker either has a cluster ACL or is a super user.
+    These principals are assumed not to be brokers, because a broker either has a cluster ACL or is a super
+    user.
     """
     acls = await existing_acls(cluster, AclFilter())
     return {acl.principal for acl in acls} - {acl.principal for acl in acls if _is_on_cluster(acl)}

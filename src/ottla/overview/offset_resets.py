@@ -65,7 +65,10 @@ class Plan(NamedTuple):
         return sum(map(self.skipped_by, self.moves))
 
     def skipped_by(self, move: Move) -> int:
-        """Count the records that a move skips, from the log start if there is no committed offset."""
+        """Count the records that a move skips.
+
+        If there is no committed offset, the count begins at the log start offset.
+        """
         return max(0, move.after - max(move.before or 0, self.starts[move.partition]))
 
 

@@ -121,7 +121,7 @@ async def _is_unread(cluster: Cluster, reader: str, partition: TopicPartition, o
     start = (await _offsets_at(cluster, [partition], EARLIEST))[partition]
     end = (await _offsets_at(cluster, [partition], LATEST))[partition]
 
-    with suppress(NotFound):  # before its first commit, a crashing group may have no topics or not exist
+    with suppress(NotFound):  # a group that crashes before its first commit may lack topics or not exist
         (group,) = (await fetch_groups(cluster, group_of(reader))).groups
         if group.topics and partition.topic not in group.topics:
             return False

@@ -87,7 +87,10 @@ def _unknown_uploads(partitions: Sequence[TopicPartition]) -> Finding:
 
 
 def forecast_full_disk(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]) -> list[Text]:
-    """Predict which disk these partitions will fill first. Return one sentence, or none if no disk will."""
+    """Predict which disk these partitions will fill first.
+
+    Return a list with one sentence, or an empty list if no disk will fill up.
+    """
     lifetimes = [
         (disk.usable_bytes / rate, disk.broker, disk.path)
         for disk in disks

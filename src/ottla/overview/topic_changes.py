@@ -53,7 +53,10 @@ class TopicPlanner:
         self._records = sum(partition.records or 0 for partition in partitions)
 
     async def settings(self, given: Mapping[str, str | None]) -> TopicChange:
-        """Plan a settings change. Values may have units, and None resets one to the broker default."""
+        """Plan a settings change.
+
+        Values may have units. A value of None resets the setting to the broker default.
+        """
         new = {key: to_base_unit(key, text) for key, text in given.items() if text is not None}
         reset = sorted(given.keys() - new)
         entries = (await describe_configs(self._cluster, [self._name]))[self._name]

@@ -16,5 +16,8 @@ def is_internal_state_topic(topic: str) -> bool:
 
 
 def is_repartition_topic(topic: str) -> bool:
-    """Return whether the name looks like a Streams repartition topic, which is purged once processed."""
+    """Return whether the name looks like a Streams repartition topic.
+
+    Streams deletes the records in such a topic once it has processed them.
+    """
     return topic.endswith(_REPARTITION)

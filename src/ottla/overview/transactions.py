@@ -33,8 +33,8 @@ class OpenTransaction(NamedTuple):
     """The transactional id, or None if no coordinator lists the transaction."""
     producer_id: int
     state: str
-    """The transaction's state. If there is no transactional id, this is Hanging, or Unknown when a
-    coordinator is unavailable."""
+    """The transaction's state. Without a transactional id, the state is Hanging, or Unknown if a coordinator
+    is unavailable."""
     duration_ms: int
     timeout_ms: int | None
     partitions: tuple[HeldPartition, ...]
@@ -94,7 +94,7 @@ async def fetch_transactions(cluster: Cluster) -> TransactionsState:
 def findings(state: TransactionsState) -> list[Finding]:
     """Return a finding if the list may be incomplete, or if any transactions are hanging.
 
-    In the second case, the finding suggests aborting the oldest one.
+    If transactions are hanging, the finding suggests aborting the oldest one.
     """
     if not state.is_complete:
         gap = Text(

@@ -19,7 +19,10 @@ class Backups:
         """The directory that mirrors the vital signs in tiered storage."""
 
     async def follow(self, cluster_id: str, broker_file: str, connection: Sequence[str]) -> None:
-        """Start a continuous backup. It keeps one day of history, because that is all the outbox retains."""
+        """Start a continuous backup.
+
+        The backup keeps only one day of history, because the outbox retains events for only one day.
+        """
         if not self._key.exists():
             await self._processes.run("setup", Program(["ottla", "backup", "key", str(self._key)]))
 

@@ -65,7 +65,10 @@ def judge(
 
 
 def with_patience(verdict: Verdict, waited_s: float) -> Verdict:
-    """Mark the verdict `late` after a long wait, the only way to tell a lost bill from a delayed one."""
+    """Mark the verdict `late` after a long wait.
+
+    Waiting is the only way to tell a lost bill from a delayed one.
+    """
     if verdict.state == "waiting" and waited_s > _LATE_AFTER_S:
         return replace(verdict, state="late", text=f"{verdict.text} That takes too long: see the logs.")
     return verdict

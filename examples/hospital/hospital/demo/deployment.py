@@ -32,7 +32,7 @@ class Deployment:
     ) -> None:
         """Set up the deployment.
 
-        Pass bootstrap servers as `other_cluster` to use them instead of local nodes.
+        To use an external cluster instead of local nodes, pass its bootstrap servers as `other_cluster`.
         """
         self.directory = directory
         self.ports = ports
@@ -158,7 +158,10 @@ class Deployment:
         await self.wait_for("setup", partial(self.backups.hand_over, self._tier, *connection, *options))
 
     async def rebalance(self) -> bool:
-        """Spread the partitions evenly over the brokers. Return False if a broker isn't up yet, to retry."""
+        """Spread the partitions evenly over the brokers.
+
+        Return False if a broker isn't up yet, so that the caller can retry.
+        """
         with suppress(KafkaError):
             async with Admin(properties=self.client("admin")) as admin:
                 brokers = (await admin.describe_cluster()).nodes

@@ -36,7 +36,7 @@ class Processes:
         self._supervisors: dict[str, asyncio.Task[None]] = {}
 
     def start(self, name: str, program: Program | None = None) -> None:
-        """Start a program and keep it running. Omit `program` to restart the last one with this name."""
+        """Start a program and keep it running. Omit `program` to reuse the last one with this name."""
         self.programs[name] = program or self.programs[name]
         if name not in self._supervisors:
             self._supervisors[name] = asyncio.create_task(self._supervise(name))
@@ -79,7 +79,7 @@ class Processes:
         for folder in (name, "logs"):
             (self.directory / folder).mkdir(exist_ok=True)
 
-        # Not inherited, because each program has its own credentials.
+        # Don't pass these variables on, because each program has its own credentials.
         logins = ("KAFKA_", "OTTLA_COMMAND_CONFIG")
         inherited = {key: value for key, value in os.environ.items() if not key.startswith(logins)}
         with self.log(name).open("ab") as log:
@@ -90,7 +90,7 @@ class Processes:
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                start_new_session=True,  # keep Ctrl-C from the children, so that we can stop them in order
+                start_new_session=True,  # shield the children from Ctrl-C, so that we can stop them in order
                 preexec_fn=_die_with_parent,
             )
 

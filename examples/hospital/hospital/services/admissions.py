@@ -127,7 +127,7 @@ def refuse(_: Request, error: RequestValidationError) -> JSONResponse:
 
 @app.put("/admissions/{admission}")
 def admit(admission: Id, arrival: Arrival) -> str:
-    """Assign a bed to a patient and return it. The caller chooses the id, so retrying is safe."""
+    """Assign a bed to a patient and return the bed. The caller chooses the id, so retrying is safe."""
     with transaction() as connection:
         if existing := find_stay(connection, admission):
             if existing.patient != arrival.patient:
@@ -204,7 +204,7 @@ def erase(patient: Id) -> None:
 
 @app.get("/outbox/health")
 async def outbox_health(request: Request) -> JSONResponse:
-    """Report whether the outbox is being pruned. Patients can be admitted even if it isn't."""
+    """Report whether the outbox is being pruned. Admitting patients doesn't depend on this."""
     health = request.state.supervisor.health
     return JSONResponse(str(health), 200 if health.is_ready else 503)
 

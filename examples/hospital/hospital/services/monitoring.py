@@ -48,7 +48,10 @@ class Mean:
 
 
 class NoPulse:
-    """Alerts as soon as a pulse drops to 0, without waiting for a window that might average it away."""
+    """Alerts as soon as a pulse drops to 0.
+
+    It doesn't wait for the end of a window, because the window's average might hide the drop.
+    """
 
     def __init__(self, context: Context[str, Alert]) -> None:
         self.context = context
@@ -71,8 +74,8 @@ class LastSign:
 class Silence:
     """Alerts once when an occupied bed goes silent, even if its monitor never sent anything.
 
-    It counts checks instead of comparing timestamps. After a broker or service outage, every bed's last pulse
-    would look old even though the monitors are working.
+    It counts checks instead of comparing timestamps, because after a broker or service outage every bed's
+    last pulse would look old even though the monitors are working.
     """
 
     def __init__(self, context: Context[str, Alert]) -> None:

@@ -20,7 +20,10 @@ _ARRIVAL_S: Final = 6
 
 
 class Ward:
-    """A simulated ward. It stores nothing on disk, and reloads its patients from admissions on restart."""
+    """A simulated ward.
+
+    It stores nothing on disk. After a restart, it reloads its patients from the admissions service.
+    """
 
     def __init__(self, admissions_url: str, seed: int) -> None:
         self._url = f"{admissions_url}/admissions"
@@ -30,7 +33,7 @@ class Ward:
 
     async def run_staff(self) -> None:
         while True:
-            with suppress(OSError):  # admissions is down, so the patient has to wait
+            with suppress(OSError):  # the admissions service is down, so the patient has to wait
                 await self._admit_next()
             await asyncio.sleep(_ARRIVAL_S if len(self._stays) >= _BEDS - 1 else 0.3)
 
@@ -50,9 +53,9 @@ class Ward:
             await asyncio.sleep(1)
 
     async def _admit_next(self) -> None:
-        """Admit a simulated patient and discharge the earliest one.
+        """Admit a simulated patient and, if the ward is full, discharge the earliest simulated patient.
 
-        Patients with other ids are left alone.
+        Patients whose ids don't follow the simulation's pattern are left alone.
         """
         numbers = await self._refresh_stays()
         if len(self._stays) < _BEDS:

@@ -62,7 +62,10 @@ _WAIT_FOR_CONTROLLERS = b"initial.broker.registration.timeout.ms=2147483647\n"
 
 
 class CannotSetUp(Exception):
-    """A variable is invalid or a file is missing. The message is the Kafka image's, plus a remedy."""
+    """Raised when a variable is invalid or a file is missing.
+
+    The message is the one that Kafka's image prints, followed by a remedy.
+    """
 
 
 class PropertiesFiles(NamedTuple):
@@ -127,7 +130,7 @@ def _environment(assignments: dict[str, str]) -> dict[str, str]:
         click.echo("===> Overriding env params with args ...")
 
     click.echo("===> User")
-    # Look it up on the PATH, since its location depends on the image.
+    # Look up `id` on the PATH, since its location depends on the image.
     subprocess.run(["id"], check=False)  # noqa: S607
 
     click.echo("===> Setting default values of environment variables if not already set.")
@@ -172,7 +175,10 @@ def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
 
 
 def _check_settings_of_other_images(files: PropertiesFiles, environment: dict[str, str]) -> None:
-    """Reject variables and files meant for other images, or just warn if they've been superseded."""
+    """Reject variables and files that are meant for other images.
+
+    If the user has also provided the equivalents that Ottla reads, just print a warning.
+    """
     if file := old_properties_file():
         if not files.mounted.exists():
             raise CannotSetUp(f"Ottla does not read {file}. Mount it at {files.mounted}, or remove it.")
@@ -208,7 +214,10 @@ def _launch(properties: Path, environment: dict[str, str]) -> None:
 
 
 def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
-    """Restore or format any empty log directories, such as a new disk, and return the command to run."""
+    """Restore or format any empty log directories, and return the command to run.
+
+    A directory may be empty because it is on a new disk, for example.
+    """
     disk = LocalDisk(lambda path, error: click.echo(f"Can't remove {path}: {error}"))
     try:
         config = node_config(read_properties_file(str(properties)))
@@ -283,7 +292,7 @@ def _format_options(config: NodeConfig, cluster_id: str) -> FormatOptions:
 
 
 def _check_volumes(config: NodeConfig) -> None:
-    """Reject volumes that the node can't start with, and warn about any that put its data at risk."""
+    """Reject volumes that would keep the node from starting, and warn about any that risk its data."""
     directories = dict.fromkeys((*config.log_dirs, config.metadata_log_dir))
     if remedies := new_volume_advice(directories) or list(write_access_advice([config.metadata_log_dir])):
         raise CannotSetUp("\n".join(remedies))

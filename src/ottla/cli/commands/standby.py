@@ -191,10 +191,10 @@ def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as
 async def _find_point_in_backup(
     url: str, key_file: str | None, nodes: Sequence[NodeToRestore], at_ms: int | None
 ) -> tuple[Repository, Manifest] | None:
-    """Open the backup, and return it along with its latest restore point up to `at_ms`.
+    """Open the backup, and return it along with its latest restore point at or before `at_ms`.
 
-    Return None if the standby's own restore point should be used instead: either it is exactly at `at_ms`, or
-    it is newer because the store was rolled back.
+    Return None if the standby's own restore point should be used instead. This happens if that point is
+    exactly at `at_ms`, or if it is newer than the backup's because the store was rolled back.
     """
     times = [time_ms for time_ms in HeldPoints(nodes[0]).times() if at_ms is None or time_ms <= at_ms]
     held_ms = next(_intact_times(nodes, times[::-1]), -1)
@@ -210,7 +210,10 @@ async def _find_point_in_backup(
 
 
 def _held_times(nodes: Sequence[NodeToRestore], at_ms: int | None) -> list[int]:
-    """Return the times of the restore points up to `at_ms` that every node holds, or fail if none."""
+    """Return the times of the restore points that every node holds, up to `at_ms`.
+
+    Raises ClickException if there are none.
+    """
     times = sorted(set.intersection(*(set(HeldPoints(node).times()) for node in nodes)))
     if not times:
         raise click.ClickException(f"{nodes[0].config.metadata_log_dir} has no standby with a restore point.")

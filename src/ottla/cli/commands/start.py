@@ -27,7 +27,8 @@ class StartArguments(SimpleNamespace):
     directory: str | None
     port: int
     console_port: int | None
-    """The console's port. For this port and the next two, 0 disables it and None selects the default."""
+    """The console's port. Here and in the next two fields, 0 disables the port and None selects the
+    default."""
     registry_port: int | None
     metrics_port: int | None
     nodes: int

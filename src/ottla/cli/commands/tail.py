@@ -258,7 +258,10 @@ class _Tail:
                 await self._print_remaining()
 
     async def _seek_to_last_matches(self) -> None:
-        """Scan backwards to the last matches, which are re-read later rather than kept in memory."""
+        """Scan backwards to find where the last matches begin.
+
+        The matches are read again later, rather than kept in memory.
+        """
         timeline = self._timeline
         forwards = {topic: cursor_at_end(cursor) for topic, cursor in timeline.cursors.items()}
         missing = 10 if self._options.last is None else self._options.last

@@ -31,7 +31,7 @@ class OptionFailure(JavaException):
 class _Option:
     name: str
     type: str | None
-    """`String`, `Integer`, `Long`, the allowed words in brackets, or None for a flag."""
+    """The value's type: `String`, `Integer`, `Long`, or the allowed words in brackets. None for a flag."""
     optional: bool
     """Whether the value is optional."""
     required: bool
@@ -180,7 +180,7 @@ class Usage:
         raise ToolExit(1)
 
     def maybe_print_help_or_version(self, options: Options, arguments: list[str], message: str) -> None:
-        """Print the help or the version and exit if the user asked for either, or gave no arguments."""
+        """Print the help or the version and exit, if the user asked for one of them or gave no arguments."""
         if not arguments or options.has("help"):
             self.end(message)
         if options.has("version"):

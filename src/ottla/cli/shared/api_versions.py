@@ -11,7 +11,10 @@ from ottla.protocol.wire.index import BY_KEY
 
 
 async def describe_node_apis(cluster: Cluster, node: NodeAddress) -> str:
-    """Format a line for the node and one for each of its APIs, or the error if it can't be reached."""
+    """Format one line for the node, and one line for each of its APIs.
+
+    If the node can't be reached, format the error instead.
+    """
     name = f"{node.host}:{node.port} (id: {node.id} rack: {node.rack or 'null'} isFenced: false)"
     try:
         served = (await cluster.channel(Node(node.id))).connection.versions
@@ -22,7 +25,10 @@ async def describe_node_apis(cluster: Cluster, node: NodeAddress) -> str:
 
 
 def version_lines(served: Mapping[int, tuple[int, int]]) -> Iterator[str]:
-    """Yield a line for each API that the node or Ottla knows, showing the version that Ottla would use."""
+    """Yield a line for each API that is known to the node or to Ottla.
+
+    Each line shows the version that Ottla would use.
+    """
     known = {key for key, api in BY_KEY.items() if "broker" in api.listeners}
     for key in sorted(known | served.keys()):
         if key not in BY_KEY:

@@ -110,7 +110,7 @@ def notice_logger(kind: str, client_id: str) -> Callable[[Notice], None]:
 
 
 def parse_bootstrap(bootstrap: str) -> Iterator[tuple[str, Address]]:
-    """Yield each entry in a bootstrap list with its address. Raises ConfigException if one is malformed."""
+    """Yield each entry in a bootstrap list with its address. Raises ConfigException for a bad entry."""
     for url in filter(None, map(str.strip, bootstrap.split(","))):
         parts = _HOST_PORT.fullmatch(url)
         if parts is None:

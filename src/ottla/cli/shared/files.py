@@ -11,7 +11,10 @@ _JAVA_CLASSES: Final = {
 
 
 class UnreadableFile(JavaException):
-    """Raised when a file can't be read. As in Java, the message is just the path; `sentence` explains why."""
+    """Raised when a file can't be read.
+
+    As in Java, the message is just the path. The `sentence` attribute explains what went wrong.
+    """
 
     def __init__(self, path: str, error: OSError) -> None:
         super().__init__(path, _JAVA_CLASSES.get(type(error), "java.nio.file.FileSystemException"))

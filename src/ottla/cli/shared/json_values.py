@@ -61,7 +61,10 @@ def text(value: Any) -> str:
 
 
 def number(value: Any, kind: str = "Integer") -> int:
-    """Return `value` if it fits in a Java `Integer` or `Long`, as given by `kind`, or raise JavaException."""
+    """Return `value` if it fits in the Java type `kind`, which is `Integer` or `Long`.
+
+    Raises JavaException otherwise.
+    """
     is_integer = isinstance(value, int) and not isinstance(value, bool)
     bits = _BITS[kind]
     if not is_integer or not -(1 << (bits - 1)) <= value < 1 << (bits - 1):

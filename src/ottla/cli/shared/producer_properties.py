@@ -47,8 +47,9 @@ def producer_arguments(properties: ClientProperties, client_id: str, *, idempote
 def is_idempotent(properties: ClientProperties) -> bool:
     """Return whether the producer should be idempotent.
 
-    Conflicting `retries` or `acks` turn idempotence off, or raise ConfigException if it was explicitly
-    enabled. An idempotent producer with more than five in-flight requests also raises ConfigException.
+    If `retries` or `acks` conflicts with idempotence, idempotence is turned off, unless it was explicitly
+    enabled, in which case ConfigException is raised. ConfigException is also raised for an idempotent
+    producer with more than five in-flight requests.
     """
     is_explicit = "enable.idempotence" in properties.given
     if not properties["enable.idempotence"]:

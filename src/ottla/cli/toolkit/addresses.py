@@ -4,8 +4,8 @@ Each address is taken from its command-line option, the `--command-config` file 
 in that order. The localhost defaults apply only if no other address is given, so that a command never mixes
 two installations.
 
-`OTTLA_COMMAND_CONFIG` names a default file. Because it is easy to forget that the variable is set, that
-file's credentials are only used for the addresses that the file itself contains.
+`OTTLA_COMMAND_CONFIG` names a default file. Because it is easy to forget that the variable is set, the
+credentials in the default file are only sent to the addresses listed in that same file.
 """
 
 import os
@@ -98,7 +98,8 @@ class TargetCluster:
     _properties: Mapping[str, str] = field(repr=False)
     command_config: str | None
     _has_default_worker: bool = False
-    """Whether the file only repeats Connect's local default, where a worker may or may not be running."""
+    """Whether the file's Connect address is just the local default, where a worker may or may not be
+    running."""
 
     @property
     def is_local_default(self) -> bool:
@@ -138,7 +139,7 @@ class TargetCluster:
             ) from None
 
     def address(self, service: Service) -> str:
-        """Return the address of a required service, raising UsageError if it doesn't have one."""
+        """Return the address of a required service, raising UsageError if the service has no address."""
         if (address := self.find(service)) is None:
             raise click.UsageError(
                 f"Add {service.flag}, or {service.key} in the --command-config file, or set "
@@ -207,7 +208,8 @@ def resolve_target(
 
     variables = {service: text for service in _SERVICES if (text := os.environ.get(service.variable))}
     if BROKERS in variables and (variables | named)[BROKERS] == variables[BROKERS]:
-        # The credentials in the environment must never be sent to another cluster.
+        # Use the environment's credentials only with the environment's brokers, so that they are never sent
+        # to another cluster.
         properties = environment_properties() | properties
     return TargetCluster(variables | named, properties, path, has_default_worker)
 

@@ -1,4 +1,7 @@
-"""Writes audit entries for operator requests to a reader, which brokers see only as ordinary writes."""
+"""Writes audit entries for the requests that operators send to a reader.
+
+The brokers see these requests only as ordinary writes.
+"""
 
 import getpass
 import socket

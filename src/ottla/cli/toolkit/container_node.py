@@ -14,7 +14,11 @@ _CONFIG: Final = Path("/opt/kafka/config/server.properties")
 
 
 def config_path() -> Path:
-    """Return Kafka's usual config path, or a temporary one if it is read-only or the user mounted it."""
+    """Return the path of the node's properties file.
+
+    This is Kafka's usual path, unless that path is read-only or the user mounted a file there. In those
+    cases, a temporary path is used.
+    """
     if os.access(_CONFIG.parent, os.W_OK) and _CONFIG not in mount_sources():
         return _CONFIG
     return Path(tempfile.gettempdir(), _CONFIG.name)

@@ -49,7 +49,10 @@ class ContainerRestore:
         )
 
     def run(self, config: NodeConfig, disk: Disk) -> None:
-        """Restore the node's directories if they are all empty, unless the restored cluster has moved on."""
+        """Restore the node's directories if they are all empty.
+
+        If the restored cluster is already running, the node joins it with empty directories instead.
+        """
         node = NodeToRestore(config, disk)
         log_dirs = load_log_directories(disk, node.directories)
         for directory, meta in log_dirs.formatted.items():
@@ -95,7 +98,10 @@ class ContainerRestore:
             click.echo(HAND_OVER)
 
     async def _find_point(self, stage: StagedLogs) -> tuple[Repository | None, Manifest, MirroredHistory]:
-        """Find the restore point, opening the backup only if a standby hasn't already staged it locally."""
+        """Find the restore point.
+
+        The backup is only opened if a standby hasn't already staged that restore point locally.
+        """
         if stage.holds(self._point_ms):
             manifest = stage.held.point(self._point_ms).manifest
             return None, manifest, stage.held.history(manifest)

@@ -25,7 +25,11 @@ from ottla.server.runtime.disk.local_disk import LocalDisk
 
 @dataclass(frozen=True)
 class NewNodes:
-    """Either the single node configured by the `config` file, or all nodes for `ottla start DIRECTORY`."""
+    """The nodes of a new cluster.
+
+    This is either the single node that the `config` file configures, or all the nodes that
+    `ottla start DIRECTORY` would run.
+    """
 
     directory: str
     count: int

@@ -35,7 +35,7 @@ def plan_new_cluster(
 
 
 def require_exact_point(cluster: NewCluster, nodes: Sequence[NodeToRestore], at_ms: int | None) -> None:
-    """Raise BackupError if other machines given the same options could pick a different restore point."""
+    """Raise BackupError if the same options could select a different restore point on other machines."""
     config = nodes[0].config
     others = {*cluster.brokers, *config.voters} - {node.config.node_id for node in nodes}
     is_alone = not others and "controller" in config.roles and len(config.bootstrap_servers) <= 1
@@ -49,7 +49,10 @@ def require_exact_point(cluster: NewCluster, nodes: Sequence[NodeToRestore], at_
 async def check_history(
     cluster: NewCluster, nodes: Sequence[NodeToRestore], *, mirror_of: str, only_warns: bool
 ) -> None:
-    """Raise BackupError, or just warn, if a broker won't be able to read the old cluster's mirror."""
+    """Raise BackupError if a broker won't be able to read the old cluster's mirror.
+
+    With `only_warns`, print a warning instead.
+    """
     for node in nodes:
         if problem := await TierCheck(node, mirror_of).problem(cluster):
             if not only_warns:

@@ -93,7 +93,10 @@ def _loads(layout: Layout, changes: Mapping[TopicPartition, Replicas]) -> dict[i
 
 
 class ProgressDisplay:
-    """Reports progress on standard error: a bar on a terminal, or otherwise a line as moves complete."""
+    """Reports progress on standard error.
+
+    On a terminal, it shows a bar. Otherwise, it prints a line whenever more moves have completed.
+    """
 
     def __init__(self) -> None:
         self._console = Console(stderr=True, markup=False, highlight=False, soft_wrap=True)

@@ -57,7 +57,7 @@ def as_values(records: Sequence[DisplayRecord], paths: Sequence[str]) -> Iterato
 def as_blocks(
     records: Sequence[DisplayRecord], *, shows_topic: bool, word: Word | None = None
 ) -> Iterator[bytes]:
-    """Yield a title line for each record, followed by its headers and its value with `word` highlighted."""
+    """Yield each record's title line, headers and value, with `word` highlighted."""
     for record in records:
         yield _encoded(_block(record, word, shows_topic=shows_topic))
 
@@ -149,8 +149,8 @@ def _value_lines(value: Content | None, word: Word | None) -> list[str]:
     parts = [(_COLOURS.get(kind), part) for kind, part in tokens(text)] if value.is_json else [(None, text)]
     text = "".join(_styled(part, colour, word) for colour, part in parts)
 
-    # Show an excerpt if the match isn't visible because it is escaped, in binary data, or in the truncated
-    # part.
+    # Show an excerpt if the match isn't visible, which happens if it is escaped, is in binary data, or is in
+    # the truncated part.
     is_highlighted = word and any(word.pattern.search(part) for _, part in parts)
     if word and not is_highlighted and (found := word.excerpt(value, _AROUND_MATCH, _AROUND_MATCH)):
         text += f"\nMatch: {found.before}{click.style(found.match, reverse=True)}{found.after}"

@@ -60,7 +60,8 @@ def service_target(
 ) -> TargetCluster:
     """Resolve the addresses that a service should use.
 
-    `keys` names the settings under which the service's own `properties` and overrides may give them.
+    `keys` maps each address to the name of the setting that can supply it, either in the service's own
+    `properties` or in its overrides.
     """
     own = properties | dict(options["overrides"])
     configured = {service: own[key].strip() or NONE for service, key in keys.items() if key in own}

@@ -83,8 +83,8 @@ async def open_audit_trail(config: ConsoleConfig) -> AsyncIterator[AuditTrail]:
 def user_name(credentials: Credentials, *, is_verified: bool, claim: str) -> str:
     """Return the user name to record in the audit trail.
 
-    `is_verified` says whether the password or token was authenticated. If it wasn't, the name that came with
-    it is ignored.
+    `is_verified` says whether the password or token was authenticated. If not, the user name that the client
+    supplied is ignored.
     """
     if not is_verified:
         return credentials.subject

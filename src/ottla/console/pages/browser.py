@@ -58,7 +58,8 @@ async def _log_out_of_proxy(request: ConsoleRequest) -> Response:
     """End the proxy's session, even if the token can't be verified or the audit trail can't be written."""
     if credentials := request.console.browser_credentials(request.http.headers):
         with suppress(HttpError):
-            # Verify first, or a forged token could stop someone else's watcher and be audited in their name.
+            # Verify the token first. Otherwise, a forged token could stop someone else's watcher, and the
+            # logout would be audited in their name.
             await request.http.log_in(credentials)
             request.credentials = credentials
             request.console.watchers.end(credentials)

@@ -34,11 +34,13 @@ class ConnectorForm(NamedTuple):
 
 
 def connector_form(settings: Iterable[Setting], config: Mapping[str, str]) -> ConnectorForm:
-    """Build a form from the result of validating a configuration that contains only the class.
+    """Build a form from a plug-in's validated settings.
 
-    A setting that fails this validation counts as required. That includes alternatives, such as a sink's
-    `topics` and `topics.regex`, which Connect declares as optional. `config` is the connector's current
-    configuration, and is empty for a new connector.
+    `settings` must come from validating a configuration that contains only the connector class. A setting
+    that fails this validation counts as required. That includes alternatives, such as a sink's `topics` and
+    `topics.regex`, which Connect declares as optional.
+
+    `config` is the connector's current configuration, and is empty for a new connector.
     """
     required: list[Field] = []
     optional: dict[str, list[Field]] = {"": [], _ADVANCED: []}

@@ -97,7 +97,7 @@ async def show_connector(request: ConsoleRequest) -> Response:
 
 
 async def show_connector_form(request: ConsoleRequest) -> Response:
-    """Show the form for the plug-in named in the query, or list the installed plug-ins if there is none."""
+    """Show the form for the plug-in named in the query. If none is named, list the installed plug-ins."""
     connect = await _connect_for_form(request)
     if not (plugin := request.query.get("plugin")):
         plugins = await fetch_plugins(connect)
@@ -216,7 +216,7 @@ async def _with_field_errors(
     error: HttpError, connect: RestService, config: dict[str, object]
 ) -> InvalidFields:
     field_errors: dict[str, str] = {}
-    with suppress(HttpError):  # best effort, since validation only pinpoints the fields
+    with suppress(HttpError):  # best effort, since validation only shows which fields are at fault
         field_errors = await fetch_errors(connect, config)
     return InvalidFields(str(error), field_errors)
 
@@ -224,8 +224,8 @@ async def _with_field_errors(
 def _check_no_masks(request: ConsoleRequest) -> None:
     """Reject the request if any topic is masked, because a connector could copy the unmasked data.
 
-    Inspecting the connector's configuration wouldn't be enough, since it could read a file or table that a
-    sink wrote.
+    Inspecting the connector's configuration wouldn't be enough, since the connector could read a file or
+    table that a sink wrote.
     """
     if request.config.masks:
         text = Text(

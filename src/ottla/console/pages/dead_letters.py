@@ -125,7 +125,10 @@ async def discard_letters(request: ConsoleRequest) -> Response:
 async def _audited_selection(
     request: ConsoleRequest, action: str
 ) -> tuple[DeadLetterTopic, Iterator[LetterId]]:
-    """Audit and return a form's selection: the listed `ids`, or everything up to the `ends` the user saw."""
+    """Audit and return the dead letters that a form selects.
+
+    The form either lists their `ids`, or selects everything up to the `ends` that the user saw.
+    """
     name = request.parts["topic"]
     reader = request.form.get("consumer") or None
     ids = request.form.get("ids", "").split()

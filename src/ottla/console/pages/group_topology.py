@@ -66,7 +66,10 @@ def _title(id_: str) -> Text:
 
 
 def _topic_box(request: ConsoleRequest, group: GroupProgress, topic: str) -> tuple[Hashable, Box]:
-    """Return a topic's key and box. Descriptions omit the application id from internal topic names."""
+    """Return a topic's key and box.
+
+    Topology descriptions omit the application id from internal topic names, so it is added back here.
+    """
     topics = request.watcher.latest.topics if request.watcher.latest else {}
     prefix = f"{group.listing.id}-"
     name = prefix + topic if topic not in topics and prefix + topic in topics else topic

@@ -67,7 +67,10 @@ class Reading(NamedTuple):
         return self.search.missing_path_hints(self.cursor.found_paths)
 
     def is_lasting(self, notice: Text) -> bool:
-        """Return whether a live view keeps this notice, because the skipped records never appear."""
+        """Return whether a live view should keep showing this notice.
+
+        This applies to the notice about skipped records, because those records will never appear.
+        """
         return notice is LEFT_OUT
 
 
@@ -167,7 +170,7 @@ async def render_results(
     is_live: bool,
     **values: object,
 ) -> Response:
-    """Render the full page with its first rows, or just the next rows if the page's script is asking."""
+    """Render the full page with its first rows, or just the next rows for a request from its script."""
 
     def render_rows() -> str:
         return request.templates.render_part(

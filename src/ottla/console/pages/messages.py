@@ -45,7 +45,7 @@ _JSON_LINES: Final = "application/x-ndjson"
 
 
 async def list_messages(request: ConsoleRequest) -> Response:
-    """Return the page with its first rows, or the next rows if the page's script is asking."""
+    """Return the page with its first rows, or just the next rows for a request from its script."""
     is_live = request.query.get("order") == "live"
     topic = request.parts["topic"]
     is_search = any(map(request.query_values, SEARCHES))
@@ -136,7 +136,10 @@ def mask_of(request: ConsoleRequest, record: RawRecord) -> DisplayMask | None:
 
 
 def check_not_masked(request: ConsoleRequest, record: RawRecord) -> None:
-    """Deny access to a masked record's raw bytes. Even copying the record would reveal its size."""
+    """Deny access to a masked record's raw bytes.
+
+    Even copying the record is denied, because the copy would reveal its size.
+    """
     if mask_of(request, record):
         text = Text("This topic has masked fields, so its stored bytes can't be copied or downloaded.")
         raise HttpError(HTTPStatus.FORBIDDEN, text)

@@ -37,7 +37,10 @@ _PARTITION_GAUGES: Final[dict[str, tuple[str, Callable[[PartitionState], int | N
 
 
 async def show_metrics(request: ConsoleRequest) -> Response:
-    """Return the metrics, or fail if the cluster is down, since stale values would hide a growing lag."""
+    """Return the metrics.
+
+    The request fails if the cluster is down, because stale values would hide a growing lag.
+    """
     snapshot = await request.watcher.snapshot()
     if error := request.watcher.error:
         raise unavailable(

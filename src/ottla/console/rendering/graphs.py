@@ -70,7 +70,10 @@ def lay_out(boxes: Mapping[Hashable, Box], arrows: Sequence[Arrow]) -> Drawing:
 
 
 def _assign_columns(keys: Iterable[Hashable], arrows: Sequence[Arrow]) -> dict[Hashable, int]:
-    """Assign columns in topological order, breaking cycles at the box with the most sources placed."""
+    """Assign columns in topological order.
+
+    A cycle is broken at the box that has the most sources already placed.
+    """
     sources: dict[Hashable, set[Hashable]] = {key: set() for key in keys}
     for arrow in arrows:
         sources[arrow.target].add(arrow.source)
@@ -83,7 +86,7 @@ def _assign_columns(keys: Iterable[Hashable], arrows: Sequence[Arrow]) -> dict[H
                 (columns[source] for source in sources[key] if source in columns), default=-1
             )
 
-    # Move boxes without sources next to their targets.
+    # Move each box that has no sources next to its targets.
     for key in [key for key in sources if not sources[key]]:
         columns[key] = min((columns[arrow.target] for arrow in arrows if arrow.source == key), default=1) - 1
     return columns
@@ -104,7 +107,11 @@ def _chain(arrow: Arrow, columns: dict[Hashable, int]) -> Iterator[Hashable]:
 def _order(
     columns: Mapping[Hashable, int], neighbours: Mapping[Hashable, Sequence[Hashable]]
 ) -> list[list[Hashable]]:
-    """Reduce crossings by sorting each column by its neighbours' mean row, alternating left and right."""
+    """Order the boxes in each column to reduce crossings.
+
+    Boxes are sorted by the mean row of their neighbours. The sweeps over the columns alternate between
+    leftwards and rightwards.
+    """
     layers: list[list[Hashable]] = [[] for _ in range(1 + max(columns.values(), default=-1))]
     for key, column in columns.items():
         layers[column].append(key)
@@ -130,7 +137,10 @@ def _align(
     neighbours: Mapping[Hashable, Sequence[Hashable]],
     heights: Mapping[Hashable, int],
 ) -> dict[Hashable, float]:
-    """Return each box's vertical centre, placing it near its neighbours without reordering or overlapping."""
+    """Return each box's vertical centre.
+
+    Each box is placed near its neighbours, but boxes never overlap or change order.
+    """
     packed = {
         key: bottom - _ROW_GAP - heights[key] / 2
         for layer in layers
@@ -139,7 +149,8 @@ def _align(
     middles = dict(packed)
 
     for layer in [*layers[1:], *layers[-2::-1]] * _SWEEPS:
-        # Each block is a run of touching boxes, and lists how far each box would like to shift from `packed`.
+        # Each block represents a run of touching boxes. It lists each box's ideal shift from its position in
+        # `packed`.
         blocks: list[list[float]] = []
         for key in layer:
             blocks.append([fmean(middles[neighbour] for neighbour in neighbours[key] or [key]) - packed[key]])

@@ -57,7 +57,7 @@ def rows_of(records: Iterable[DisplayRecord], columns: Sequence[str]) -> list[Ro
 
 
 def all_fields(record: DisplayRecord) -> list[Field]:
-    """Return the fields of a message that have a value and a valid path, up to the display limit."""
+    """Return a message's fields that have both a value and a valid path, up to the display limit."""
     fields = Fields(record)
     if fields.hl7:
         names = dict(islice(_hl7_paths(fields.hl7), _FIELDS_MAX))

@@ -38,7 +38,7 @@ class Value(Struct):
 
 
 class Setting(Struct):
-    """A validated setting (Java's `ConfigInfo`). `definition` is None if no plug-in declares it."""
+    """A validated setting (Java's `ConfigInfo`). `definition` is None for an undeclared setting."""
 
     definition: Definition | None = None
     value: Value | None = None
@@ -50,7 +50,7 @@ class _Validation(Struct):
 
 async def fetch_plugins(connect: RestService) -> list[Plugin]:
     """Return each connector class once, even if several versions are installed. Raises HttpError."""
-    # The worker may need to import them.
+    # This request can be slow, because the worker may need to import the plug-ins.
     plugins = await connect.call("GET", "connector-plugins", is_slow=True)
     return sorted(connect.decode(plugins, set[Plugin]), key=lambda plugin: plugin.short_name)
 

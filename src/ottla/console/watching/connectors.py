@@ -57,7 +57,10 @@ class TaskStatus(Struct):
 
     @property
     def has_further_error(self) -> bool:
-        """Whether `last_error` adds anything to `trace`, which for a running task only explains its wait."""
+        """Whether `last_error` adds anything to `trace`.
+
+        A running task's trace only explains what the task is waiting for.
+        """
         return self.last_error is not None and (self.state == "RUNNING" or not self.trace)
 
 
@@ -115,8 +118,8 @@ class _Topics(Struct):
 async def fetch_connectors(connect: RestService, *, hides_content: bool) -> list[Connector]:
     """Fetch all connectors. Raises HttpError.
 
-    Errors from Java workers can quote record contents, so `hides_content` reduces them to their exception
-    class names.
+    Errors from Java workers can quote record contents, so `hides_content` reduces each error to its
+    exception's class name.
     """
     try:
         return (await connect.get(_Overview, "ottla", "overview")).connectors

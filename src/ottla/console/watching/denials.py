@@ -1,4 +1,4 @@
-"""Avoids repeating requests that the brokers have denied, because they log every denial.
+"""Avoids repeating requests that the brokers have denied, because brokers log every denial.
 
 Only the console's background polling backs off. Requests that a user makes always reach the brokers.
 """

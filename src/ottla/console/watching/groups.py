@@ -28,8 +28,8 @@ class GroupTracker:
     def is_stuck(self, group: GroupProgress) -> bool:
         """Return whether any of the group's offsets has stopped advancing while records are waiting.
 
-        For a stable group, only assigned partitions count, because it may still have old offsets for other
-        topics.
+        For a stable group, only assigned partitions count, because the group may still have old offsets for
+        other topics.
         """
         state, movements = self.watched
         movement = movements.get(group.listing.id)

@@ -32,7 +32,8 @@ class History:
             # A different cluster is now running at this address.
             self._series = {}
             self._last = None
-        if self._last is not None and not snapshot.groups_gap:  # a new group may soon reuse the name
+        # Drop the history of deleted groups right away, because a new group may soon reuse the name.
+        if self._last is not None and not snapshot.groups_gap:
             for name in self._last.groups.keys() - snapshot.groups.keys() - {ALL}:
                 self._series.pop(("lag", name), None)
                 self._series.pop(("behind", name), None)

@@ -1,4 +1,7 @@
-"""Reads a cluster's latest restore point, which is stored in a topic so that it outlives the backup."""
+"""Reads the status of a cluster's latest restore point.
+
+The status is stored in a topic, so that it outlives the backup.
+"""
 
 import json
 from typing import Final, NamedTuple

@@ -15,7 +15,8 @@ async def diagnose(cluster: Cluster) -> ClusterState:
     """Fetch a cluster's state, and check its setup, disks and writes. Raises ApiError or CallTimedOut."""
     state = await fetch_cluster(cluster)
     if state.lacks_controller and (broker := await broker_with_controller(cluster, state.responding)):
-        # The first broker can't reach the controllers, so its metadata may be stale. Ask one that can.
+        # The first broker can't reach the controllers, so its metadata may be stale. Ask a broker that can
+        # reach them.
         informed = Cluster([(broker.host, broker.port)], cluster.settings)
         try:
             state = replace(await fetch_cluster(informed), bootstrap=cluster.address)

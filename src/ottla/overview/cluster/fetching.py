@@ -124,8 +124,8 @@ async def _listed_topics(cluster: Cluster) -> list[DescribedTopic]:
 
 
 def _nodes(described: DescribedCluster, quorum: DescribedQuorum) -> list[NodeState]:
-    # A node whose disk was replaced is listed twice. Prefer its voter entry, or failing that, the entry that
-    # fetched most recently.
+    # A node whose disk was replaced is listed twice. Prefer its voter entry. If it has none, use the entry
+    # that fetched most recently.
     observers = sorted(quorum.observers, key=lambda replica: replica.last_fetch_timestamp)
     followers = {replica.replica_id: replica for replica in (*observers, *quorum.voters)}
     leader = followers.get(quorum.leader_id)

@@ -333,7 +333,10 @@ def _topics(state: ClusterState) -> Iterator[Finding]:
 
 
 def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
-    """Find single-replica topics, such as auto-created ones, if there are enough brokers to add more."""
+    """Find topics that have a single replica, such as auto-created topics.
+
+    They are only reported if there are enough brokers to add more replicas.
+    """
     names = [name for name, partition in state.partitions.items() if len(partition.replicas) == 1]
     topics = sorted({name.topic for name in names} - {REMOTE_LOG_METADATA_TOPIC})
     factor = min(_ADVISED_REPLICAS, len(state.brokers) - len(state.fenced))
@@ -355,7 +358,10 @@ def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
 
 
 def _remote_log_metadata(state: ClusterState) -> Iterator[Finding]:
-    """Warn if the remote log metadata topic has too few replicas, because brokers were added later."""
+    """Warn if the remote log metadata topic has too few replicas.
+
+    This happens when brokers are added after the topic was created.
+    """
     topic = REMOTE_LOG_METADATA_TOPIC
     factor = min(_ADVISED_REPLICAS, len(state.brokers))
     if any(

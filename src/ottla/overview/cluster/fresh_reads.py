@@ -1,4 +1,7 @@
-"""Reads metadata from an up-to-date broker, since one that is cut off may serve stale metadata."""
+"""Reads metadata from an up-to-date broker.
+
+A broker that is cut off from the controllers may serve stale metadata.
+"""
 
 import asyncio
 from contextlib import suppress

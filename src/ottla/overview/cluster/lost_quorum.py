@@ -49,7 +49,11 @@ async def nodes_without_quorum(cluster: Cluster, described: DescribedCluster) ->
 
 
 async def _controllers(cluster: Cluster, brokers: Iterable[NodeAddress]) -> dict[int, HostPort]:
-    """Return a static quorum's voters, or else the controllers registered with a bootstrap controller."""
+    """Return the controllers' addresses.
+
+    These are the voters if the quorum is static. Otherwise, they are the controllers that are registered with
+    a bootstrap controller.
+    """
     for broker in brokers:
         resource = ConfigResource(ConfigResourceType.BROKER, str(broker.id))
         try:

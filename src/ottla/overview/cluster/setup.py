@@ -114,7 +114,10 @@ def _coordinator_topics(state: ClusterState) -> Iterator[Finding]:
 
 
 def _impossible_factor(state: ClusterState, topic: str) -> int | None:
-    """Return a coordinator topic's replication factor, if there are too few brokers to create it."""
+    """Return a coordinator topic's replication factor if it is too high for the topic to be created.
+
+    Return None if the topic already exists, or if there are enough brokers.
+    """
     factors = [int(settings.get(_FACTOR_SETTINGS[topic], 0)) for settings in state.setup.settings.values()]
     factor = min(factors, default=0)  # any broker can create the topic
     return factor if topic in state.setup.missing_topics and factor > len(state.brokers) else None

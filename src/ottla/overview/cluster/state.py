@@ -56,7 +56,8 @@ class Setup:
     """The broker configuration that `setup_findings` checks."""
 
     settings: Mapping[int, Mapping[str, str]] = field(default_factory=dict)
-    """Selected settings from each responding broker. A broker's entry is empty if they couldn't be read."""
+    """Selected settings from each responding broker. An entry is empty if the broker's settings couldn't be
+    read."""
     missing_topics: frozenset[str] = frozenset()
     """The coordinator topics that haven't been created yet."""
     has_hidden_topics: bool = False
@@ -68,7 +69,7 @@ class Durability(NamedTuple):
 
     unsynced_brokers: list[int]
     unsynced_topics: list[str]
-    """Topics that override the brokers' setting with a value above 1."""
+    """Topics that override the brokers' flush setting with a value above 1."""
 
     @property
     def survives_power_cut(self) -> bool:
@@ -99,8 +100,8 @@ class ClusterState:
     silent_brokers: frozenset[int] = frozenset()
     """Brokers that did not respond, although the controller has not fenced them."""
     withheld: Mapping[TopicPartition, Mapping[int, int]] = field(default_factory=dict)
-    """For each leaderless partition, the log end offsets (by broker) of replicas that can't lead because they
-    have lost records."""
+    """The replicas that can't lead because they have lost records. For each leaderless partition, this maps
+    their brokers to their log end offsets."""
     unknown_leaders: frozenset[TopicPartition] = frozenset()
     """Partitions that may have a leader, even though the metadata doesn't show one."""
     observers: frozenset[int] = frozenset()
@@ -150,7 +151,10 @@ class ClusterState:
         return sorted({node.id for node in self.brokers} - self.fenced - self.silent_brokers)
 
     def condition_of(self, node: NodeState) -> Condition:
-        """Return a node's condition as the cluster reports it, or failing that, as it appears from here."""
+        """Return a node's condition as the cluster reports it.
+
+        If the cluster doesn't report one, return the condition that this client observes.
+        """
         if node.is_fenced:
             return "fenced"
         if node.is_out_of_quorum:
@@ -207,8 +211,8 @@ class ClusterState:
         """Return whether a leader has lost all of its running followers.
 
         A follower counts as lost if it replicates a partition whose ISR has shrunk to the leader alone. One
-        such partition is enough, because followers stay in sync in idle partitions. A single lost follower
-        doesn't count, since that follower could just as well be at fault.
+        such partition is enough, because even a lost follower stays in sync in idle partitions. If the leader
+        has only one follower, the result is False, since that follower could just as well be at fault.
         """
         others = set(self.responding) - {broker}
         followers: set[int] = set()

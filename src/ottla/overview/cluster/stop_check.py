@@ -15,7 +15,7 @@ from ottla.overview.phrases import join_with_and
 
 _CONFIRMATION_DELAY_S: Final = SILENT_CONTROLLER_MS / 1000 + 0.6
 """How long it takes for a stopped controller to count as down. The margin is needed because the leader can
-hold its last fetch for up to 0.5 s."""
+hold the controller's last fetch for up to 0.5 s."""
 
 
 async def check_stop(cluster: Cluster, node_id: int) -> list[StopBlocker]:

@@ -25,8 +25,8 @@ def stop_blockers(state: ClusterState, node: NodeState) -> list[StopBlocker]:
     """Return the reasons why the node must not stop, or an empty list if it is safe to stop.
 
     Once the node is gone, each of its partitions must still have `min.insync.replicas` in-sync replicas, and
-    a majority of the controllers must still be up to date. Stopping it also must not cause a broker with a
-    full disk to reject producers.
+    a majority of the controllers must still be up to date. In addition, stopping the node must not cause a
+    broker with a full disk to reject producers.
     """
     if state.is_quorum_hidden or any(name.topic not in state.min_isr for name in state.partitions):
         what = Text("The check needs Describe on the cluster, and DescribeConfigs on all topics.")
@@ -82,7 +82,7 @@ def _replica_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBloc
 def _space_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBlocker]:
     """Yield a blocker if another broker is low on disk space.
 
-    Leaders can carry on without that broker only while no broker is fenced.
+    Leaders can continue without the broker that is low on space, but only as long as no broker is fenced.
     """
     short = {disk.broker for disk in state.disk_survey.disks if disk.is_low_on_space}
     if len(short) != 1 or node.id in short or node.is_fenced or not state.replicas_at(node.id):

@@ -31,7 +31,7 @@ def _election_command(election_type: str, name: TopicPartition, bootstrap: str) 
 def suggest_longest_log_restart(name: TopicPartition, broker: int, bootstrap: str) -> Suggestion:
     """Suggest how to recover when all of a partition's replicas are withheld.
 
-    Any election will fail until a restart releases one of them.
+    Any election will fail until a restart releases one of the replicas.
     """
     text = Text(
         "All replicas of {partition} have lost records. Restart broker {id} cleanly, because it has the "

@@ -74,7 +74,10 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
 
 
 def _stopped(facts: GroupFacts) -> Explanation:
-    """Explain a stopped static member, which keeps the group Reconciling even without a rebalance."""
+    """Explain that a static member has stopped.
+
+    Such a member keeps the group in the Reconciling state, even though no rebalance is in progress.
+    """
     stopped = [member for member in facts.group.member_details if member.has_stopped]
     answer = Text(
         "Static members have shut down: {names}. They keep their partitions until they restart, or until "

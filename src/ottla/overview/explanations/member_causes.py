@@ -116,7 +116,11 @@ def _is_repartition(facts: GroupFacts, name: TopicPartition) -> bool:
 
 
 def _holders(facts: GroupFacts) -> list[tuple[TopicPartition, int]]:
-    """Return the positions of the records that the group reports as blocked, plus its stuck inputs."""
+    """Return the positions of the records that are blocking the group.
+
+    These are the records that the group reports as blocked, plus the next record in each stalled input
+    partition.
+    """
     partitions = facts.group.partitions
     waiting = (report.record for report in facts.group.waits)
     reported = [(record.partition, record.offset) for record in waiting if record.partition in partitions]

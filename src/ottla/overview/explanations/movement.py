@@ -62,7 +62,7 @@ def moved(before: Movements, state: GroupsState, patience_ms: int = SHORT_WATCH_
 def _position(progress: PartitionProgress) -> int | None:
     """Return the offset that a lagging group has reached, or None if it isn't lagging.
 
-    As with the alert, a member joining the group doesn't count as progress.
+    As in the monitoring alert, a member that joins the group doesn't count as progress.
     """
     if not progress.lag or progress.end is None:
         return None

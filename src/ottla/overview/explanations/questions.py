@@ -40,9 +40,10 @@ class Watched(NamedTuple):
 
 
 async def watch_groups(cluster: Cluster, name: str | None, topic: str | None = None) -> Watched:
-    """Watch one group or all groups until every active, lagging one advances, or for six seconds.
+    """Watch one group or all groups for up to six seconds.
 
-    If `topic` is given, lag in other topics is ignored. Raises ApiError, CallTimedOut or NotFound.
+    Watching ends early once every group that is active and lagging has advanced. If `topic` is given, lag in
+    other topics is ignored. Raises ApiError, CallTimedOut or NotFound.
     """
     state = await fetch_groups(cluster, name)
     movements = moved({}, state)
@@ -249,8 +250,8 @@ def _is_hidden(view: ClusterView, topic: str) -> bool:
 async def _missing_topics(cluster: Cluster, groups: Sequence[GroupProgress]) -> set[str]:
     """Return the subscribed topics that don't exist.
 
-    Unlisted topics are requested by name, because that is the only way to tell whether they are merely
-    hidden.
+    Unlisted topics are requested by name, because that is the only way to tell a hidden topic from a missing
+    one.
     """
     subscribed = {topic for group in groups for topic in _subscribed(group)}
     unlisted = {topic for topic in subscribed if not cluster.view.partitions_of(topic)}

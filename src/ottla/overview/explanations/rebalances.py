@@ -150,7 +150,11 @@ def explain_rebalances(group: GroupProgress, history: History, now_ms: int, boot
 
 
 def _severity_of_restarts(group: GroupProgress) -> Severity:
-    """Return UNKNOWN for consumers with no offsets, whose crash loop looks like a rolling restart."""
+    """Return the severity to report when a group's members are restarting.
+
+    It is UNKNOWN for consumers that haven't committed any offsets, because for them a crash loop looks the
+    same as a rolling restart.
+    """
     has_offsets = any(progress.committed is not None for progress in group.partitions.values())
     return Severity.INFO if has_offsets or group.members is None else Severity.UNKNOWN
 

@@ -134,7 +134,7 @@ async def _ask_any_broker(cluster: Cluster, facts: ReplicaFacts) -> None:
 
 
 async def _ask_controller(cluster: Cluster, facts: ReplicaFacts) -> None:
-    """Add the facts that only the controller knows. These requests time out if none is active."""
+    """Add the facts that only the controller knows. The requests time out if no controller is active."""
     if not facts.brokers.responding:
         return
 

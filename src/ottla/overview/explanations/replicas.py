@@ -28,7 +28,7 @@ class _Diagnosis(NamedTuple):
     complete: tuple[int, ...] = ()
     """For an offline partition, the brokers that have all committed records."""
     needs_election: bool = False
-    """Whether the cluster reports that none of the complete replicas can lead, but another replica could."""
+    """Whether the cluster reports that no complete replica can lead, although an incomplete one could."""
     to_release: int | None = None
     """If all replicas are withheld, the broker with the longest log."""
 

@@ -81,7 +81,10 @@ class Cursor(Struct, array_like=True):
         return max(0, 1 - self.remaining / self.total) if self.total else 1
 
     def hide_record_sizes(self) -> None:
-        """Reset the spans, because they adapt to record sizes, which a masked topic must not reveal."""
+        """Reset the spans to their initial value.
+
+        Spans adapt to the size of the records, and a masked topic must not reveal those sizes.
+        """
         for unread in self.ranges.values():
             unread.span = FIRST_SPAN
 

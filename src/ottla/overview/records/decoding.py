@@ -104,7 +104,7 @@ class Decoder:
     def of(self, record: RawRecord) -> "Decoder":
         """Return the decoder to use for a record.
 
-        Dead letters need their own, because the original topic's masking rules also apply to them.
+        Dead letters need their own decoder, because the original topic's masking rules also apply to them.
         """
         if not (record.headers and self._masks):
             return self

@@ -79,9 +79,9 @@ def lossless_draft(
 ) -> Draft:
     """Return a draft that encodes back to the same value if it is left unedited.
 
-    The displayed JSON isn't always enough, because it loses the branch names in Avro unions, and a Protobuf
+    The displayed JSON isn't always enough. It loses the branch names in Avro unions, and it loses a Protobuf
     message's type and unknown fields. `has_id_header` means that the schema id is stored in a header, whereas
-    `encode` would put it in front of the data.
+    `encode` would put the id in front of the data.
 
     May block while waiting for the registry. Raises ReadRefused.
     """

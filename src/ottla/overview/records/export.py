@@ -76,7 +76,10 @@ def _fields(name: str, content: Content | None) -> dict[str, Any]:
 
 
 def _exact_key(key: Content | None) -> dict[str, str]:
-    """Preserve the exact text of a JSON key that has whitespace, since its bytes pick the partition."""
+    """Preserve the exact text of a JSON key that contains whitespace.
+
+    This matters because the key's bytes determine the partition.
+    """
     if key is None or key.format != "JSON" or key.data is None or _value(key) == Raw(key.text):
         return {}
     return {"keyText": key.text}
@@ -96,7 +99,7 @@ def parse_json_line(text: bytes) -> ExportedRecord:
     try:
         line = json.decode(text, type=_Line)
         key = _part(line.key, line.key_format)
-        if line.key_text and json.decode(line.key_text) == json.decode(line.key):  # unless it was edited
+        if line.key_text and json.decode(line.key_text) == json.decode(line.key):  # unless the key was edited
             key = ExportedPart(line.key_text.encode())
 
         value = _part(line.value, line.value_format)

@@ -59,7 +59,7 @@ class Fields:
         """Why the value couldn't be parsed. This is only set after an attempt has failed."""
 
     def at(self, path: str) -> list[Any]:
-        """Return the values at a valid path: one for each array element, HL7 segment and repetition."""
+        """Return the values at a valid path, one for each array element, HL7 segment or repetition."""
         return [value for value in self._slots(path) if value is not _ABSENT]
 
     def comparable(self, path: str) -> list[Any]:
@@ -105,7 +105,7 @@ class Fields:
     def hl7(self) -> Message | None:
         """The value as an HL7 message, or None.
 
-        It can be text or JSON, with or without Connect's envelope.
+        The message can be text or JSON, with or without Connect's envelope.
         """
         value = self._record.value
         content: Any = value.text if value and value.format == "HL7" else _payload(self._tree)
@@ -140,7 +140,7 @@ class Fields:
 
 
 def _json_slots(tree: Any, names: list[str]) -> list[Any]:
-    # Masks use the full path, such as `payload.ward`.
+    # Accept paths that include the envelope, such as `payload.ward`, because masks use that form.
     is_outer_field = isinstance(tree, dict) and names[0] in tree
     values = _flattened([tree if is_outer_field else _payload(tree)])
     for name in names:
@@ -159,7 +159,10 @@ def _payload(tree: Any) -> Any:
 
 
 def _hl7_values(message: Message, segment: Segment, field: int, component: int) -> list[str]:
-    """Return a field's repetitions, or one component of each. Zero selects the whole segment or field."""
+    """Return a field's repetitions, or one component of each repetition.
+
+    A `field` of 0 selects the whole segment, and a `component` of 0 selects the whole field.
+    """
     delimiters = message.delimiters
     is_header = segment is message.header  # its first two fields are the delimiters themselves
     if not field:

@@ -104,9 +104,10 @@ class Leaders:
     async def fetch(
         self, offsets: Mapping[int, int], bytes_max: int | None = None, *, is_committed_only: bool
     ) -> dict[int, PartitionData]:
-        """Fetch up to `bytes_max` per partition, but at least one batch for the first. Raises ApiError.
+        """Fetch up to `bytes_max` bytes per partition. Raises ApiError.
 
-        The only error that can appear in a result is OFFSET_OUT_OF_RANGE.
+        The first partition returns at least one batch, even if that exceeds the limit. The only error that
+        can appear in a result is OFFSET_OUT_OF_RANGE.
         """
         limit = bytes_max or bytes_per_partition(len(offsets))
 

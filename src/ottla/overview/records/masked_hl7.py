@@ -11,13 +11,14 @@ from ottla.schemas.hl7.message import BLANKS
 
 _START: Final = re.compile(r"MSH([!-/:-@\[-`{-~])(?:(?!\1)[!-/:-@\[-`{-~]){2,5}(?=\1|[\r\n]|\Z)").match
 _SWALLOWED_SEGMENT: Final = re.compile(r"[\n\x0b\x1c][ \t]*[A-Z][A-Z0-9]{2}[^\w\s]").findall
-"""Finds segments that aren't preceded by a CR, whose fields would be mistaken for the previous segment's."""
+"""Finds segments that aren't preceded by a CR. Their fields would be mistaken for those of the previous
+segment."""
 _INNER_SEGMENT: Final = re.compile(
     r"(?:(?<![A-Z])(?:PID|PD1|PV[12]|NK1|GT1|IN[123]|MRG|EVN|ORC|OB[RX]|NTE|DG1|AL1|PR[1T]|ROL|RX[AEO]|TXA)"
     r"|[ >\\]Z[A-Z0-9]{2})([^\w\s])"
 ).findall
-"""Finds the delimiter that follows an embedded personal-data segment name, such as one after a literal
-`<CR>`."""
+"""Finds the name of a segment with personal data in the middle of a line, for example after a literal `<CR>`.
+Returns the delimiter that follows the name."""
 _LINE_END: Final = re.compile(f"\r[{BLANKS}]*").sub
 _AROUND: Final = f"\ufeff{BLANKS}"
 
@@ -37,8 +38,8 @@ class Hl7Mask:
         edits = self._edits(start[3:6])
         lines = [line for line in text.split("\r") if line[:3] in edits]
 
-        # Every message has at least two segments, so if there is no CR, they were joined in some way that we
-        # don't recognize.
+        # Every message has at least two segments. If there is no CR, the segments must have been joined in
+        # some way that we don't recognize.
         if "\r" not in text or any(start[3] in _INNER_SEGMENT(line, 3) for line in lines):
             raise Unmaskable
         return "".join(f"{edits[line[:3]](line)}\r" for line in lines)
@@ -59,7 +60,7 @@ class Hl7Mask:
 def _checked(message: str) -> tuple[str, str]:
     """Validate and normalize a message, raising Unmaskable if it can't be masked safely.
 
-    Returns `MSH` followed by the delimiters, and the message's segments separated by CR.
+    Returns two strings: `MSH` followed by the delimiters, and the message's segments separated by CR.
     """
     text = message.strip(_AROUND)
     if (match := _START(text)) is None:
@@ -114,7 +115,10 @@ def _keeping(places: set[tuple[int, int]], first: int, delimiters: str) -> _Edit
 
 
 def _picker(indexes: set[int], separator: str) -> _Edit:
-    """Return a function that keeps only the parts at `indexes`, without revealing how many follow."""
+    """Return a function that keeps only the parts at `indexes`.
+
+    Its output doesn't reveal how many more parts the input had.
+    """
     count = max(indexes) + 1
     padding = [""] * count
     get = itemgetter(*(index if index in indexes else -1 for index in range(count)), -1)

@@ -25,7 +25,10 @@ TOPIC_PATTERN: Final = re.compile(r"[A-Za-z0-9._*-]+")
 
 
 class DisplayMasks:
-    """The allowlists for all topics. Once any is configured, topics without an allowlist are hidden."""
+    """The allowlists for all topics.
+
+    As soon as one allowlist is configured, every topic that doesn't have one is hidden.
+    """
 
     def __init__(self, rules: Mapping[str, str]) -> None:
         """Parse comma-separated rules, keyed by topic patterns such as `patients.*`. Raises ValueError."""
@@ -46,7 +49,11 @@ class DisplayMasks:
         return None if mask.shows_all else mask
 
     def _lists_of(self, topic: str) -> list[list[str]]:
-        """Return the topic's own allowlist, or else the matching ones with the longest literal prefix."""
+        """Return the allowlists that apply to a topic.
+
+        A list that names the topic exactly takes precedence. Otherwise, the matching patterns with the
+        longest literal prefix are used.
+        """
         if topic in self._lists:
             return [self._lists[topic]]
         prefixes = {pattern: pattern.index("*") for pattern in self._lists if fnmatchcase(topic, pattern)}
@@ -55,5 +62,8 @@ class DisplayMasks:
 
 
 def can_quote_record(header: str) -> bool:
-    """Return whether a dead-letter header holds free text, which masks hide even if it's allowed."""
+    """Return whether a dead-letter header holds free text.
+
+    Masks hide such a header even if a rule allows it.
+    """
     return any(fnmatchcase(header.lower(), pattern) for pattern in _QUOTING_HEADERS)

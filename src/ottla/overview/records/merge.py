@@ -1,8 +1,8 @@
 """Merges partitions from one or more topics by timestamp, preserving the order within each partition.
 
-Each partition is ranked by the timestamp of its next match, or by an estimate if that hasn't been fetched
-yet. A match is only returned when its partition ranks first, which ensures that no other partition still
-holds an earlier one.
+Each partition is ranked by the timestamp of its next match, or by an estimate if that match hasn't been
+fetched yet. A match is only returned when its partition ranks first, which ensures that no other partition
+still holds an earlier match.
 """
 
 import heapq

@@ -83,7 +83,10 @@ class ConditionCheck:
 
 
 def _common_part(term: str, parsed: object) -> str:
-    """Return a substring of every equal value, unless the value uses escapes or an exponent."""
+    """Return a substring that every value equal to the term must contain.
+
+    This doesn't hold for values that are written with escapes or an exponent.
+    """
     if isinstance(parsed, dict | list):
         return ""
     if type(parsed) not in (int, Decimal):

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 _RETRY_S: Final = 5
 _FAILURES_MAX: Final = 10_000
 _NO_LISTENER: Final = (errno.ECONNREFUSED, errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.ENETUNREACH)
-"""The errors caused by a closed port on localhost. Without IPv6, the error for ::1 hides the refused
-connection to 127.0.0.1."""
+"""The errors caused by a closed port on localhost. On a machine without IPv6, the error for ::1 is reported
+instead of the refused connection to 127.0.0.1."""
 _UNKNOWN: Final = Text("The registry does not have its schema.")
 _NO_RESPONSE: Final = Text("The schema registry is not responding.")
 _REFUSED: Final = Text("The schema registry denied access to its schema.")
@@ -37,7 +37,10 @@ class NoSchema(Exception):
 
     @property
     def is_about_id(self) -> bool:
-        """Whether the error depends on the schema id, which in a masked topic could be hidden data."""
+        """Whether the error depends on the schema id.
+
+        In a masked topic, the bytes that look like an id could be hidden data.
+        """
         return self.text is _UNKNOWN
 
 
@@ -123,7 +126,10 @@ def decode_tree(schema: "ResolvedSchema", content: bytes) -> Any:
 
 
 def _protobuf_tree(schema: "ResolvedSchema", content: bytes) -> Any:
-    """Decode a message, including defaults, so that a masked field's absence can't reveal that it is 0."""
+    """Decode a message, including the fields that have their default value.
+
+    If those fields were omitted, the absence of a masked field would reveal that its value is 0.
+    """
     from google.protobuf import json_format
     from google.protobuf.message import DecodeError
 

@@ -175,8 +175,8 @@ class Matcher:
         for precheck in self._prechecks:
             is_match = is_match and precheck.may_match(value)
 
-        # Check rejected records too, so that a field isn't reported missing just because its records don't
-        # match.
+        # Check rejected records too. Otherwise, a field would be reported as missing if it only occurred in
+        # records that don't match.
         new_paths = [path for path, check in self._missing_paths.items() if check.may_occur(value)]
         if not (new_paths or (is_match and self._where)):
             return is_match

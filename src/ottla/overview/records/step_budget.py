@@ -23,7 +23,11 @@ class StepBudget:
 
     @property
     def is_late(self) -> bool:
-        """Whether to stop fetching. Always False before any progress, or a slow read would never finish."""
+        """Whether it is time to stop fetching.
+
+        This is always False until the step has made some progress, because otherwise a slow read would never
+        finish.
+        """
         return self.has_advanced and self._clock() > self._deadline_s
 
     @property

@@ -1,7 +1,7 @@
 """A dedicated thread pool for decoding records.
 
-Decoding can block on an unresponsive schema registry. If it ran in the default executor, it would then hold
-up authentication as well.
+Decoding can block on an unresponsive schema registry. If decoding ran in the default executor, it would block
+authentication as well.
 """
 
 import asyncio

@@ -23,15 +23,15 @@ from ottla.overview.text import Text
 from ottla.protocol.errors import AuthorizationFailed
 
 _BUFFERED_RECORDS_MAX: Final = 20_000
-"""The number of fetched matches to buffer, shared among all partitions so that a step has room for some from
-each."""
+"""The number of fetched matches to buffer. The limit is shared among all partitions, so that a step has room
+for some matches from each partition."""
 _NO_MASKS: Final = DisplayMasks({})
 
 
 class Timeline:
     """A search in progress. Its methods raise KafkaError if the cluster is unavailable.
 
-    If a topic is missing or access is denied, that produces a notice, and the search continues with the other
+    If a topic is missing or access to it is denied, the search produces a notice and continues with the other
     topics.
     """
 

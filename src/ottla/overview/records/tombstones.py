@@ -23,8 +23,8 @@ class TombstonePlan(NamedTuple):
     """The tombstones needed to delete a set of keys from a topic."""
 
     partitions: dict[bytes, set[int]]
-    """For each key, its default partition plus any that hold a value for it. Unavailable partitions are
-    omitted."""
+    """For each key, its default partition plus any other partitions that hold a value for the key.
+    Unavailable partitions are omitted."""
     gaps: list[str]
     """The reasons why a key might remain in other partitions."""
 
@@ -54,7 +54,10 @@ async def plan_tombstones(
 
 
 async def _scan(leaders: Leaders, plan: TombstonePlan, on_progress: Callable[[int, int], None]) -> None:
-    """Add every partition that contains one of the keys to the plan, even in an open transaction."""
+    """Find every partition that contains one of the keys, and add it to the plan.
+
+    Records in open transactions count too.
+    """
 
     def note(records: list[RawRecord]) -> list[RawRecord]:
         for record in records:

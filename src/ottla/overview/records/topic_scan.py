@@ -40,8 +40,9 @@ class TopicScan:
         self.chunks: dict[int, Chunk] = {}
         """The chunks that still contain matches, by partition."""
         self.fetches_alone = False
-        """Whether the last fetch returned nothing for its first partition, so the next should ask for just
-        one. A broker only waits for its disk or for tiered storage if no other partition has records."""
+        """Whether the next fetch should ask for just one partition, because the last fetch returned nothing
+        for its first partition. A broker only waits for its disk or for tiered storage if no other partition
+        has records."""
         self.has_fetched = False
         self._failures = Counter[int]()
         self._unavailable: list[int] = []

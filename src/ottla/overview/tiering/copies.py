@@ -26,7 +26,7 @@ from ottla.protocol.wire.metadata_records import decode_metadata_record
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
 
 _FINISHED: Final = 1
-"""The state of a finished copy. Higher values mean that it is being deleted or has been."""
+"""The state of a finished copy. Higher values mean that the copy is being deleted or has been deleted."""
 _UNREADABLE: Final = (CorruptBatch, InvalidRecord, UnsupportedCompression, ProtocolError, UnsupportedVersion)
 
 
@@ -68,7 +68,10 @@ class RemoteCopies:
         return self._partitions.get((topic_id, partition)) or PartitionCopies()
 
     async def catch_up(self, cluster: Cluster) -> bool:
-        """Read to the end. Return False on a timeout, or if the topic is unavailable, denied or corrupt."""
+        """Read to the end of the metadata topic.
+
+        Return False if the read times out, if access is denied, or if the topic is unavailable or corrupt.
+        """
         try:
             return await self._read(await Leaders.of(cluster, REMOTE_LOG_METADATA_TOPIC))
         except (KafkaError, NotFound, *_UNREADABLE):

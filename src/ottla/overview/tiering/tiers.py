@@ -42,7 +42,10 @@ class Tier(NamedTuple):
 async def fetch_tiers(
     cluster: Cluster, brokers: Brokers, copies: RemoteCopies, sizes: Mapping[TopicPartition, int | None]
 ) -> dict[TopicPartition, Tier]:
-    """Return the remote state of each tiered partition in `sizes`, which holds their local sizes."""
+    """Return the remote state of each tiered partition in `sizes`.
+
+    `sizes` maps each partition to its local size.
+    """
     names = _ENABLE, _COPY_DISABLE, _LAG_MS, _LAG_BYTES, _SEGMENT_BYTES
     configs = await fetch_topic_configs(cluster, sorted({name.topic for name in sizes}), names)
     tiered = [name for name in sizes if configs.get(name.topic, {}).get(_ENABLE) == "true"]
@@ -71,7 +74,7 @@ async def fetch_tiers(
 async def _ask_leader(
     cluster: Cluster, leader: int, partitions: list[TopicPartition]
 ) -> dict[TopicPartition, Tier]:
-    """Ask a broker for the tiered state of the partitions in `partitions` that it leads."""
+    """Ask a broker for the tiered state of those `partitions` for which it is the leader."""
     led = {name: EARLIEST_LOCAL for name in partitions if cluster.view.leader(name) == leader}
     if not led:
         return {}

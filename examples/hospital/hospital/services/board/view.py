@@ -33,7 +33,8 @@ _TABLES: Final = """
 class View:
     """The board's tables.
 
-    Kafka doesn't order events across topics, so they are stored in separate tables and joined at query time.
+    Kafka doesn't order events across topics, so the events are stored in separate tables and joined at query
+    time.
     """
 
     def __init__(self, path: str) -> None:

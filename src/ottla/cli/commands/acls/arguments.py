@@ -84,7 +84,7 @@ def parse_filters(
 
 
 def suggest_allow_commands(principal: str, options: Mapping[str, Any]) -> tuple[list[str], list[str]]:
-    """Return the `acls allow` arguments for consuming, and for producing, with the given resources."""
+    """Return two sets of `acls allow` arguments for the resources: one to consume and one to produce."""
 
     def repeat(option: str, names: Sequence[str]) -> list[str]:
         return [word for name in names for word in (option, name)]

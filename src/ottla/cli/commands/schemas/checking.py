@@ -40,7 +40,10 @@ def check(client: RegistryClient, topics: tuple[str, ...]) -> Output:
 def _check(
     client: RegistryClient, subject: str, schema: ResolvedSchema, results: dict[str, list[str]]
 ) -> SchemaResponse | None:
-    """Check a schema and its references, adding to `results`. Return its version if it's registered."""
+    """Check a schema and its references, and add any problems to `results`.
+
+    Return the schema's version if it is already registered.
+    """
     registered = {name: _check(client, name, referenced, results) for name, referenced in schema.references}
     problems = results.setdefault(subject, [])
     if not all(registered.values()):

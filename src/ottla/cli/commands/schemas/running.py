@@ -42,7 +42,8 @@ def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Ca
         except (RegistryError, ConfigException, ValueError) as error:
             message = escape_control_chars(str(error), keep="\n\t")
             is_outage = isinstance(error, RegistryError) and error.is_temporary and error.error_code is None
-            # The registry is down, not its identity provider.
+            # Suggest starting a registry only if the registry itself is down, rather than its identity
+            # provider.
             if is_outage and message.startswith("The schema registry"):
                 start = ottla_command("registry")
                 message += f"\nTo start a registry: {start}\nTo use a different one, use --registry."

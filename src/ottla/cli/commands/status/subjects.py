@@ -101,7 +101,7 @@ async def topic_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
 
 @contextmanager
 def _naming_missing_permission(access: StepResult) -> Iterator[None]:
-    """If the user can't see a group or topic, add the command that grants access to the error."""
+    """If the user can't see a group or topic, extend the error with the command that grants access."""
     try:
         yield
     except (NotFound, AuthorizationFailed) as error:

@@ -19,7 +19,7 @@ from ottla.overview.units import with_unit
 from ottla.protocol.errors import AuthorizationFailed
 
 _Description = tuple[TopicsState, list[ConfigEntry] | None]
-"""A topic's state and its settings, or None for the settings if the user can't view them."""
+"""A topic's state and its settings. The settings are None if the user can't view them."""
 _ALWAYS_SHOWN: Final = ("cleanup.policy", "min.insync.replicas", "retention.bytes", "retention.ms")
 
 

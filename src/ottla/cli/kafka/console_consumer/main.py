@@ -30,7 +30,7 @@ _TERMINATING = (
     NoOffsetForPartition,
     OffsetOutOfRange,
 )
-"""Errors that are logged and stop the tool, although it still exits with code 0."""
+"""Errors that are logged and then stop the tool. The exit code is still 0."""
 _NEW_PROTOCOL = (
     "The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try it "
     "out. See https://kafka.apache.org/documentation/#consumer_rebalance_protocol\n"

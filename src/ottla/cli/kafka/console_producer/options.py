@@ -21,7 +21,8 @@ _MERGED = (
     ("metadata.max.age.ms", "metadata-expiry-ms", "300000"),
     ("max.block.ms", "max-block-ms", "60000"),
 )
-"""Properties that an option can also set, as (property, option, default). See `maybeMergeOptions`."""
+"""Properties that can also be set by an option, as (property, option, default). See Kafka's
+`maybeMergeOptions`."""
 _RENAMED = (
     ("command-config", "producer.config"),
     ("command-property", "producer-property"),

@@ -19,7 +19,7 @@ from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 _LOGGER: Final = "org.apache.kafka.tools.consumer.ConsoleShareConsumer"
 _TIMEOUT: Final = "org.apache.kafka.common.errors.TimeoutException"
 _TERMINATING: Final = (ApiError, CallTimedOut, CorruptBatch, JavaException, InvalidRecord)
-"""Errors that are logged and stop the tool, although it still exits with code 0."""
+"""Errors that are logged and then stop the tool. The exit code is still 0."""
 
 
 def run(arguments: list[str]) -> int:

@@ -52,7 +52,7 @@ async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -
 
 
 def _print_state_note(group: DescribedGroup, *, rows: int) -> bool:
-    """Print a note if the group isn't stable, and return whether its report should be printed."""
+    """Print a note if the group isn't stable, and return whether to print the group's report."""
     if group.state is GroupState.DEAD:
         print_error(f"Consumer group '{group.id}' does not exist.")
     elif group.state is GroupState.EMPTY:

@@ -109,7 +109,7 @@ def _report(read: _Totals, before: _Totals, rebalances: _RebalanceTimer, date_fo
 
 
 def _rates(read: _Totals, before: _Totals, elapsed_ms: int, joining_ms: int) -> str:
-    """Format the totals and the rates since `before`, both including and excluding rebalance time."""
+    """Format the totals and the rates since `before`. Rates are shown with and without rebalance time."""
     mib = (read.size - before.size) / MIB
     records = read.records - before.records
     fetching_ms = elapsed_ms - joining_ms

@@ -16,7 +16,7 @@ from ottla.protocol.records.batch import (
 from ottla.protocol.records.invalid_record import CorruptBatch
 
 _SIZE_MIN = 14
-"""The smallest possible record in message format 0. Kafka checks the size before it checks the format."""
+"""The size of the smallest record in message format 0. Kafka checks the size before it checks the format."""
 
 
 class SegmentFile:

@@ -14,7 +14,7 @@ _METADATA = metadata_version.FEATURE
 
 
 def mapping_lines(release: str | None) -> list[str]:
-    """Return the `version-mapping` output for a release, or for the latest release if it is None.
+    """Return the `version-mapping` output for a release, which defaults to the latest one.
 
     Raises JavaException if the release is unknown.
     """

@@ -18,7 +18,10 @@ Outcome = Mapping[str, ApiError | CallTimedOut | UnsupportedVersion | None]
 
 
 async def update(cluster: Cluster, given: Namespace) -> None:
-    """Change feature levels and print the results. Raises JavaException if any is invalid or rejected."""
+    """Change feature levels and print the results.
+
+    Raises JavaException if any level is invalid or is rejected.
+    """
     levels = _levels(given)
     if not levels:
         raise JavaException(f"You must specify at least one feature to {given.command}")

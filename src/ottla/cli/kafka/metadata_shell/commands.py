@@ -18,7 +18,10 @@ Lines = Iterator[str]
 
 @dataclass(slots=True)
 class Session:
-    """The shell's state: its working directory, its history, and the terminal `width` (None in a pipe)."""
+    """The shell's state: its working directory, its history and the terminal's width.
+
+    `width` is None if the output goes to a pipe.
+    """
 
     root: Node
     width: int | None = None

@@ -55,7 +55,10 @@ def _matching(place: Entry, globs: Sequence[str]) -> Iterator[Entry]:
 
 
 def _pattern(glob: str) -> "re.Pattern[str] | None":
-    """Convert a glob to a regular expression, or return None if it has no wildcards or an unclosed brace."""
+    """Convert a glob to a regular expression.
+
+    Return None if the glob has no wildcards, or if it has an unclosed brace.
+    """
     parts = []
     depth = 0
     has_wildcard = False

@@ -25,7 +25,10 @@ class _Totals:
         self.longest_ms = max(self.longest_ms, latency_ms)
 
     def rates(self, now: int) -> tuple[float, float]:
-        """Return the records and MiB sent per second, counting at least one millisecond as elapsed."""
+        """Return the records per second and the MiB per second.
+
+        The elapsed time is taken to be at least one millisecond.
+        """
         elapsed_s = max(1, now - self.began) / 1000
         return self.count / elapsed_s, self.size / elapsed_s / _MIB
 

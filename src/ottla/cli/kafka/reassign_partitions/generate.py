@@ -59,7 +59,10 @@ async def _usable_brokers(cluster: Cluster, wanted: list[int], *, racks: bool) -
 
 
 def _proposal(current: Placement, usable: list[UsableBroker]) -> Placement:
-    """Propose a new assignment, in which each topic keeps its first partition's replication factor."""
+    """Propose a new assignment.
+
+    Each topic's replication factor is taken from its first partition.
+    """
     factors = {
         topic_partition.topic: len(current[topic_partition])
         for topic_partition in sorted(current, reverse=True)

@@ -81,7 +81,8 @@ class _Acknowledger:
         self._client = client
         self._task = task
         self._renewals: Counter[tuple[TopicPartition, int]] = Counter()
-        """How many times each record has been renewed. Each renewal moves it to the pattern's next entry."""
+        """How many times each record has been renewed. Each renewal advances the record to the next entry in
+        the pattern."""
         self._kinds: dict[tuple[TopicPartition, int], Acknowledgement] = {}
         """The acknowledgements that are still waiting for an outcome."""
         self.acknowledged = 0

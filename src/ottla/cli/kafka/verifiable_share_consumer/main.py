@@ -70,7 +70,7 @@ def _parser() -> ToolParser:
 
 
 def _pattern(parser: ToolParser, text: str, mode: str) -> list[Acknowledgement]:
-    """Parse `--ack-pattern`, exiting if the pattern could never resolve a record."""
+    """Parse `--ack-pattern`, and exit if the pattern would renew every record forever."""
     words = text.split(",") if text else []
     kinds = [Acknowledgement[_choice(word.strip(), _TYPES, _TYPE_CLASS)] for word in words]
     if kinds and mode == "AUTO":

@@ -84,7 +84,10 @@ def _validate(properties: Mapping[str, str], config: WorkerConfig) -> None:
 
 
 def _start_resource_tracker() -> None:
-    """Start the `multiprocessing` helper process with SIGQUIT blocked, since we can't give it a handler."""
+    """Start the `multiprocessing` helper process with SIGQUIT blocked.
+
+    The signal is blocked because we can't install a handler in that process.
+    """
     previous = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGQUIT])
     try:
         resource_tracker.ensure_running()

@@ -27,7 +27,10 @@ class CoordinatorFormatter:
     types: Container[int] | None = None
 
     def __call__(self, record: RawRecord) -> bytes:
-        """Format a record without a trailing newline, as Kafka does. Other record types produce b""."""
+        """Format a record without a trailing newline, as Kafka does.
+
+        Return b"" for a record whose type this formatter doesn't show.
+        """
         if record.key is None:
             return b""
 

@@ -36,7 +36,10 @@ def formatter(class_name: str, properties: Mapping[str, str]) -> Formatter | Non
 
 
 def _registered(properties: Mapping[str, str], decode: Deserializer) -> Formatter:
-    """Return a formatter for data that has a registered schema. Keys without one are printed as text."""
+    """Return a formatter for data that has a registered schema.
+
+    Keys that don't have a schema are printed as text.
+    """
 
     def decode_key(data: bytes) -> str:
         return data.decode(errors="replace") if split_id(data)[0] is None else decode(data)

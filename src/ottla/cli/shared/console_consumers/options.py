@@ -59,7 +59,10 @@ class ConsoleConsumerOptions:
         return from_file, key_values(self._texts("command-property", "consumer-property"))
 
     def _group(self, *properties: Mapping[str, str], old_config: str) -> str | None:
-        """Return the group id, or None if there isn't one. Exits if the sources disagree."""
+        """Return the group id, or None if there isn't one.
+
+        Exits if `--group` and the properties name different groups.
+        """
         named = [self._options.text("group"), *(source.get("group.id") for source in properties)]
         groups = list(dict.fromkeys(name for name in named if name is not None))
         if len(groups) > 1:

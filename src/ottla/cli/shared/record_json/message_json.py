@@ -1,4 +1,4 @@
-"""Converts a version of a message to JSON, like Kafka's generated `JsonConverter` classes."""
+"""Converts a message to JSON at a given version, like Kafka's generated `JsonConverter` classes."""
 
 import json
 from base64 import b64encode

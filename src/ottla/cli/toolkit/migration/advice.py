@@ -45,7 +45,8 @@ _OLD_PROPERTIES_FILES: Final = (
 )
 """Where users mount their settings for Bitnami's and Wurstmeister's images."""
 _WURSTMEISTER_LOG_DIR: Final = "/kafka/kafka-logs"
-"""Suggested in the advice but never used automatically, because users also mount scripts at /kafka."""
+"""Wurstmeister's log directory. The advice may suggest it, but it is never used automatically, because users
+also mount scripts at /kafka."""
 _BITNAMI: Final = (
     "This container uses variables from Bitnami's image, KAFKA_CFG_*, which Ottla does not read."
 )
@@ -94,7 +95,11 @@ class _OldContainer:
         return new
 
     def log_dirs(self) -> list[str]:
-        """Return the configured log directories if they hold data or are on a volume, else the default."""
+        """Return the log directories to use.
+
+        These are the configured directories if they hold data or are on a volume. Otherwise, the default
+        directory is used.
+        """
         text = self.settings.get("log.dirs") or self.settings.get("log.dir", "")
         own = [path.strip() for path in text.split(",") if path.strip()]
         if cluster_id_in(_with_metadata_dir(own, self.settings)) or any(map(has_volume, own)):

@@ -18,7 +18,8 @@ from ottla.server.node.storage.meta_properties import (
 )
 
 IMAGE_VOLUME: Final = "/var/lib/kafka/data"
-"""This is always writable, because the container engine creates an anonymous volume if nothing is mounted."""
+"""The image's data volume. It is always writable, because the container engine creates an anonymous volume if
+nothing is mounted there."""
 _USUAL_DIRECTORIES: Final = (
     IMAGE_VOLUME,  # Confluent's image
     "/bitnami/kafka/data",
@@ -42,7 +43,10 @@ def is_read_only(directory: str) -> bool:
 
 
 def default_log_dir() -> str | None:
-    """Return the first usual directory that holds data, or else the first on a volume, or else None."""
+    """Return the first of the usual directories that holds data.
+
+    If none holds data, return the first one that is on a volume. If none is on a volume, return None.
+    """
     with_data = next(filter(_meta_properties, _USUAL_DIRECTORIES), None)
     return with_data or next(filter(has_volume, _USUAL_DIRECTORIES), None)
 
@@ -55,10 +59,10 @@ def cluster_id_in(directories: Collection[str]) -> str | None:
 
 
 def find_orphaned_data(log_dirs: Iterable[str], near: Iterable[str] = _USUAL_DIRECTORIES) -> list[str]:
-    """If a node would start empty in `log_dirs`, return the formatted directories on `near`'s volumes.
+    """Return the formatted directories that a node would overlook by starting empty in `log_dirs`.
 
-    The search goes two levels deep, which is where the data ends up if the user moves a volume from /bitnami
-    to another path.
+    This searches the volumes that hold the `near` directories. The search goes two levels deep, which is
+    where the data ends up if the user moves a volume from /bitnami to another path.
     """
     if any(os.path.exists(Path(directory, META_PROPERTIES_FILE)) for directory in log_dirs):
         return []

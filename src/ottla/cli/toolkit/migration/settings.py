@@ -145,7 +145,7 @@ def _single_node(settings: Mapping[str, str]) -> dict[str, str]:
 
 
 def _quorum(settings: Mapping[str, str]) -> dict[str, str]:
-    """Return the quorum settings that a KRaft node needs once Bitnami's scripts no longer format it."""
+    """Return the quorum settings that a KRaft node needs when Bitnami's scripts don't format it."""
     values = BrokerValues(settings)
     quorum = {"controller.listener.names": settings.get("controller.listener.names", _CONTROLLER)}
     servers = values.words(_BOOTSTRAP_SERVERS)
