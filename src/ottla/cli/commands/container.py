@@ -292,7 +292,7 @@ def _format_options(config: NodeConfig, cluster_id: str) -> FormatOptions:
 
 
 def _check_volumes(config: NodeConfig) -> None:
-    """Reject volumes that would keep the node from starting, and warn about any that risk its data."""
+    """Reject volumes that would keep the node from starting, and warn about any that endanger its data."""
     directories = dict.fromkeys((*config.log_dirs, config.metadata_log_dir))
     if remedies := new_volume_advice(directories) or list(write_access_advice([config.metadata_log_dir])):
         raise CannotSetUp("\n".join(remedies))

@@ -51,7 +51,8 @@ class ContainerRestore:
     def run(self, config: NodeConfig, disk: Disk) -> None:
         """Restore the node's directories if they are all empty.
 
-        If the restored cluster is already running, the node joins it with empty directories instead.
+        If the restored cluster is already running and no longer needs this node's restored data, the node
+        joins it with empty directories instead. An interrupted restore is always completed.
         """
         node = NodeToRestore(config, disk)
         log_dirs = load_log_directories(disk, node.directories)

@@ -60,8 +60,8 @@ def service_target(
 ) -> TargetCluster:
     """Resolve the addresses that a service should use.
 
-    `keys` maps each address to the name of the setting that can supply it, either in the service's own
-    `properties` or in its overrides.
+    `keys` maps each `Service` to the name of the setting that can supply its address, either in `properties`
+    or in the overrides.
     """
     own = properties | dict(options["overrides"])
     configured = {service: own[key].strip() or NONE for service, key in keys.items() if key in own}

@@ -58,7 +58,7 @@ async def show_reader(request: ConsoleRequest) -> Response:
 async def skip(request: ConsoleRequest) -> Response:
     name = request.form["consumer"]
     partition = TopicPartition(request.form["topic"], request.int_parameter("partition"))
-    # An offset of -1 stands for a Streams step, which has no offset.
+    # An offset of -1 stands for a Streams timer or held-back result, which has no offset.
     offset = -1 if request.form.get("offset") == "-1" else request.int_parameter("offset")
     await request.audit("consumer.skip", consumer=name, origin=f"{partition}@{offset}")
 

@@ -86,7 +86,7 @@ def _assign_columns(keys: Iterable[Hashable], arrows: Sequence[Arrow]) -> dict[H
                 (columns[source] for source in sources[key] if source in columns), default=-1
             )
 
-    # Move each box that has no sources next to its targets.
+    # If a box has no sources, move it next to its targets.
     for key in [key for key in sources if not sources[key]]:
         columns[key] = min((columns[arrow.target] for arrow in arrows if arrow.source == key), default=1) - 1
     return columns

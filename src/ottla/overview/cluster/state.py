@@ -212,7 +212,8 @@ class ClusterState:
 
         A follower counts as lost if it replicates a partition whose ISR has shrunk to the leader alone. One
         such partition is enough, because even a lost follower stays in sync in idle partitions. If the leader
-        has only one follower, the result is False, since that follower could just as well be at fault.
+        has only one running follower, the result is False, since that follower could just as well be at
+        fault.
         """
         others = set(self.responding) - {broker}
         followers: set[int] = set()

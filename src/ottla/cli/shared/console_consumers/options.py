@@ -61,7 +61,7 @@ class ConsoleConsumerOptions:
     def _group(self, *properties: Mapping[str, str], old_config: str) -> str | None:
         """Return the group id, or None if there isn't one.
 
-        Exits if `--group` and the properties name different groups.
+        Exits if any two sources (`--group` and each of the `properties`) name different groups.
         """
         named = [self._options.text("group"), *(source.get("group.id") for source in properties)]
         groups = list(dict.fromkeys(name for name in named if name is not None))

@@ -39,7 +39,7 @@ async def print_groups(cluster: Cluster, type_: GroupType, options: Options, tim
 async def groups_of_type(
     cluster: Cluster, type_: GroupType, timeout_ms: int, states: tuple[GroupState, ...] = ()
 ) -> list[GroupListing]:
-    """Return the groups of the given type that are in one of `states`. Empty `states` match any state."""
+    """Return the groups of the given type. If `states` isn't empty, only return groups in those states."""
     groups = {group.id: group for group in await list_all_groups(cluster, states, (type_,), timeout_ms)}
     return [groups[id_] for id_ in hash_order(groups)]
 
