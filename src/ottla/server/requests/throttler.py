@@ -74,7 +74,7 @@ class Throttler:
             return 0
         throttle_ms = self._manager.use(FETCHED_BYTES, quotas.fetched_bytes, record_bytes, now_ms)
         if throttle_ms:
-            self._manager.undo_promotion(FETCHED_BYTES, quotas.fetched_bytes, record_bytes, now_ms)
+            self._manager.refund(FETCHED_BYTES, quotas.fetched_bytes, record_bytes, now_ms)
         return throttle_ms
 
     def charge_sent_records(self, quotas: ClientQuotas, record_bytes: int, now_ms: int) -> int:

@@ -84,7 +84,7 @@ class QuotaManager:
         rate.record(amount, now_ms)
         return rate.throttle_ms(quota.rate, now_ms)
 
-    def undo_promotion(self, key: str, quota: Quota, amount: float, now_ms: int) -> None:
+    def refund(self, key: str, quota: Quota, amount: float, now_ms: int) -> None:
         """Undo `use` for a response that was not sent."""
         self._rate(key, quota).record(-amount, now_ms)
 

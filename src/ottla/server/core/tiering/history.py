@@ -76,7 +76,7 @@ class History:
             self._settled_end = 0
         self._revision = copies.revision
         self._expired_until = copies.expired_until
-        self.spans.set_start_offsets(start)
+        self.spans.drop_below(start)
 
     def _merge(self, usable: list[Span], resume: int) -> None:
         """Recompute the spans from `resume` onwards, and for any earlier offsets in `usable`."""

@@ -64,7 +64,7 @@ class Spans:
             del spans[count_until(spans, offset) :]
         return removed
 
-    def set_start_offsets(self, offset: int) -> None:
+    def drop_below(self, offset: int) -> None:
         """Remove all offsets below `offset`."""
         if not self.all or offset <= self.all[0].start:
             return
