@@ -106,9 +106,9 @@ def without_removed(attempts: Sequence[Result], changes: Iterable[Change], start
     return [attempt for attempt in attempts if attempt.test in kept]
 
 
-def _measurement(name: str, value: str) -> str:
+def _measurement(name: str, value: object) -> str:
     """Format a measurement such as "412 to 488 ms", rounding numbers from 100 up to two digits."""
-    text = re.sub(r"(?<![\d.])\d{3,}(\.\d+)?", lambda number: rounded(float(number[0])), value)
+    text = re.sub(r"(?<![\d.])\d{3,}(\.\d+)?", lambda number: rounded(float(number[0])), str(value))
     return f"{name}: {text}"
 
 
