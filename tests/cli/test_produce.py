@@ -52,6 +52,10 @@ def test_a_topic_is_created_with_its_partitions(ottla: Ottla) -> None:
     assert len(json.loads(ottla("topics beds --json")[1])["beds"]) == 3
 
 
+def test_if_not_exists_does_not_claim_that_a_new_topic_already_existed(ottla: Ottla) -> None:
+    assert ottla("topics create rooms --if-not-exists") == (0, "The topic rooms exists.\n")
+
+
 def test_an_invalid_topic_setting_is_reported(ottla: Ottla) -> None:
     code, output = ottla("topics create wards --config retention.ms=soon")
     assert (code, "retention.ms" in output) == (1, True)

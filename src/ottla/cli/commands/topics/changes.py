@@ -62,7 +62,7 @@ def create(
     if as_json:
         print(json.dumps({"status": "done", "cluster": target.bootstrap, "topic": topic}, indent=2))
     else:
-        print(f"The topic {topic} already exists." if if_not_exists else f"Created topic {topic}.")
+        print(f"The topic {topic} exists." if if_not_exists else f"Created topic {topic}.")
 
 
 @click.command("alter-config")
