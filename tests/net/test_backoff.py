@@ -1,4 +1,4 @@
-"""Exponential back-off with Kafka's jitter."""
+"""Tests for exponential back-off with Kafka's jitter."""
 
 import pytest
 from hypothesis import given

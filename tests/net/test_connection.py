@@ -76,7 +76,9 @@ def test_an_api_that_the_node_does_not_support_is_an_error() -> None:
 
 
 @given(st.integers(1, 200), st.sampled_from([3, 4]))
-def test_responses_are_matched_to_request_tokens_however_the_data_is_split(piece: int, version: int) -> None:
+def test_responses_match_their_request_tokens_regardless_of_how_data_is_split(
+    piece: int, version: int
+) -> None:
     connection = opened()
     for token in ("a", "b", "c"):
         connection.request(HeartbeatRequest(group_id="g"), token, version)

@@ -69,7 +69,7 @@ def test_a_name_lookup_that_fails_after_a_timeout_is_not_reported_as_an_error() 
     assert faults == []
 
 
-def test_an_unresponsive_address_falls_through_to_the_next_one(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_next_address_is_tried_if_one_is_unresponsive(monkeypatch: pytest.MonkeyPatch) -> None:
     async def story() -> None:
         loop = asyncio.get_running_loop()
         connect = loop.sock_connect

@@ -40,7 +40,7 @@ def test_properties_take_precedence_over_the_file(tmp_path: Path) -> None:
     assert properties(tmp_path, **given)["plain.sasl.jaas.config"] == "Module required;"
 
 
-def test_without_the_option_nothing_is_added() -> None:
+def test_nothing_is_added_if_kafka_opts_names_no_jaas_file() -> None:
     assert with_jaas_file({"a": "b"}, {"KAFKA_OPTS": "-Xmx1g"}) == {"a": "b"}
 
 

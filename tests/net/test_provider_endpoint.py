@@ -65,11 +65,13 @@ def trusting(directory: Path) -> str:
     return f'ssl.truststore.type="PEM" ssl.truststore.location="{directory / AUTHORITY}"'
 
 
-def test_a_node_fetches_keys_using_its_login_module_trust_store(provider_url: str, tmp_path: Path) -> None:
+def test_a_node_fetches_keys_with_the_trust_store_from_its_login_module(
+    provider_url: str, tmp_path: Path
+) -> None:
     start_node(tmp_path / "keys.json", f"{provider_url}/keys.json", trusting(tmp_path))
 
 
-def test_a_client_fetches_tokens_using_its_login_module_trust_store(
+def test_a_client_fetches_tokens_with_the_trust_store_from_its_login_module(
     provider_url: str, tmp_path: Path
 ) -> None:
     (tmp_path / "token").write_text('{"access_token": "a.b.c"}')

@@ -70,7 +70,9 @@ with contextlib.suppress(Disconnected):
 @pytest.mark.parametrize(
     ("duration_s", "age_s", "is_reused"), [(10, 29, True), (10, 31, False), (0.001, 0.1, False)]
 )
-def test_only_the_result_of_a_slow_lookup_is_reused(duration_s: float, age_s: float, is_reused: bool) -> None:
+def test_a_lookup_result_is_reused_only_if_the_lookup_was_slow(
+    duration_s: float, age_s: float, is_reused: bool
+) -> None:
     now_s = 0.0
     resolver = Resolver(lambda host, result: None, lambda: now_s)
     first = resolver.look_up("broker")

@@ -42,7 +42,7 @@ def test_scram_escapes_the_separators_in_a_user_name() -> None:
         (b"nothing", "invalid SCRAM message"),
     ],
 )
-def test_scram_does_not_respond_to_a_node_that_breaks_the_protocol(challenge: bytes, message: str) -> None:
+def test_scram_does_not_respond_to_a_node_that_violates_the_protocol(challenge: bytes, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         a_scram().respond(challenge)
 

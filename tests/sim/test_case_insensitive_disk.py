@@ -90,7 +90,9 @@ async def produce(machine: SimMachine, name: str) -> tuple[int, int]:
     return result.error_code, result.base_offset
 
 
-def test_only_the_new_partition_fails_before_and_after_a_restart(caplog: pytest.LogCaptureFixture) -> None:
+def test_only_the_conflicting_partition_fails_both_before_and_after_a_restart(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def story(machine: SimMachine) -> None:
         (error,) = [record.message for record in caplog.records if record.levelno == logging.ERROR]
         assert "The topics Admissions and admissions differ only in case" in error
@@ -107,7 +109,9 @@ def test_only_the_new_partition_fails_before_and_after_a_restart(caplog: pytest.
 @pytest.mark.parametrize(
     ("deleted", "kept", "records"), [("Admissions", "admissions", 1), ("admissions", "Admissions", 0)]
 )
-def test_either_topic_can_be_kept(deleted: str, kept: str, records: int) -> None:
+def test_deleting_either_conflicting_topic_makes_the_other_usable(
+    deleted: str, kept: str, records: int
+) -> None:
     async def story(machine: SimMachine) -> None:
         await change(DeleteTopicsRequest(topic_names=[deleted], timeout_ms=5_000), 5)
         await machine.stop()

@@ -37,7 +37,9 @@ def _log(machine: SimMachine) -> PartitionLog:
 
 
 @pytest.mark.parametrize("copies_late", [False, True], ids=["own compaction", "compaction of the leader"])
-def test_a_killed_follower_keeps_all_keys_in_case_its_leader_is_lost(copies_late: bool) -> None:
+def test_a_killed_follower_still_has_all_keys_when_it_takes_over_from_a_lost_leader(
+    copies_late: bool,
+) -> None:
     world = SimWorld(1)
     members = create_cluster(world, 1, 2, _SETTINGS)
     leader, follower = members.brokers

@@ -36,19 +36,19 @@ def test_a_record_that_was_acknowledged_without_an_offset_is_valid(seen: Deliver
     seen.check()
 
 
-def test_an_acknowledged_record_that_no_consumer_reads_is_lost(seen: DeliveryChecker) -> None:
+def test_an_acknowledged_record_that_is_never_read_is_reported_as_lost(seen: DeliveryChecker) -> None:
     seen.acknowledge(b"c", 2)
     with pytest.raises(Violation, match=r"^DURABILITY: lost-write"):
         seen.check()
 
 
-def test_a_record_at_two_offsets_is_a_duplicate(seen: DeliveryChecker) -> None:
+def test_a_record_at_two_offsets_is_reported_as_a_duplicate(seen: DeliveryChecker) -> None:
     seen.consume("r", T0, 2, b"b")
     with pytest.raises(Violation, match=r"^IDEMPOTENCE: duplicate"):
         seen.check()
 
 
-def test_an_older_record_after_a_newer_one_is_out_of_order() -> None:
+def test_an_older_record_after_a_newer_one_is_reported_as_out_of_order() -> None:
     box = DeliveryChecker()
     for number, value in enumerate((b"a", b"b")):
         box.send(value, Sent(T0, "p", number))
@@ -58,7 +58,7 @@ def test_an_older_record_after_a_newer_one_is_out_of_order() -> None:
         box.check()
 
 
-def test_a_value_that_was_never_sent_is_a_phantom(seen: DeliveryChecker) -> None:
+def test_a_value_that_was_never_sent_is_reported_as_a_phantom(seen: DeliveryChecker) -> None:
     seen.consume("r", T0, 2, b"x")
     with pytest.raises(Violation, match=r"^DATA_INTEGRITY: phantom"):
         seen.check()
@@ -72,7 +72,7 @@ def test_a_rejected_record_must_not_be_read(seen: DeliveryChecker) -> None:
         seen.check()
 
 
-def test_a_record_in_the_wrong_partition_is_misrouted(seen: DeliveryChecker) -> None:
+def test_a_record_in_the_wrong_partition_is_reported_as_misrouted(seen: DeliveryChecker) -> None:
     seen.consume("r", T1, 0, b"c")
     with pytest.raises(Violation, match=r"^DATA_INTEGRITY: misroute"):
         seen.check()

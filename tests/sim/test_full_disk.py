@@ -1,4 +1,4 @@
-"""Tests that no acknowledged record is lost, at whichever byte the disk fills up."""
+"""Tests that no acknowledged record is lost, no matter at which byte the disk fills up."""
 
 import asyncio
 

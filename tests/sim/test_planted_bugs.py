@@ -47,7 +47,7 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
 
 
 @pytest.mark.parametrize("bug", _BUGS, ids=str)
-def test_the_first_seeds_catch_a_planted_bug(bug: PlantedBug) -> None:
+def test_each_planted_bug_is_caught_within_the_first_few_seeds(bug: PlantedBug) -> None:
     """No seed is picked by hand. If this test fails, give the bug a scenario that makes it likely."""
     seeds, misses = [], []
     for seed in _SEEDS:

@@ -82,7 +82,7 @@ def test_a_broker_is_not_ready_while_its_heartbeats_go_unacknowledged() -> None:
     in_a_cluster(check)
 
 
-def test_the_stop_check_is_current_even_if_the_first_broker_has_stale_metadata() -> None:
+def test_the_stop_check_uses_fresh_metadata_even_if_the_first_broker_is_stale() -> None:
     async def check(cluster: SmallCluster) -> None:
         stale = cluster.members.brokers[0].running.replica
         assert stale is not None

@@ -107,7 +107,9 @@ def test_retries_never_depend_on_other_records(start: Start, seed: int, delays_m
 
 @every_engine
 @every_seed
-def test_without_retries_a_faulty_50_hz_device_does_not_delay_other_keys(start: Start, seed: int) -> None:
+def test_a_faulty_high_rate_device_does_not_delay_other_keys_when_retries_are_off(
+    start: Start, seed: int
+) -> None:
     random = Random(seed)
     error = random.choice(_ERRORS)
     ticks = 250

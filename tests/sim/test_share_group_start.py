@@ -34,7 +34,7 @@ def join(topic: str, member_id: str = "m") -> ShareGroupHeartbeatRequest:
     return ShareGroupHeartbeatRequest(group_id="g", member_id=member_id, subscribed_topic_names=[topic])
 
 
-def test_late_initialized_partitions_do_not_start_from_the_earliest_offset() -> None:
+def test_partitions_that_are_initialized_late_do_not_start_from_the_earliest_offset() -> None:
     async def check(cluster: SmallCluster) -> None:
         await create(cluster, "jobs")
         await ask(cluster, join(ORDERS.topic))

@@ -197,7 +197,7 @@ def test_a_leader_logs_a_missing_permission_for_the_remote_log_metadata(
     in_a_tiered_cluster(check)
 
 
-def test_copies_that_expired_without_a_replica_knowing_are_not_reported_as_corrupt() -> None:
+def test_a_stale_replica_does_not_report_expired_remote_segments_as_corrupt() -> None:
     async def check(cluster: Tiered) -> None:
         leader, follower, _ = cluster.members.brokers
         await cluster.write("old", 7)
@@ -279,7 +279,7 @@ def test_a_late_upload_is_removed_even_if_the_former_leader_is_killed_before_not
     in_a_tiered_cluster(check)
 
 
-def test_tiered_data_missing_from_the_metadata_topic_is_reported_and_keeps_its_epochs(
+def test_a_log_reports_missing_remote_segment_metadata_and_keeps_its_epochs(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """So it is if another `remote.log.metadata.manager.class.name` has listed the copies."""
@@ -304,7 +304,7 @@ def test_tiered_data_missing_from_the_metadata_topic_is_reported_and_keeps_its_e
     in_a_tiered_cluster(check)
 
 
-def test_expired_copies_count_as_lag_until_the_store_has_deleted_them() -> None:
+def test_expired_remote_segments_count_as_lag_until_the_store_has_deleted_them() -> None:
     async def check(cluster: Tiered) -> None:
         node = cluster.members.brokers[0].running
         manager = broker_of(node).tiering
@@ -345,7 +345,7 @@ def test_a_lost_object_is_reported_until_it_is_restored_even_with_no_readers(suf
     in_a_tiered_cluster(check)
 
 
-def test_a_single_remote_log_metadata_replica_on_three_brokers_is_reported() -> None:
+def test_unreplicated_remote_log_metadata_is_reported_in_a_three_broker_cluster() -> None:
     async def check(cluster: Tiered) -> None:
         assert "__remote_log_metadata has too few replicas" in await cluster.findings()
 

@@ -78,7 +78,7 @@ def with_a_corrupt_batch(story: Callable[[SimMachine, SimClient], Awaitable[None
     world.run(live())
 
 
-def test_a_log_is_reported_until_its_corrupt_records_are_deleted_and_the_broker_restarts() -> None:
+def test_a_log_stays_uncleanable_until_its_corrupt_records_are_deleted_and_the_broker_restarts() -> None:
     async def story(machine: SimMachine, client: SimClient) -> None:
         assert await uncleanable_count(machine) == 1
         topic = DeleteRecordsTopic(name="patients", partitions=[DeleteRecordsPartition(offset=1)])

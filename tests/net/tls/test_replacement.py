@@ -83,7 +83,7 @@ def test_a_listener_without_peer_nodes_also_rejects_expired_certificates(tmp_pat
     assert current() is before
 
 
-def test_nodes_that_do_not_trust_their_own_ca_are_rejected() -> None:
+def test_a_node_certificate_from_an_untrusted_ca_is_rejected() -> None:
     pem = FOREIGN.issue("node", HOSTS, NOW_MS).decode()
     key, end, certificate = pem.partition("-----END PRIVATE KEY-----\n")
     settings = TlsSettings(

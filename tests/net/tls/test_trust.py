@@ -64,7 +64,7 @@ def test_a_key_store_used_as_trust_store_admits_only_its_own_certificate(
     assert (admits(server, NODE), admits(server, EVE)) == (True, False)
 
 
-def test_a_key_store_with_legacy_encryption_is_rejected_as_trust_store_with_a_hint(tmp_path: Path) -> None:
+def test_using_a_key_store_with_legacy_encryption_as_a_trust_store_fails_with_a_hint(tmp_path: Path) -> None:
     builder = PrivateFormat.PKCS12.encryption_builder()
     old = builder.key_cert_algorithm(pkcs12.PBES.PBESv1SHA1And3KeyTripleDESCBC).build(b"secret")
     server = trusting_file(write_store(tmp_path / "store", NODE, AUTHORITY, encryption=old))
@@ -123,7 +123,7 @@ def test_a_node_starts_if_another_trusted_ca_shares_a_subject_with_its_own_ca() 
     check_start(trusting(Holder(AUTHORITY.subject, is_authority=True), AUTHORITY))
 
 
-def test_a_matching_issuer_name_is_not_enough_for_a_node_to_trust_its_certificate() -> None:
+def test_a_node_does_not_trust_a_certificate_just_because_the_issuer_name_matches() -> None:
     with pytest.raises(TlsError, match="can't connect to each other"):
         check_start(trusting(*(Holder(AUTHORITY.subject, is_authority=True) for _ in range(2))))
 
@@ -144,7 +144,7 @@ def test_pem_in_properties_may_use_backslash_line_continuations(continuation: st
     check_start(TlsSettings(**parse_properties(file.encode())))  # type: ignore[arg-type]
 
 
-def test_a_key_store_can_be_read_on_a_python_without_in_memory_files(
+def test_a_key_store_can_be_read_if_python_lacks_in_memory_files(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delattr(os, "memfd_create", raising=False)

@@ -94,7 +94,7 @@ def test_a_batch_smaller_than_its_header_is_corrupt() -> None:
         list(batches(batch))
 
 
-def test_a_batch_with_an_unknown_or_spurious_legacy_magic_byte_is_corrupt() -> None:
+def test_a_batch_with_an_invalid_magic_byte_is_corrupt() -> None:
     batch = a_batch()
     batch[16] = 3
     with pytest.raises(CorruptBatch, match="Invalid magic found in record: 3"):
@@ -112,5 +112,5 @@ def test_sequence_numbers_wrap_around_at_the_maximum() -> None:
 
 @settings(deadline=None)
 @given(st.integers(0, 0x7FFFFFFF), st.integers(0, 0x7FFFFFFF))
-def test_sequence_numbers_are_added_modulo_two_to_the_31(sequence: int, increment: int) -> None:
+def test_sequence_arithmetic_wraps_at_31_bits(sequence: int, increment: int) -> None:
     assert add_to_sequence(sequence, increment) == (sequence + increment) % (1 << 31)

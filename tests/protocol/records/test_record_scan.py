@@ -58,7 +58,7 @@ def scanned(
 
 @settings(max_examples=50, deadline=None)
 @given(_RECORDS)
-def test_both_forms_find_the_timestamps_and_null_keys_of_valid_records(content: list[Any]) -> None:
+def test_both_scanners_find_the_timestamps_and_null_keys_in_valid_records(content: list[Any]) -> None:
     deltas = [record[0] for record in content]
     expected = min(deltas), max(deltas), any(record[1] is None for record in content)
     for form in (_INTERPRETED.RecordScan, record_scan.RecordScan):
@@ -70,7 +70,7 @@ def test_both_forms_find_the_timestamps_and_null_keys_of_valid_records(content: 
 @given(
     _RECORDS, st.lists(_DAMAGE, max_size=2), st.sampled_from([0, 0, 0, 1, -1]), st.sampled_from([40, 2**31])
 )
-def test_both_forms_agree_on_corrupt_records(
+def test_both_scanners_agree_on_corrupt_records(
     content: list[Any], damages: list[Any], count_error: int, size_max: int
 ) -> None:
     assert record_scan.RecordScan is not _INTERPRETED.RecordScan
@@ -80,7 +80,9 @@ def test_both_forms_agree_on_corrupt_records(
 
 @settings(max_examples=100, deadline=None)
 @given(st.lists(_LONGS | st.integers(0, 3), min_size=5, max_size=5), st.booleans())
-def test_both_forms_agree_on_plain_batches_with_any_timestamps(times: list[int], needs_keys: bool) -> None:
+def test_both_scanners_agree_on_plain_batches_with_arbitrary_timestamps(
+    times: list[int], needs_keys: bool
+) -> None:
     base, delta, largest, earliest, latest = times
     header = read_header(build_batch([Record(0, 0, None, None)]))
     header = header._replace(base_timestamp=base, max_timestamp=largest)
@@ -93,7 +95,7 @@ def test_both_forms_agree_on_plain_batches_with_any_timestamps(times: list[int],
 @pytest.mark.parametrize(
     "form", [_INTERPRETED.RecordScan, record_scan.RecordScan], ids=["interpreted", "in use"]
 )
-def test_the_decoder_can_read_whatever_the_scan_accepts(form: Any) -> None:
+def test_the_decoder_can_read_whatever_the_scanner_accepts(form: Any) -> None:
     valid = encoded([(0, b"k", b"v", [("h", None), ("", b"x")]), (300, None, None, [])])
     for at in range(len(valid)):
         assert isinstance(scanned(form, valid[:at], 2), str)
@@ -114,7 +116,7 @@ def found_spans(form: Any, data: bytes, count: int) -> list[tuple[object, ...]] 
 @needs_compiled
 @settings(max_examples=200, deadline=None)
 @given(_RECORDS, st.lists(_DAMAGE, max_size=2))
-def test_both_forms_find_the_same_spans_in_corrupt_records(content: list[Any], damages: list[Any]) -> None:
+def test_both_scanners_find_the_same_spans_in_corrupt_records(content: list[Any], damages: list[Any]) -> None:
     arguments = damaged(content, damages), len(content)
     assert found_spans(record_spans, *arguments) == found_spans(
         interpreted(record_spans.__name__), *arguments

@@ -54,7 +54,7 @@ def test_records_survive_encoding_and_decoding(content: list[Record], codec: Cod
 
 @settings(deadline=None)
 @given(some_records)
-def test_spans_cover_all_data(content: list[Record]) -> None:
+def test_record_spans_cover_the_data_without_gaps(content: list[Record]) -> None:
     batch = build_batch(content)
     data = record_bytes(batch, 0, read_header(batch))
     found = list(find_spans(data, len(content)))
@@ -63,14 +63,14 @@ def test_spans_cover_all_data(content: list[Record]) -> None:
     assert [span.key_size for span in found] == [-1 if r.key is None else len(r.key) for r in content]
 
 
-def test_offsets_may_have_gaps_and_the_last_offset_may_be_kept() -> None:
+def test_a_batch_preserves_offset_gaps_and_an_explicit_last_offset() -> None:
     content = [Record(10, 5, b"a", b"1"), Record(14, 6, b"b", b"2")]
     batch = build_batch(content, base_offset=10, last_offset=20)
     assert read(batch) == content
     assert read_header(batch).last_offset == 20
 
 
-def test_with_log_append_time_all_records_use_the_batch_timestamp() -> None:
+def test_all_records_use_the_batch_timestamp_in_log_append_time_mode() -> None:
     batch = build_batch(
         [Record(0, 5, None, b"a"), Record(1, 6, None, b"b")],
         timestamp_type=LOG_APPEND_TIME,

@@ -38,7 +38,7 @@ def test_names_are_converted_to_snake_case() -> None:
     assert words("HeartbeatRequest") == "Heartbeat request"
 
 
-def test_versions_with_the_same_lines_share_a_branch() -> None:
+def test_versions_that_generate_the_same_code_share_a_branch() -> None:
     branches = by_version(Versions(0, 5), lambda version: ["new"] if version >= 3 else ["old"])
     assert branches == [Branch(Versions(3, 5), ("new",)), Branch(Versions(0, 2), ("old",))]
     assert code(branches) == ["if version >= 3:", "    new", "else:", "    old"]

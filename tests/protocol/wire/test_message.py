@@ -38,7 +38,7 @@ def test_a_field_missing_from_the_version_is_named_in_the_error() -> None:
         FetchRequest(replica_state=ReplicaState(replica_id=1)).write(bytearray(), 14)
 
 
-def test_a_null_that_the_version_does_not_allow_is_reported_with_the_field_name() -> None:
+def test_the_error_for_a_disallowed_null_names_the_field() -> None:
     with pytest.raises(UnsupportedVersion, match="null topics at version 0"):
         MetadataRequest(topics=None).write(bytearray(), 0)
 

@@ -18,7 +18,7 @@ from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
 KEY = OffsetCommitKey(group="g", topic="t", partition=3)
 
 
-def test_a_metadata_record_starts_with_frame_version_type_and_version() -> None:
+def test_a_metadata_record_starts_with_its_frame_version_and_its_record_type_and_version() -> None:
     record = TopicRecord(name="t", topic_id=bytes(range(16)))
     value = encode_metadata_record(record, 0)
     assert value[:3] == b"\x01\x02\x00"

@@ -108,7 +108,7 @@ def test_listeners_do_not_change_while_the_broker_runs() -> None:
         )
 
 
-def test_configurations_of_unsupported_features_cannot_be_altered() -> None:
+def test_settings_for_unsupported_features_cannot_be_altered() -> None:
     with pytest.raises(ConfigException, match="can't be cordoned yet"):
         broker().check({"cordoned.log.dirs": "*"}, per_broker=True)
 
@@ -117,7 +117,7 @@ def test_configuration_providers_are_ignored() -> None:
     check_dynamic({"config.providers": "a,,b"}, per_broker=False)
 
 
-def test_configuration_providers_of_a_listener_are_validated() -> None:
+def test_listener_configuration_providers_are_validated() -> None:
     with pytest.raises(ConfigException, match="values must not be empty"):
         check_dynamic({"listener.name.internal.config.providers": "a,,b"}, per_broker=True)
 
@@ -130,7 +130,7 @@ def test_a_dynamic_list_with_duplicates_is_rejected() -> None:
 @pytest.mark.needs("kafka")
 @given(data=st.data(), per_broker=st.booleans())
 @settings(max_examples=500, deadline=None)
-def test_the_same_configurations_can_be_altered_as_in_kafka(
+def test_the_set_of_alterable_configurations_matches_kafka(
     kafka: Ask, data: st.DataObject, per_broker: bool
 ) -> None:
     name = data.draw(st.sampled_from([*BROKER.names(), *DYNAMIC_BROKER.names(), "my.own"]))

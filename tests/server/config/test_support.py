@@ -84,7 +84,7 @@ def test_ignored_settings_are_returned_with_a_reason() -> None:
     ]
 
 
-def test_super_users_without_an_authorizer_are_ignored_with_the_reason() -> None:
+def test_super_users_are_reported_as_ignored_if_there_is_no_authorizer() -> None:
     given = {"super.users": "User:admin"}
     assert list(ignored_keys(given)) == [
         (["super.users"], "authorizer.class.name is not set, so all clients have full access")

@@ -30,7 +30,7 @@ def test_whitespace_around_commas_is_stripped() -> None:
     assert parse_type("k", "a , b,c ", "LIST") == ("a", "b", "c")
 
 
-def test_the_error_names_key_and_value() -> None:
+def test_the_error_names_the_key_and_the_value() -> None:
     with pytest.raises(
         ConfigException, match=r"^Invalid value x for configuration k: Not a number of type LONG$"
     ):

@@ -46,7 +46,7 @@ def test_a_slow_login_survives_a_flood_of_large_requests_from_the_same_address()
     assert honest in strangers.open
 
 
-def test_a_login_survives_thousands_of_small_connections_from_its_address_per_round_trip() -> None:
+def test_a_login_survives_a_flood_of_small_connections_from_the_same_address() -> None:
     strangers = Strangers()
     honest = strangers.connect("shared")
     for _ in range(4):

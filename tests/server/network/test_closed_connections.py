@@ -59,7 +59,7 @@ def test_a_connection_counts_towards_the_limits_until_its_produce_request_is_ser
     asyncio.run(run())
 
 
-def test_a_connection_does_not_outlive_its_socket_for_other_requests() -> None:
+def test_a_connection_closes_with_its_socket_if_no_produce_request_is_pending() -> None:
     script = Script()
     connection, wire = a_connection(script)
     feed(connection, a_frame(b"worker, later"))
@@ -79,7 +79,7 @@ def test_a_throttled_connection_whose_socket_is_gone_closes_when_aborted() -> No
     assert script.closed == [connection]
 
 
-def test_after_a_reset_only_the_produce_request_in_progress_is_served() -> None:
+def test_only_the_produce_request_in_progress_is_served_after_a_connection_reset() -> None:
     async def run() -> None:
         script = Script()
         connection, wire = a_connection(script)

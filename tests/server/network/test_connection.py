@@ -165,7 +165,7 @@ def in_a_loop(work: Any) -> None:
 
 
 @pytest.mark.parametrize("piece", [1, 3, 7, 10_000])
-def test_frames_are_parsed_however_the_bytes_are_split(piece: int) -> None:
+def test_frames_are_parsed_regardless_of_how_the_bytes_are_split(piece: int) -> None:
     script = Script()
     connection, wire = a_connection(script)
     feed(connection, a_frame(b"one") + a_frame(b"two") + a_frame(b"x" * 5_000), piece)

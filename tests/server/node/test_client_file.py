@@ -60,7 +60,7 @@ def test_a_setting_that_the_user_has_commented_out_is_not_added_again(file: Path
     assert key not in start(file, 9092, "https://localhost:8081")
 
 
-def test_the_password_is_not_added_for_a_user_supplied_registry(file: Path) -> None:
+def test_no_password_is_added_for_a_registry_that_the_user_configured(file: Path) -> None:
     file.write_text("schema.registry.url=https://registry.example\nclient.id=a\\")
     assert start(file, 9092, "https://localhost:8081") == {
         "schema.registry.url": "https://registry.example",

@@ -130,7 +130,7 @@ def test_a_timestamp_lookup_finds_records_in_a_batch_without_a_max_timestamp(cod
     asyncio.run(live())
 
 
-def test_an_out_of_order_sequence_is_reported_as_such_with_log_append_time() -> None:
+def test_an_out_of_order_sequence_is_still_reported_in_log_append_time_mode() -> None:
     async def live() -> None:
         async with a_node() as node, node.connection() as client:
             await node.create_topic("t", configs={"message.timestamp.type": "LogAppendTime"})

@@ -62,7 +62,7 @@ def test_only_partitions_with_records_are_read_and_no_cache_slot_is_used() -> No
     with_a_topic(check)
 
 
-def test_at_the_limit_all_partitions_are_read_until_another_connection_closes(
+def test_a_connection_over_the_session_limit_reads_all_partitions_until_another_closes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     async def check(topic: Topic, client: Client) -> None:

@@ -72,7 +72,9 @@ def test_a_small_slice_is_copied(file: File, sockets: Sockets) -> None:
     [[2_000_000], [LARGE, 10, 2_000_000, 10, LARGE], [100_000] * 20 + [LARGE], [LARGE] * 20],
     ids=["in the first slice", "in a later slice", "in small slices", "in one of many"],
 )
-def test_copying_resumes_where_the_socket_filled_up(file: File, sockets: Sockets, lengths: list[int]) -> None:
+def test_the_unsent_remainder_is_copied_when_the_socket_fills_up(
+    file: File, sockets: Sockets, lengths: list[int]
+) -> None:
     node, client = sockets
     parts: list[Part] = []
     for position, length in enumerate(lengths):

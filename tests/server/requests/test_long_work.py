@@ -108,7 +108,7 @@ def test_millions_of_headers_are_validated_searched_and_compacted_without_blocki
     asyncio.run(live())
 
 
-def test_a_share_group_finds_its_start_by_duration_without_blocking_the_event_loop() -> None:
+def test_a_by_duration_share_offset_reset_does_not_block_the_event_loop() -> None:
     old_count = 300_000
     content = b"".join(map(a_record, range(old_count))) + a_record(old_count, ms=DAY_MS)
     batch = a_batch(content, old_count + 1, Codec.ZSTD, base_timestamp=NOW_MS - DAY_MS)

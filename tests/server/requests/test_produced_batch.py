@@ -10,7 +10,7 @@ GOOD = batch("a")
 
 
 @pytest.mark.parametrize("records", [patched(GOOD, magic=-1), GOOD + bytes(20)], ids=["first", "second"])
-def test_non_batch_bytes_at_any_position_are_reported_as_corrupt(records: bytes) -> None:
+def test_invalid_bytes_anywhere_among_the_batches_are_reported_as_corrupt(records: bytes) -> None:
     with pytest.raises(BatchRefused) as refused:
         extract_single_batch(bytearray(records), 9)
     assert refused.value.error is ErrorCode.CORRUPT_MESSAGE

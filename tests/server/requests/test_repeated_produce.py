@@ -197,9 +197,7 @@ def test_retrying_a_committed_batch_does_not_wait_for_later_records() -> None:
 
 
 @pytest.mark.parametrize(("configs", "is_built"), [({}, True), ({"flush.messages": "1"}, False)])
-def test_no_fast_path_is_built_for_a_partition_with_flush_messages(
-    configs: dict[str, str], is_built: bool
-) -> None:
+def test_the_fast_path_is_not_used_if_flush_messages_is_set(configs: dict[str, str], is_built: bool) -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
             topic_id = await node.create_topic("topic", configs=configs)

@@ -118,7 +118,7 @@ def test_an_action_that_raises_does_not_delay_others() -> None:
     assert told([10, 20, 30], raising=20) == [10, 30]
 
 
-def test_after_an_event_loop_stall_received_data_is_handled_before_deadlines() -> None:
+def test_received_data_is_handled_before_deadlines_after_an_event_loop_stall() -> None:
     loop, ran = SimLoop(), list[str]()
     deadlines = Deadlines(Clock(loop.time, loop.time))
 
@@ -152,7 +152,7 @@ def test_deadline_delays_under_overload_do_not_grow_with_the_number_of_deadlines
     assert ran[-1] - ran[0] < 2
 
 
-def test_an_event_loop_stall_postpones_deadlines_again_once_an_overload_has_passed() -> None:
+def test_a_stall_after_an_earlier_overload_still_postpones_deadlines() -> None:
     loop, ran = SimLoop(), list[str]()
     deadlines = Deadlines(Clock(loop.time, loop.time))
 

@@ -26,7 +26,7 @@ def test_other_work_runs_between_the_steps_of_concurrent_computations() -> None:
 
 
 @pytest.mark.parametrize(("other_work_ms", "steps_per_iteration"), [(1, 1), (8, 3), (500, 4)])
-def test_a_computation_runs_about_as_long_as_the_other_work_up_to_a_limit(
+def test_a_computation_gets_about_as_much_time_as_other_work_up_to_a_limit(
     other_work_ms: int, steps_per_iteration: int
 ) -> None:
     step_ms = 3

@@ -96,7 +96,9 @@ def test_a_broker_is_alive_while_any_listener_accepts_connections(
 
 
 @_each_protocol
-def test_a_recovered_listener_counts_again(protocol: SecurityProtocol) -> None:
+def test_a_broker_is_alive_if_one_listener_recovers_before_the_other_exits(
+    protocol: SecurityProtocol,
+) -> None:
     async def story(broker: Watched) -> None:
         broker.exit("proxy")
         await asyncio.sleep(1)

@@ -165,7 +165,9 @@ def test_a_hung_directory_does_not_delay_another(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("refusal", [errno.EOPNOTSUPP, errno.EAGAIN])
-def test_an_old_file_is_read_after_one_load_even_if_no_probe_succeeds(tmp_path: Path, refusal: int) -> None:
+def test_an_old_file_is_readable_after_one_load_even_if_cache_probes_fail(
+    tmp_path: Path, refusal: int
+) -> None:
     with closing(LocalDisk(lambda path, error: pytest.fail(path))) as disk:
         file = disk.open(str(tmp_path / "log"))
         file.write(0, b"records")
@@ -179,7 +181,7 @@ def test_an_old_file_is_read_after_one_load_even_if_no_probe_succeeds(tmp_path: 
             )
 
 
-def test_without_probes_the_tail_of_a_file_is_assumed_to_be_cached(tmp_path: Path) -> None:
+def test_the_tail_of_a_file_is_assumed_to_be_cached_if_cache_probes_are_unsupported(tmp_path: Path) -> None:
     with closing(LocalDisk(lambda path, error: pytest.fail(path))) as disk:
         file = disk.open(str(tmp_path / "log"))
         file.write(0, b"records")

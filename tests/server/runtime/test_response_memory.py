@@ -1,5 +1,5 @@
-"""Tests that unread responses first shrink consumer fetches, and then get the clients that aren't reading
-disconnected."""
+"""Tests that unread responses first cause consumer fetches to shrink, and then cause the clients that aren't
+reading to be disconnected."""
 
 import asyncio
 from typing import Any

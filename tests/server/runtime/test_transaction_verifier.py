@@ -117,7 +117,7 @@ def test_a_verify_only_request_is_not_retried() -> None:
     assert len(coordinator.requests) == 1
 
 
-def test_verifications_for_one_producer_are_sent_as_one_transaction() -> None:
+def test_verifications_for_one_producer_are_merged_into_one_request() -> None:
     coordinator = RespondingCoordinator([ErrorCode.NONE])
     assert verify(coordinator, ([0], VERIFY), ([2], VERIFY), ([0, 1], VERIFY)) == [{}, {}, {}]
     (request,) = coordinator.requests

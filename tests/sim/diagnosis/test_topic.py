@@ -18,7 +18,7 @@ async def _exit_code(cluster: BusyCluster, topic: str) -> int:
     return (await anext(topic_reports(cluster_of(cluster.admin), topic))).exit_code
 
 
-def test_hanging_writes_fail_only_the_affected_topics() -> None:
+def test_hung_writes_fail_the_status_check_only_for_the_affected_topics() -> None:
     async def story(cluster: BusyCluster) -> None:
         cluster.hang(*cluster.followers)
         await asyncio.sleep(2)
@@ -28,7 +28,7 @@ def test_hanging_writes_fail_only_the_affected_topics() -> None:
     Case(4, story).judge(seed=1)
 
 
-def test_full_disks_fail_only_the_affected_topics() -> None:
+def test_full_disks_fail_the_status_check_only_for_the_affected_topics() -> None:
     async def story(cluster: BusyCluster) -> None:
         await cluster.admin.create_topic("scans", assignment={0: (2, 3)})
         async with Producer(bootstrap_servers=cluster.bootstrap) as producer:

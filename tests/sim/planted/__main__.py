@@ -1,4 +1,5 @@
-"""`python -m tests.sim.planted WORDS`: show what each seed finds of the bugs whose names contain WORDS."""
+"""`python -m tests.sim.planted WORDS`: for each seed, show which of the bugs whose names contain WORDS it
+finds."""
 
 import logging
 import sys

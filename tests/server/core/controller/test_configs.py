@@ -69,7 +69,7 @@ def test_set_and_delete_change_one_override(cluster: Cluster) -> None:
     assert overrides(cluster) == {"min.insync.replicas": "2"}
 
 
-def test_append_and_subtract_change_a_list_starting_from_its_default(cluster: Cluster) -> None:
+def test_append_and_subtract_start_from_the_default_list(cluster: Cluster) -> None:
     assert alter(cluster, TOPIC, "foo", ("cleanup.policy", APPEND, "compact")) == OK
     assert overrides(cluster)["cleanup.policy"] == "delete,compact"
     assert alter(cluster, TOPIC, "foo", ("cleanup.policy", APPEND, "compact,delete")) == OK
@@ -97,7 +97,7 @@ def test_alter_configs_removes_all_other_overrides(cluster: Cluster) -> None:
     assert overrides(cluster) == {}
 
 
-def test_an_unchanged_value_is_written_only_for_brokers(cluster: Cluster) -> None:
+def test_an_unchanged_value_is_rewritten_only_for_broker_resources(cluster: Cluster) -> None:
     """Brokers then load files with secrets again."""
     alter(cluster, BROKER, "1", ("a", SET, "1"))
     records = len(cluster.log)

@@ -45,7 +45,7 @@ def test_a_topic_is_created_with_the_requested_partition_and_replica_counts() ->
     assert found.name == "foo"
 
 
-def test_all_new_replicas_are_in_sync_and_the_first_leads_with_epoch_zero() -> None:
+def test_a_new_partition_starts_fully_in_sync_with_its_first_replica_leading_at_epoch_zero() -> None:
     cluster = Cluster().start_brokers(1, 2, 3)
     create(cluster, topic("foo", 3, 3))
     assert len(partitions(cluster)) == 3
@@ -173,7 +173,7 @@ def test_an_invalid_name_is_rejected(name: str, code: ErrorCode, message: str) -
     assert refusal(cluster, topic(name)) == (code, message)
 
 
-def test_a_name_does_not_collide_with_a_deleted_topic() -> None:
+def test_a_new_topic_name_does_not_collide_with_a_deleted_one() -> None:
     cluster = Cluster().start_brokers(1)
     cluster.create_topic("old_one", [[1]])
     cluster.run(DeleteTopics(DeleteTopicsRequest(topic_names=["old_one"]), 5))

@@ -109,7 +109,9 @@ def test_delegation_tokens_are_disabled_without_a_secret_key() -> None:
 
 
 @pytest.mark.parametrize("names", [["bob"] * 21, ["b" * 2_000]], ids=["many", "long"])
-def test_the_renewer_list_of_a_token_is_size_limited(names: list[str], cluster: Cluster) -> None:
+def test_a_token_request_with_an_oversized_renewer_list_is_rejected(
+    names: list[str], cluster: Cluster
+) -> None:
     renewers = [CreatableRenewers(principal_type="User", principal_name=name) for name in names]
     command = CreateDelegationToken(CreateDelegationTokenRequest(renewers=renewers), ALICE, ALICE, 3)
     assert cluster.run(command).error_code == ErrorCode.POLICY_VIOLATION

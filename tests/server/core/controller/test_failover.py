@@ -83,7 +83,7 @@ def test_a_fenced_broker_loses_its_partitions_in_passes() -> None:
     assert _led_by(cluster, 2) == _MANY
 
 
-def test_a_pass_wraps_around_to_the_topics_before_its_starting_topic() -> None:
+def test_a_failover_pass_wraps_around_to_earlier_topics() -> None:
     cluster = Cluster(elr=True).start_brokers(1, 2)
     for name in "abc":
         cluster.create_topic(name, [(1, 2)] * (CHANGES_PER_PASS_MAX // 2))
@@ -134,7 +134,7 @@ def _returning_broker(passes: int) -> Cluster:
     return cluster
 
 
-def test_the_full_scan_for_offline_replicas_runs_only_before_and_after_the_elections() -> None:
+def test_offline_replicas_are_fully_scanned_only_before_and_after_the_elections() -> None:
     cluster = _returning_broker(passes=8)
     with Profile() as profile:
         cluster.pass_ms(200)
@@ -154,7 +154,7 @@ def test_a_broker_that_is_fenced_during_elections_loses_its_partitions_first() -
     assert _led_by(cluster, NO_LEADER) == 0
 
 
-def test_a_failover_pass_displaced_by_elections_resumes_after_them() -> None:
+def test_a_failover_interrupted_by_elections_resumes_afterwards() -> None:
     cluster = _returning_broker(passes=3)
     cluster.create_topic("other", [(2, 3)] * _MANY)
     cluster.heartbeat(2, want_fence=True)

@@ -34,7 +34,7 @@ def partition(cluster: Cluster, topic: str = "foo", partition_id: int = 0) -> Pa
     return found
 
 
-def test_a_broker_is_unfenced_when_it_has_read_its_registration() -> None:
+def test_a_broker_is_unfenced_once_it_has_read_its_registration() -> None:
     cluster = Cluster()
     epoch = cluster.register(1).broker_epoch
     assert state(cluster.heartbeat(1, current_metadata_offset=epoch - 1)) == (False, True, False)
@@ -261,7 +261,7 @@ def test_partitions_can_be_looked_up_by_leader_and_isr() -> None:
         assert [key.partition_id for key in partitions_where(cluster.image, condition)] == [0]
 
 
-def test_a_delayed_heartbeat_does_not_make_a_broker_leader_after_its_controlled_shutdown() -> None:
+def test_a_delayed_heartbeat_does_not_restore_leadership_after_a_controlled_shutdown() -> None:
     cluster = Cluster().start_brokers(1)
     cluster.create_topic("foo", [[1]])
     cluster.heartbeat(1, want_shut_down=True)

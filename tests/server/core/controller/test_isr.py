@@ -105,7 +105,7 @@ def test_a_request_from_a_stale_broker_is_rejected(cluster: Cluster) -> None:
     assert (response.error_code, response.topics) == (ErrorCode.STALE_BROKER_EPOCH, [])
 
 
-def test_the_old_leader_receives_an_error_if_its_isr_change_completes_a_leader_move(cluster: Cluster) -> None:
+def test_the_old_leader_receives_an_error_if_its_isr_change_moves_leadership(cluster: Cluster) -> None:
     assert move(cluster, "foo", 0, [2, 3]) == (ErrorCode.NONE, None)
     assert partition(cluster).replicas == (2, 3)
     assert partition(cluster).leader == 2

@@ -72,7 +72,7 @@ def test_the_first_live_in_sync_replica_becomes_leader() -> None:
     assert changed(a_partition(), isr=(2, 3), alive={2, 3}) == {"leader": 2, "isr": [2, 3]}
 
 
-def test_the_current_leader_stays_without_a_preferred_election() -> None:
+def test_the_leader_is_unchanged_without_a_preferred_election() -> None:
     assert changed(a_partition(leader=2)) == {}
 
 
@@ -99,7 +99,7 @@ def test_an_unclean_election_prefers_in_sync_replicas() -> None:
     assert changed(partition, isr=(3,), alive={2, 3}, election=Election.UNCLEAN) == {"leader": 3, "isr": [3]}
 
 
-def test_shrinking_the_isr_keeps_the_leader_epoch_from_metadata_version_12_onwards() -> None:
+def test_an_isr_shrink_keeps_the_leader_epoch_from_metadata_version_12_onwards() -> None:
     assert changed(a_partition(), isr=(1, 2)) == {"isr": [1, 2]}
     assert changed(a_partition(), isr=(1, 2), level=12) == {"isr": [1, 2]}
     assert changed(a_partition(), isr=(1, 2), level=11) == {"isr": [1, 2], "leader": 1}
@@ -156,7 +156,7 @@ class TestEligibleLeaderReplicas:
             "last_known_elr": [],
         }
 
-    def test_with_an_empty_elr_only_the_last_known_leader_is_elected_uncleanly(self) -> None:
+    def test_only_the_last_known_leader_is_elected_uncleanly_if_the_elr_is_empty(self) -> None:
         partition = a_partition(isr=(), leader=-1, last_known_elr=(3,))
         assert changed(partition, elr=True, alive={1, 2}) == {}
         assert changed(partition, elr=True, alive={1, 3}) == {

@@ -34,7 +34,7 @@ def cluster() -> Cluster:
     return cluster
 
 
-def test_a_move_drops_the_old_replicas_after_the_new_ones_catch_up(cluster: Cluster) -> None:
+def test_a_reassignment_drops_the_old_replicas_after_the_new_ones_catch_up(cluster: Cluster) -> None:
     assert move(cluster, "foo", 0, [3, 2]) == OK
     under_way = partition(cluster)
     assert (under_way.replicas, under_way.adding_replicas, under_way.removing_replicas) == (
@@ -51,7 +51,9 @@ def test_a_move_drops_the_old_replicas_after_the_new_ones_catch_up(cluster: Clus
     assert moving(cluster) == []
 
 
-def test_completing_a_move_bumps_the_leader_epoch_even_if_the_leader_stays(cluster: Cluster) -> None:
+def test_completing_a_reassignment_bumps_the_leader_epoch_even_if_the_leader_is_unchanged(
+    cluster: Cluster,
+) -> None:
     assert move(cluster, "foo", 0, [1, 3]) == OK
     assert propose(cluster, 1, "foo", 0, [1, 2, 3]) == (ErrorCode.NONE, (1, 2, [1, 3]))
     assert partition(cluster).leader_epoch == 1
@@ -62,7 +64,7 @@ def test_a_replica_reordering_is_applied_immediately(cluster: Cluster) -> None:
     assert (partition(cluster).replicas, partition(cluster).leader, moving(cluster)) == ((2, 1), 1, [])
 
 
-def test_a_move_can_be_cancelled(cluster: Cluster) -> None:
+def test_a_reassignment_can_be_cancelled(cluster: Cluster) -> None:
     move(cluster, "foo", 0, [3, 4])
     assert move(cluster, "foo", 0, None) == OK
     back = partition(cluster)
@@ -73,20 +75,20 @@ def test_a_move_can_be_cancelled(cluster: Cluster) -> None:
     ) == ((1, 2), (1, 2), False)
 
 
-def test_a_new_move_may_drop_replicas_that_the_previous_move_was_adding(cluster: Cluster) -> None:
+def test_a_new_reassignment_may_drop_replicas_that_the_previous_one_was_adding(cluster: Cluster) -> None:
     move(cluster, "foo", 0, [3, 2])
     assert move(cluster, "foo", 0, [1, 2]) == OK
     assert (partition(cluster).replicas, partition(cluster).is_reassigning) == ((1, 2), False)
 
 
-def test_a_new_move_may_keep_replicas_that_the_previous_move_was_removing(cluster: Cluster) -> None:
+def test_a_new_reassignment_may_keep_replicas_that_the_previous_one_was_removing(cluster: Cluster) -> None:
     move(cluster, "foo", 0, [3, 2])
     assert move(cluster, "foo", 0, [1, 2, 3]) == OK
     propose(cluster, 1, "foo", 0, [1, 2, 3])
     assert (partition(cluster).replicas, partition(cluster).is_reassigning) == ((1, 2, 3), False)
 
 
-def test_only_a_move_in_progress_can_be_cancelled(cluster: Cluster) -> None:
+def test_only_a_reassignment_in_progress_can_be_cancelled(cluster: Cluster) -> None:
     assert move(cluster, "foo", 0, None) == (ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, None)
 
 
@@ -111,7 +113,7 @@ def test_only_a_move_in_progress_can_be_cancelled(cluster: Cluster) -> None:
         ),
     ],
 )
-def test_invalid_moves_are_rejected(
+def test_invalid_reassignments_are_rejected(
     cluster: Cluster, name: str, index: int, replicas: list[int], code: ErrorCode, message: str
 ) -> None:
     assert move(cluster, name, index, replicas) == (code, message)
@@ -126,7 +128,7 @@ def test_a_request_can_forbid_changing_the_replication_factor(cluster: Cluster) 
     assert move(cluster, "foo", 0, [1, 4], resize=False) == OK
 
 
-def test_moves_are_listed_only_for_the_requested_partitions(cluster: Cluster) -> None:
+def test_reassignments_are_listed_only_for_the_requested_partitions(cluster: Cluster) -> None:
     move(cluster, "foo", 0, [3, 4])
     move(cluster, "foo", 1, [3, 4])
     assert moving(cluster) == [("foo", 0), ("foo", 1)]
@@ -138,20 +140,20 @@ class TestArithmetic:
     def test_replicas_being_removed_are_listed_after_the_target_replicas(self) -> None:
         assert reassign((1, 2, 3), (4, 3)) == Reassignment((4, 3, 1, 2), removing=(1, 2), adding=(4,))
 
-    def test_shrinking_the_replica_set_requires_all_target_replicas_in_sync(self) -> None:
+    def test_shrinking_the_replica_set_requires_all_target_replicas_to_be_in_sync(self) -> None:
         move = reassign((0, 1, 2, 3, 4), (2, 3, 4, 5))
         assert move.completed((0, 1, 5)) is None
         assert move.completed((0, 1, 2, 3, 4, 5)) == ((2, 3, 4, 5), (2, 3, 4, 5))
 
-    def test_a_same_size_move_requires_only_the_added_replicas_in_sync(self) -> None:
+    def test_a_same_size_reassignment_waits_only_for_the_added_replicas(self) -> None:
         assert reassign((1, 2), (1, 3)).completed((1, 2, 3)) == ((1, 3), (1, 3))
         assert reassign((1, 2), (1, 3)).completed((3,)) == ((1, 3), (3,))
         assert reassign((1, 2), (1, 3)).completed((1, 2)) is None
 
-    def test_without_a_move_there_is_nothing_to_complete(self) -> None:
+    def test_there_is_nothing_to_complete_without_a_reassignment(self) -> None:
         assert Reassignment((1, 2), (), ()).completed((1, 2)) is None
 
-    def test_a_cancelled_move_restores_the_original_replicas(self) -> None:
+    def test_cancelling_a_reassignment_restores_the_original_replicas(self) -> None:
         back = revert_reassignment(
             a_partition(replicas=(3, 4, 1, 2), adding_replicas=(3, 4), removing_replicas=(1, 2), isr=(1, 3))
         )

@@ -21,7 +21,7 @@ def restarted(broker_id: int) -> dict[str, Any]:
     return {"incarnation_id": incarnation(broker_id, 1)}
 
 
-def test_a_new_broker_starts_fenced_with_its_registration_offset_as_epoch() -> None:
+def test_a_new_broker_starts_fenced_and_its_epoch_is_its_registration_offset() -> None:
     cluster = Cluster()
     offset = cluster.state.next_offset
     assert cluster.register(1).broker_epoch == offset

@@ -116,7 +116,7 @@ def test_a_replica_in_an_offline_directory_cannot_join_the_isr(cluster: Cluster)
     assert response.topics[0].partitions[0].error_code == ErrorCode.INELIGIBLE_REPLICA
 
 
-def test_a_sole_replica_leads_when_its_new_disk_is_assigned_after_unfencing() -> None:
+def test_a_sole_replica_becomes_leader_when_assigned_to_a_new_disk_after_unfencing() -> None:
     cluster = Cluster(elr=True).start_brokers(1)
     foo = cluster.create_topic("foo", [[1]])
     cluster.pass_ms(10_000)

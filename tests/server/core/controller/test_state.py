@@ -172,7 +172,7 @@ def check(cluster: Cluster) -> None:
 
 @settings(deadline=None)
 @given(st.integers(0, 100_000), st.booleans())
-def test_the_log_replays_to_the_live_state(seed: int, elr: bool) -> None:
+def test_replaying_the_log_reproduces_the_live_state(seed: int, elr: bool) -> None:
     cluster = live(seed, 40, elr=elr)
     state = ControllerState()
     for record in cluster.log:
@@ -184,7 +184,7 @@ def test_the_log_replays_to_the_live_state(seed: int, elr: bool) -> None:
 
 @settings(deadline=None)
 @given(st.integers(0, 100_000), st.booleans(), st.integers(0, 200))
-def test_a_snapshot_loads_the_same_state(seed: int, elr: bool, cut: int) -> None:
+def test_loading_a_snapshot_restores_the_same_state(seed: int, elr: bool, cut: int) -> None:
     log = live(seed, 40, elr=elr).log
     cut = max(3 + elr * 2, min(cut, len(log)))
     whole = ControllerState()

@@ -155,7 +155,7 @@ def test_an_unsupported_feature_is_not_finalized() -> None:
     )
 
 
-def test_an_unknown_feature_is_not_found() -> None:
+def test_updating_an_unknown_feature_fails() -> None:
     assert refusal(Cluster(25), ("new.version", 0)) == (
         "Invalid update version 0 for feature new.version. Feature new.version not found."
     )

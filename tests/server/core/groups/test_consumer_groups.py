@@ -195,7 +195,9 @@ def test_a_static_member_keeps_its_partitions_when_it_restarts(
     assert fenced.error is ErrorCode.FENCED_INSTANCE_ID
 
 
-def test_members_may_commit_with_any_epoch_in_which_they_own_the_partition(coordinator: Coordinator) -> None:
+def test_members_may_commit_with_any_epoch_in_which_they_owned_the_partition(
+    coordinator: Coordinator,
+) -> None:
     coordinator.ask(join("a"))
     coordinator.advance(1_000)
     coordinator.ask(join("b"))

@@ -11,7 +11,7 @@ UNSTABLE = ErrorCode.UNSTABLE_OFFSET_COMMIT
 OTHER_ID = bytes(15) + b"\x09"
 
 
-def test_the_offset_is_minus_one_if_none_is_committed() -> None:
+def test_the_offset_is_minus_one_if_nothing_was_committed() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits(topic="t"))
     assert coordinator.ask(fetches(("t", 1), ("u", 0))) == (

@@ -60,7 +60,7 @@ def test_the_initial_delay_is_extended_up_to_the_rebalance_timeout_while_members
     assert len(coordinator.responses[first].members) == 4
 
 
-def test_without_an_initial_delay_the_first_generation_starts_immediately() -> None:
+def test_the_first_generation_starts_immediately_if_there_is_no_initial_delay() -> None:
     coordinator = Coordinator(GroupsConfig(group_initial_rebalance_delay_ms=0))
     ticket = a_member(coordinator, "m")
     coordinator.advance(0)

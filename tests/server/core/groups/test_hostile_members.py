@@ -47,7 +47,7 @@ def test_an_oversized_record_leaves_no_state_and_does_not_affect_other_groups(la
     in_virtual_time(story)
 
 
-def test_a_commit_may_not_repeat_a_long_group_id_in_thousands_of_records() -> None:
+def test_a_commit_cannot_repeat_a_long_group_id_in_thousands_of_records() -> None:
     commit = commits(group="g" * 32_000)
     response = Coordinator().ask(commit._replace(offsets=commit.offsets * 1_000))
     assert isinstance(response, CommandRefused)
@@ -96,7 +96,7 @@ def test_the_work_for_a_topology_is_proportional_to_its_size(subtopologies: tupl
     assert len(lookups) < 10 * _MANY
 
 
-def test_a_topology_may_not_multiply_the_partitions_of_a_topic() -> None:
+def test_a_topology_whose_subtopologies_read_the_same_topic_is_rejected() -> None:
     readers = tuple(subtopology(str(number), "t") for number in range(_MANY))
     with pytest.raises(ApiError, match="read the same topics"):
         plan_topics(Topology(0, readers), {"t": 50}.get)

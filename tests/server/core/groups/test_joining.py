@@ -34,7 +34,7 @@ def test_an_unknown_member_id_cannot_join_a_group() -> None:
     assert coordinator.ask(joins("ghost")) == Joined(ErrorCode.UNKNOWN_MEMBER_ID, "ghost")
 
 
-def test_joining_an_empty_group_with_a_member_id_fails_as_unknown() -> None:
+def test_joining_an_empty_group_with_an_unknown_member_id_fails() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits())
     assert coordinator.ask(joins("ghost")).error is ErrorCode.UNKNOWN_MEMBER_ID
@@ -64,7 +64,7 @@ def test_a_member_without_a_common_protocol_cannot_join(
     assert response == Joined(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
 
 
-def test_rejecting_a_member_without_protocols_returns_its_member_id() -> None:
+def test_an_inconsistent_protocol_error_includes_the_member_id() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     response = coordinator.ask(joins("a", protocols=(Protocol("sticky", b""),)))

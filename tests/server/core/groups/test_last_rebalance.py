@@ -20,38 +20,38 @@ def reason(coordinator: Coordinator) -> str:
     return str(group.last_rebalance.reason)
 
 
-def test_a_member_joining_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
+def test_the_rebalance_reason_records_a_joining_member(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     assert reason(coordinator) == "Member a joins the consumer group using the consumer protocol."
 
 
-def test_a_member_leaving_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
+def test_the_rebalance_reason_records_a_leaving_member(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.ask(join("b"))
     coordinator.ask(heartbeat("b", LEAVING))
     assert reason(coordinator) == "Member b left the consumer group."
 
 
-def test_a_session_timeout_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
+def test_the_rebalance_reason_records_a_session_timeout(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.advance(45_000)
     assert reason(coordinator) == "Member a fenced from the group because the member session expired."
 
 
-def test_a_subscription_change_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
+def test_the_rebalance_reason_records_a_subscription_change(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.ask(heartbeat("a", 2, topics=frozenset("u")))
     assert reason(coordinator) == "Member a updated its subscribed topics to: [u]."
 
 
-def test_added_partitions_are_recorded_as_the_reason(coordinator: Coordinator) -> None:
+def test_the_rebalance_reason_records_added_partitions(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.image = with_topics(t=5, u=2)
     coordinator.ask(heartbeat("a", 2))
     assert reason(coordinator) == "Topics of the group or their partitions have changed."
 
 
-def test_a_classic_member_joining_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
+def test_the_rebalance_reason_records_a_joining_classic_member(coordinator: Coordinator) -> None:
     a_stable_group(coordinator, "a")
     assert reason(coordinator).startswith("Adding new member a")
 

@@ -31,7 +31,7 @@ def test_the_remaining_members_must_rejoin_after_a_member_leaves() -> None:
     assert (response.generation, response.leader) == (2, "b")
 
 
-def test_an_unknown_member_that_leaves_changes_nothing() -> None:
+def test_a_leave_request_from_an_unknown_member_changes_nothing() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     assert coordinator.ask(leaves("ghost")) == (UNKNOWN,)

@@ -38,7 +38,7 @@ def test_later_commands_do_not_change_a_returned_listing() -> None:
     assert "later" not in [group.id for group in groups]
 
 
-def test_all_groups_are_listed_with_protocol_type_state_and_type() -> None:
+def test_groups_are_listed_with_their_state_and_group_and_protocol_types() -> None:
     listed = some_groups().ask(ListGroups())
     assert tuple(group._replace(last_rebalance=None) for group in listed) == (
         ListedGroup("completing", "consumer", "CompletingRebalance", "classic"),

@@ -23,7 +23,7 @@ def test_strings_hash_as_in_java(text: str, value: int) -> None:
     assert string_hash(text) == value
 
 
-def test_the_smallest_hash_counts_as_zero() -> None:
+def test_the_minimum_hash_value_maps_to_partition_zero() -> None:
     assert partition_for_key("polygenelubricants", 50) == 0
 
 

@@ -78,7 +78,7 @@ def test_heartbeats_are_accepted_before_the_assignment() -> None:
         assert coordinator.ask(beats("a", 1)) is ErrorCode.NONE
 
 
-def test_a_member_that_waits_for_others_to_join_needs_no_heartbeats() -> None:
+def test_a_member_waiting_for_others_to_join_does_not_need_to_heartbeat() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", "slow", session_ms=50_000)
     waiting = coordinator.submit(joins("a", session_ms=10_000))
@@ -87,7 +87,7 @@ def test_a_member_that_waits_for_others_to_join_needs_no_heartbeats() -> None:
     assert "a" in coordinator.group().members
 
 
-def test_a_member_that_waits_for_its_assignment_needs_no_heartbeats() -> None:
+def test_a_member_waiting_for_its_assignment_does_not_need_to_heartbeat() -> None:
     coordinator = Coordinator()
     a_member(coordinator, "a", session_ms=50_000)
     a_member(coordinator, "b", session_ms=10_000)

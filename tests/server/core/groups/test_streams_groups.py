@@ -97,7 +97,7 @@ def test_a_config_change_adds_standby_tasks_to_a_stable_group(
 
 
 @given(steps=st.lists(st.tuples(st.sampled_from("abcde"), st.sampled_from("xyz")), max_size=12))
-def test_each_task_has_one_owner_after_any_joins_and_leaves(steps: list[tuple[str, str]]) -> None:
+def test_each_task_has_one_owner_after_any_sequence_of_joins_and_leaves(steps: list[tuple[str, str]]) -> None:
     coordinator = with_changelog()
     override(coordinator, "num.standby.replicas", 1)
     application = Application(coordinator)
@@ -223,7 +223,7 @@ def test_a_full_group_accepts_only_existing_members(coordinator: Coordinator) ->
     assert coordinator.ask(join("b")).error is ErrorCode.GROUP_MAX_SIZE_REACHED
 
 
-def test_without_an_initial_delay_tasks_are_assigned_immediately(coordinator: Coordinator) -> None:
+def test_tasks_are_assigned_immediately_if_there_is_no_initial_delay(coordinator: Coordinator) -> None:
     configure(
         coordinator, initial_rebalance_delay_ms=GroupSetting("streams.initial.rebalance.delay.ms", 0, 0, 0)
     )

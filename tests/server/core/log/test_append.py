@@ -77,7 +77,7 @@ def test_a_batch_can_be_a_slice_of_a_larger_buffer() -> None:
     assert buffer.endswith(b"after")
 
 
-def test_with_log_append_time_the_log_sets_the_timestamps() -> None:
+def test_the_log_sets_the_timestamps_in_log_append_time_mode() -> None:
     log = a_log(message_timestamp_type=LOG_APPEND_TIME)
     appended = put(log, a_batch(b"a", b"b", ms=-50), at(700))
     assert appended.log_append_time == appended.max_timestamp == START_MS + 700
@@ -102,7 +102,7 @@ def test_a_producer_cannot_set_the_log_append_time_timestamp_type() -> None:
     assert len(refusal.record_errors) == 2
 
 
-def test_with_create_time_the_timestamp_type_of_a_batch_is_reset() -> None:
+def test_the_batch_timestamp_type_is_reset_in_create_time_mode() -> None:
     log = a_log()
     batch = a_batch(b"a")
     set_max_timestamp(batch, LOG_APPEND_TIME, START_MS + 5)
@@ -127,7 +127,7 @@ def test_each_record_dated_too_far_in_the_future_produces_its_own_error() -> Non
     put(log, a_batch(b"just in time", ms=HOUR_MS))
 
 
-def test_a_timestamp_too_far_in_the_past_is_rejected_after_a_valid_first_record() -> None:
+def test_a_too_old_timestamp_is_rejected_even_if_the_first_record_is_valid() -> None:
     log = a_log(message_timestamp_before_max_ms=1_000)
     content = [Record(0, START_MS, None, b"a"), Record(1, START_MS - 1_001, None, b"b")]
     assert code(log, build_batch(content)) is ErrorCode.INVALID_TIMESTAMP

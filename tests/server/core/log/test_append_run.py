@@ -161,7 +161,7 @@ def test_nothing_is_appended_if_the_disk_fails() -> None:
     assert not list(log.producers())
 
 
-def test_after_a_disk_failure_a_run_appends_nothing() -> None:
+def test_a_run_appends_nothing_after_a_disk_failure() -> None:
     log = a_log()
     log.fail(OSError("no space left"))
 

@@ -44,7 +44,7 @@ def write_old_messages(disk: MemoryDisk, later_epochs: list[int]) -> None:
 
 
 @pytest.mark.parametrize("later_epochs", [[], [4, 5]])
-def test_old_messages_are_not_searched_for_leader_epochs(later_epochs: list[int]) -> None:
+def test_legacy_messages_are_not_scanned_for_leader_epochs(later_epochs: list[int]) -> None:
     disk = CountingDisk()
     write_old_messages(disk, later_epochs)
     disk.bytes_read = 0
@@ -52,7 +52,7 @@ def test_old_messages_are_not_searched_for_leader_epochs(later_epochs: list[int]
     assert disk.bytes_read < log.size / 10
 
 
-def test_lost_epochs_are_rebuilt_from_the_batches_after_old_messages() -> None:
+def test_lost_epochs_are_rebuilt_from_the_batches_that_follow_legacy_messages() -> None:
     disk = MemoryDisk()
     write_old_messages(disk, [4, 5])
     disk.replace(f"{FOLDER}/leader-epoch-checkpoint", b"damaged")

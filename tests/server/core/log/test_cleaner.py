@@ -237,7 +237,7 @@ def test_small_segments_are_merged() -> None:
     assert [offset for offset, _, _ in kept(log)] == [15, 16, 17, 18, 19]
 
 
-def test_if_the_offset_map_is_full_the_next_round_continues() -> None:
+def test_compaction_continues_in_the_next_round_if_the_offset_map_is_full() -> None:
     log = a_log(**COMPACT)
     for number in range(12):
         put_pairs(log, (b"%d" % (number % 6), b"%d" % number))
@@ -480,7 +480,7 @@ some_writes = st.lists(
 @pytest.mark.integration
 @settings(max_examples=80, deadline=None)
 @given(some_writes, st.sampled_from([300, 1 << 30]), st.sampled_from([0, 40, 1 << 40]))
-def test_compaction_keeps_the_latest_state_whenever_it_runs(
+def test_compaction_keeps_the_latest_values_regardless_of_when_it_runs(
     writes: list[tuple[list[tuple[int, int | None]], Codec, str]], segment_bytes: int, retention_ms: int
 ) -> None:
     """A reader of the whole log gets the same table as without compaction."""

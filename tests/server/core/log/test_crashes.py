@@ -329,7 +329,7 @@ def test_a_crash_during_compaction_loses_no_value(survivors: Survivors | None) -
         assert not [name for name in names if name.endswith((".cleaned", ".swap"))]
 
 
-def test_a_log_remains_usable_after_a_full_disk() -> None:
+def test_a_log_remains_usable_after_the_disk_fills_up() -> None:
     """The disk is full in the middle of a batch, and later has space again."""
     disk = CrashingDisk()
     log = a_log(disk)

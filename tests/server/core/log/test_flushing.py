@@ -22,7 +22,7 @@ def test_the_recovery_point_advances_after_a_sync() -> None:
     assert (log.recovery_point, done) == (2, [None])
 
 
-def test_flushing_synced_records_completes_immediately() -> None:
+def test_flushing_already_synced_records_completes_immediately() -> None:
     disk, done = MemoryDisk(), list[object]()
     log = a_log(disk)
     log.sync_later(done.append)
@@ -133,7 +133,7 @@ def test_the_recovery_point_does_not_pass_a_segment_with_unsynced_index_entries(
     assert log.recovery_point == 1
 
 
-def test_a_sync_does_not_count_if_the_log_is_truncated_meanwhile() -> None:
+def test_a_sync_overtaken_by_a_truncation_does_not_advance_the_recovery_point() -> None:
     disk, done = MemoryDisk(), list[object]()
     log = a_log(disk)
     for _ in range(3):

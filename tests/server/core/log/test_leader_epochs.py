@@ -75,7 +75,7 @@ def test_a_new_entry_removes_conflicting_entries() -> None:
     assert epochs.entries() == [(2, 0), (3, 50)]
 
 
-def test_truncation_at_the_end_removes_later_epochs() -> None:
+def test_truncating_the_log_end_removes_later_epochs() -> None:
     epochs = some_epochs()
     epochs.truncate_from_end(30)
     assert epochs.entries() == [(2, 0), (5, 10)]
@@ -84,7 +84,7 @@ def test_truncation_at_the_end_removes_later_epochs() -> None:
     assert epochs.latest == 5
 
 
-def test_truncation_at_the_start_moves_the_first_epoch() -> None:
+def test_truncating_the_log_start_advances_the_first_epoch() -> None:
     epochs = some_epochs()
     epochs.truncate_from_start(15)
     assert epochs.entries() == [(5, 15), (7, 30)]

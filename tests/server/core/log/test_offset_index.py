@@ -28,7 +28,7 @@ def content(index: OffsetIndex) -> bytes:
     return index.file.read(0, index.file.size())
 
 
-def test_entries_are_relative_offset_and_position_in_big_endian() -> None:
+def test_entries_store_a_big_endian_relative_offset_and_position() -> None:
     index = an_index((105, 4096), (230, 9000))
     index.write()
     assert content(index) == struct.pack(">iiii", 5, 4096, 130, 9000)
@@ -55,7 +55,7 @@ def test_unused_entries_at_the_end_of_the_file_are_ignored() -> None:
     assert content(found) == struct.pack(">iiii", 5, 4096, 6, 5000)
 
 
-def test_a_full_index_has_no_room() -> None:
+def test_each_entry_reduces_the_room_left_in_an_index() -> None:
     index = OffsetIndex(MemoryDisk().open("/i"), 0, 17, empty=True)
     index.append(1, 10)
     assert index.room == 1

@@ -41,7 +41,7 @@ def test_a_max_timestamp_lookup_returns_the_first_record_with_that_timestamp() -
     assert newest_record(log) == FoundOffset(START_MS + 9, 1, 0)
 
 
-def test_with_log_append_time_lookups_use_the_batch_timestamp() -> None:
+def test_lookups_use_the_batch_timestamp_in_log_append_time_mode() -> None:
     log = a_log(message_timestamp_type=LOG_APPEND_TIME)
     put(log, a_batch(b"a", b"b"), at(100))
     put(log, a_batch(b"c"), at(200))
@@ -56,7 +56,7 @@ def test_with_log_append_time_lookups_use_the_batch_timestamp() -> None:
     st.integers(0, 29),
     st.sampled_from([100, 400, 1 << 30]),
 )
-def test_the_index_finds_the_same_record_as_a_full_search_if_timestamps_ascend(
+def test_an_index_lookup_matches_a_full_scan_for_ascending_timestamps(
     times: list[int], wanted: int, start: int, segment_bytes: int
 ) -> None:
     times = sorted(times)

@@ -142,7 +142,7 @@ def test_a_producer_with_an_open_transaction_does_not_expire() -> None:
 
 
 @pytest.mark.parametrize(("downtime_ms", "is_known"), [(1_000, True), (DAY_MS, False)])
-def test_after_a_restart_a_producer_with_old_timestamps_expires_by_segment_age(
+def test_a_producer_with_old_timestamps_expires_by_segment_age_after_a_restart(
     downtime_ms: int, is_known: bool
 ) -> None:
     log = a_log(disk := MemoryDisk())

@@ -26,7 +26,7 @@ def all_of(index: TimeIndex) -> list[TimestampOffset]:
     return [index[slot] for slot in range(len(index))]
 
 
-def test_entries_are_timestamp_and_relative_offset_in_big_endian() -> None:
+def test_entries_store_a_big_endian_timestamp_and_relative_offset() -> None:
     index = an_index((1_000, 105), (2_000, 230))
     index.write()
     assert index.file.read(0, 99) == struct.pack(">qiqi", 1_000, 5, 2_000, 130)

@@ -19,7 +19,7 @@ from tests.server.core.log.a_log import (
 )
 
 
-def test_without_transactions_the_last_stable_offset_is_the_high_watermark() -> None:
+def test_the_last_stable_offset_equals_the_high_watermark_without_transactions() -> None:
     log = a_log()
     put(log, a_batch(b"a", b"b"))
     assert log.last_stable_offset(Offset(2)) == 2

@@ -38,7 +38,7 @@ def test_truncation_removes_only_later_records() -> None:
     assert values(log) == [b"a", b"b", b"e"]
 
 
-def test_truncation_after_the_end_does_nothing() -> None:
+def test_truncating_beyond_the_log_end_does_nothing() -> None:
     log = a_log()
     put_each(log, [b"a", b"b"])
     assert not log.truncate_to(Offset(2), at())
@@ -142,7 +142,7 @@ def test_the_max_timestamp_is_correct_after_truncation() -> None:
     st.lists(st.tuples(st.integers(1, 3), st.integers(0, 12)), max_size=15),
     st.sampled_from([150, 400, 1 << 30]),
 )
-def test_offsets_are_consistent_after_any_truncations_and_appends(
+def test_offsets_are_consistent_after_any_sequence_of_truncations_and_appends(
     steps: list[tuple[int, int]], segment_bytes: int
 ) -> None:
     """Append and truncate repeatedly, and compare the log with a list."""

@@ -65,7 +65,7 @@ def test_the_log_does_not_change_while_a_truncation_is_prepared() -> None:
         assert (log.log_end_offset, last_sequence(log)) == (_BATCHES, _BATCHES - 1)
 
 
-def test_a_truncation_to_the_high_watermark_stays_shallow_while_nothing_is_replicated() -> None:
+def test_truncating_to_a_stalled_high_watermark_replays_few_batches() -> None:
     log = fill(a_log())
     log.checkpoint_producers(Offset(_BATCHES - 3))
     for _ in range(5):
@@ -75,7 +75,7 @@ def test_a_truncation_to_the_high_watermark_stays_shallow_while_nothing_is_repli
     assert last_sequence(log) == _BATCHES
 
 
-def test_five_retries_are_still_recognized_after_repeated_truncations() -> None:
+def test_the_last_five_batches_are_still_deduplicated_after_repeated_truncations() -> None:
     log = fill(a_log(), 20)
     log.checkpoint_producers(Offset(20))
     truncate(fill(log, 5), 21)
@@ -174,7 +174,7 @@ def test_a_flipped_bit_in_a_header_does_not_leave_a_committed_transaction_open(b
     assert (log.last_stable_offset(Offset(30)), last_sequence(log)) == (30, 29)
 
 
-def test_five_retries_are_recognized_after_two_truncations_without_a_checkpoint() -> None:
+def test_the_last_five_batches_are_deduplicated_after_two_truncations_without_a_checkpoint() -> None:
     log = fill(a_log(), 20)
     truncate(log, 19)
     put(log, a_batch(b"unreplicated"))
@@ -217,7 +217,7 @@ def test_a_retried_batch_from_before_the_corruption_is_still_a_duplicate() -> No
     assert put(log, an_idempotent_batch(b"once", producer=2, sequence=0)).duplicate
 
 
-def test_a_truncation_is_shallow_after_a_clean_restart_with_unreplicated_records() -> None:
+def test_truncation_replays_few_batches_after_a_clean_restart_with_unreplicated_records() -> None:
     log = fill(a_log(disk := MemoryDisk()))
     log.checkpoint_producers(Offset(_BATCHES))
     fill(log, 5).close(at())

@@ -54,7 +54,7 @@ def test_a_delta_equals_the_difference_between_its_images(seed: int, before: int
 
 
 @given(st.integers(0, 100_000), st.integers(1, 60))
-def test_nothing_differs_between_an_image_and_itself(seed: int, length: int) -> None:
+def test_the_delta_between_an_image_and_itself_is_empty(seed: int, length: int) -> None:
     image = image_of(history(seed, length))
     assert not any(everything(between(image, image)).values())
 
@@ -97,7 +97,7 @@ def test_local_changes_list_the_partitions_that_a_broker_leads_follows_or_loses(
     assert local_changes(delta, 9) == ((), (), ())
 
 
-def test_a_deleted_topic_is_removed_from_its_replicas() -> None:
+def test_a_deleted_topic_is_reported_as_removed_only_to_brokers_that_host_it() -> None:
     delta = delta_of(a_topic(), [RemoveTopicRecord(topic_id=FOO)])
     assert [change.topic.name for change in local_changes(delta, 2).removed] == ["foo"]
     assert local_changes(delta, 3).removed == ()
@@ -118,5 +118,5 @@ def test_a_leader_counts_as_elected_only_if_the_leader_epoch_increased() -> None
     assert len(local_changes(delta_of(a_topic(), [elect]), 1).elected()) == 1
 
 
-def test_an_empty_cluster_does_not_differ_from_itself() -> None:
+def test_the_delta_between_two_empty_images_is_empty() -> None:
     assert not any(everything(between(EMPTY, EMPTY)).values())

@@ -15,7 +15,7 @@ def replayed(*levels: tuple[str, int]) -> FeaturesImage:
     return image
 
 
-def test_all_features_of_a_new_kafka_cluster_are_tolerated() -> None:
+def test_all_features_enabled_in_a_new_kafka_cluster_are_accepted() -> None:
     stock = {name: supported.high for name, supported in SUPPORTED.items() if name != "kraft.version"}
     assert replayed(*stock.items()).finalized() == {
         "metadata.version": 33,

@@ -50,7 +50,7 @@ def test_a_batch_is_published_with_the_offset_of_its_last_record() -> None:
     assert loader.publish() is None
 
 
-def test_a_record_without_effect_advances_the_offset() -> None:
+def test_a_record_that_changes_nothing_still_advances_the_offset() -> None:
     loader = loaded([NoOpRecord()])
     delta = loader.publish()
     assert delta is not None
@@ -113,7 +113,7 @@ def test_a_snapshot_replaces_the_image_and_its_delta_lists_the_deletions() -> No
 
 
 @given(st.integers(0, 10_000), st.lists(st.integers(1, 7), min_size=1, max_size=30), st.booleans())
-def test_the_image_does_not_depend_on_batches_and_publishing(
+def test_the_image_is_the_same_regardless_of_batch_sizes_and_when_it_is_published(
     seed: int, sizes: list[int], publish: bool
 ) -> None:
     records = history(seed, sum(sizes))

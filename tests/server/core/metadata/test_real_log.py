@@ -106,7 +106,7 @@ def test_topics_configs_quotas_and_credentials_match_the_cluster(
     assert image.client_quotas[(("user", "alice"),)]["producer_byte_rate"] == 1024.0
 
 
-def test_all_features_of_a_kafka_cluster_are_tolerated(
+def test_all_features_finalized_by_a_kafka_cluster_are_accepted(
     written: tuple[list[BatchView], str],
 ) -> None:
     image, _ = replay(written[0])
@@ -115,7 +115,7 @@ def test_all_features_of_a_kafka_cluster_are_tolerated(
     }
 
 
-def test_a_kafka_broker_registers_with_the_tolerated_features(
+def test_the_feature_ranges_that_a_kafka_broker_registers_match_ours(
     written: tuple[list[BatchView], str],
 ) -> None:
     image, state = replay(written[0])

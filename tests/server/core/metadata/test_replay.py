@@ -172,7 +172,7 @@ def test_replicas_are_online_in_online_or_unassigned_directories() -> None:
     assert online == [DIR_A, ZERO, UNASSIGNED_DIRECTORY]
 
 
-def test_without_reported_directories_only_lost_directories_are_offline() -> None:
+def test_only_the_lost_directory_is_offline_if_a_broker_reports_no_directories() -> None:
     broker = replayed(a_broker(log_dirs=[])).brokers.get(1)
     assert broker is not None
     assert broker.has_online_directory(DIR_B)

@@ -57,7 +57,7 @@ def test_a_snapshot_plus_the_remaining_log_yields_the_same_image_as_the_whole_lo
 
 
 @given(st.integers(0, 100_000))
-def test_records_follow_kafka_order_with_the_metadata_version_first(seed: int) -> None:
+def test_records_are_written_in_the_same_order_as_in_kafka_with_the_metadata_version_first(seed: int) -> None:
     records = [record.message for record in records_of(image_of(history(seed, 120)))]
     assert records[0] == FeatureLevelRecord(name="metadata.version", feature_level=30)
     kinds = [type(record).__name__.replace("PartitionRecord", "TopicRecord") for record in records]

@@ -46,7 +46,7 @@ def test_the_earliest_request_timeout_across_peers_is_tracked() -> None:
     assert (peers.in_flight_until(50), peers.in_flight_until(100)) == (100, 130)
 
 
-def test_after_a_reset_all_peers_are_ready_and_earlier_responses_are_ignored() -> None:
+def test_a_reset_makes_all_peers_ready_and_ignores_earlier_responses() -> None:
     peers = connections()
     asked = peers.start_request(PEER, 0)
     peers.finish(peers.start_request(OTHER, 0), 1, succeeded=False)

@@ -135,7 +135,7 @@ def test_records_in_a_diverging_log_do_not_advance_the_high_watermark() -> None:
     assert leader.core.high_watermark is None
 
 
-def test_a_follower_before_the_log_start_gets_the_snapshot_id() -> None:
+def test_a_follower_that_is_behind_the_log_start_receives_the_snapshot_id() -> None:
     leader = a_leader_of_records()
     snapshot = EpochAndOffset(epoch=1, offset=4)
     leader.step(SnapshotCreated(snapshot, 100))

@@ -135,7 +135,7 @@ def test_a_leader_without_a_successor_shuts_down_after_the_timeout() -> None:
     assert ShutdownCompleted(in_order=False) in leader.step(Ticked(), at_ms=leader.now_ms + 1)
 
 
-def test_a_restarted_leader_comes_up_resigned_and_later_starts_a_new_epoch() -> None:
+def test_a_restarted_leader_starts_as_resigned_and_later_begins_a_new_epoch() -> None:
     leader = a_leader()
     leader.restart()
     assert isinstance(leader.core.replica.state, Resigned)
@@ -195,7 +195,7 @@ def test_a_response_naming_a_second_leader_in_the_same_epoch_stops_the_node() ->
 
 
 @pytest.mark.parametrize("epoch", [4, 5])
-def test_a_node_that_led_before_it_lost_its_disk_waits_for_the_next_leader(epoch: int) -> None:
+def test_a_former_leader_that_lost_its_disk_waits_for_the_next_leader(epoch: int) -> None:
     replica, fetch = a_follower(leader_id=2, epoch=4)
     replica.respond(fetch, fetch_response(1, epoch, error_code=ErrorCode.FENCED_LEADER_EPOCH))
     assert replica.core.leader_id != 1

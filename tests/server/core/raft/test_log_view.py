@@ -57,7 +57,9 @@ def test_logs_match_up_to_the_last_common_offset(offset: int, epoch: int, result
         (35, 3, Diverges(EpochAndOffset(2, 30))),
     ],
 )
-def test_a_follower_before_the_log_start_needs_a_snapshot(offset: int, epoch: int, result: object) -> None:
+def test_a_follower_that_is_behind_the_log_start_needs_a_snapshot(
+    offset: int, epoch: int, result: object
+) -> None:
     log = a_log(start_offset=20, snapshot_sizes={EARLY: 1, LATE: 1}, epoch_starts=[(2, 20), (4, 30)])
     assert compare_position(log, offset, epoch) == result
 

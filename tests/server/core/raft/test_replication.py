@@ -150,7 +150,7 @@ def test_a_response_from_an_earlier_epoch_is_ignored() -> None:
     assert replica.core.log_end_offset == 0
 
 
-def test_if_the_leader_does_not_respond_other_nodes_are_asked() -> None:
+def test_other_nodes_are_asked_if_the_leader_does_not_respond() -> None:
     replica, fetch = a_follower()
     failed = replica.step(RequestFailed(fetch.correlation_id, ErrorCode.BROKER_NOT_AVAILABLE))
     (asked,) = sent(failed, FetchRequest)
@@ -187,7 +187,7 @@ def test_a_voter_waits_a_second_after_the_leader_has_closed_the_connection() -> 
     assert sent(replica.step(Ticked(), at_ms=1_000), VoteRequest)
 
 
-def test_without_dead_leader_detection_a_voter_waits_for_the_fetch_timeout() -> None:
+def test_a_voter_waits_for_the_fetch_timeout_if_dead_leader_detection_is_off() -> None:
     for error, detects in ((ErrorCode.REQUEST_TIMED_OUT, True), (ErrorCode.BROKER_NOT_AVAILABLE, False)):
         replica, fetch = a_follower(detects_dead_leader=detects)
         (again,) = sent(replica.respond(fetch, fetch_response()), FetchRequest)
@@ -272,14 +272,14 @@ def test_a_snapshot_is_fetched_in_parts_and_replaces_the_log() -> None:
 
 
 @pytest.mark.parametrize("error", [ErrorCode.SNAPSHOT_NOT_FOUND, ErrorCode.POSITION_OUT_OF_RANGE])
-def test_downloading_a_deleted_snapshot_is_cancelled(error: ErrorCode) -> None:
+def test_a_snapshot_download_is_cancelled_if_the_snapshot_is_deleted(error: ErrorCode) -> None:
     replica, asked = told_of_snapshot()
     effects = replica.respond(asked, chunk(b"", 0, 0, error_code=error))
     assert DiscardSnapshot(SNAPSHOT) in effects
     assert sent(effects, FetchRequest)
 
 
-def test_downloading_a_corrupt_snapshot_is_cancelled() -> None:
+def test_a_snapshot_download_is_cancelled_if_the_snapshot_is_corrupt() -> None:
     replica, asked = told_of_snapshot()
     content = bytearray(a_snapshot())
     content[30] ^= 1

@@ -140,7 +140,7 @@ def test_the_log_start_advances_to_the_next_snapshot_if_the_log_is_too_large_or_
     assert retention.next_log_start(sizes, oldest_ms, log_size, now_ms=1_000) == start
 
 
-def test_without_limits_no_snapshot_is_deleted() -> None:
+def test_no_snapshot_is_deleted_without_retention_limits() -> None:
     retention = SnapshotRetention(bytes_max=-1, ms_max=-1)
     assert retention.next_log_start({OLDER: 1, SNAPSHOT: 1}, 0, 10**12, now_ms=10**12) is None
 

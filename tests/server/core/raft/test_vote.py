@@ -198,7 +198,7 @@ def test_a_request_for_another_quorum_gets_a_top_level_error(request_: VoteReque
     assert (response.error_code, response.topics) == (error, [])
 
 
-def test_a_newer_epoch_applies_even_if_the_request_is_for_another_voter() -> None:
+def test_a_newer_epoch_is_adopted_even_if_the_request_is_addressed_to_another_voter() -> None:
     replica = unattached()
     replica.ask(vote_request(5, voter_id=2))
     assert replica.core.epoch == 5
@@ -248,7 +248,7 @@ def test_a_follower_that_loses_its_pre_vote_continues_to_follow() -> None:
     assert sent(effects, FetchRequest)
 
 
-def test_after_a_lost_early_pre_vote_the_fetch_timeout_still_applies() -> None:
+def test_the_fetch_timeout_still_applies_after_losing_an_early_pre_vote() -> None:
     replica, fetch = a_follower()
     (again,) = sent(replica.respond(fetch, fetch_response()), FetchRequest)
     asked = sent(
@@ -261,7 +261,7 @@ def test_after_a_lost_early_pre_vote_the_fetch_timeout_still_applies() -> None:
     assert sent(replica.step(Ticked(), at_ms=2_000), VoteRequest)
 
 
-def test_if_a_voter_does_not_support_pre_votes_the_election_starts() -> None:
+def test_the_election_starts_anyway_if_a_voter_does_not_support_pre_votes() -> None:
     replica = unattached()
     (send, _) = sent(replica.step(Ticked(), at_ms=1_000), VoteRequest)
     replica.step(RequestFailed(send.correlation_id, ErrorCode.UNSUPPORTED_VERSION))
@@ -269,7 +269,7 @@ def test_if_a_voter_does_not_support_pre_votes_the_election_starts() -> None:
     assert replica.core.epoch == 1
 
 
-def test_a_candidate_without_responses_starts_another_pre_vote() -> None:
+def test_a_candidate_that_receives_no_responses_starts_another_pre_vote() -> None:
     replica = candidate()
     replica.step(Ticked(), at_ms=2_000)
     assert isinstance(replica.core.replica.state, Prospective)
@@ -288,7 +288,7 @@ def _refusal(leader_id: int) -> Any:
 @pytest.mark.parametrize(
     ("rival", "last", "goes_first"), [(0, (0, 0), True), (2, (0, 0), False), (2, (0, 1), True)]
 )
-def test_the_better_of_two_prospective_voters_starts_its_election_first(
+def test_a_prospective_voter_delays_its_election_for_a_better_candidate(
     rival: int, last: tuple[int, int], goes_first: bool
 ) -> None:
     replica = unattached()

@@ -104,7 +104,7 @@ def test_a_controller_becomes_a_voter_after_it_has_reported_its_supported_versio
     assert leader.core.high_watermark == 4
 
 
-def test_a_request_that_does_not_wait_for_the_commit_gets_an_earlier_response() -> None:
+def test_add_voter_responds_before_the_commit_if_ack_when_committed_is_false() -> None:
     leader = a_dynamic_leader(1)
     observed(leader)
     (asked,) = sent(leader.ask(add(ack_when_committed=False)), ApiVersionsRequest)
@@ -226,7 +226,7 @@ def test_a_removed_voter_no_longer_counts() -> None:
     assert leader.core.high_watermark == 4
 
 
-def test_a_leader_that_removes_itself_leads_until_that_is_committed() -> None:
+def test_a_leader_that_removes_itself_keeps_leading_until_the_removal_is_committed() -> None:
     leader = a_dynamic_leader(1, 2, 3)
     leader.ask(remove(1))
     assert isinstance(leader.core.replica.state, Leader)
@@ -272,7 +272,7 @@ def a_controller_outside(*, former: bool, auto_join: bool = True) -> tuple[Repli
     return replica, fetch
 
 
-def test_with_auto_join_a_controller_sends_add_raft_voter() -> None:
+def test_an_auto_joining_controller_sends_add_raft_voter() -> None:
     replica, fetch = a_controller_outside(former=False)
     replica.now_ms = 2_000
     (asked,) = sent(replica.respond(fetch, fetch_response(1, 1)), AddRaftVoterRequest)
@@ -285,7 +285,7 @@ def test_with_auto_join_a_controller_sends_add_raft_voter() -> None:
     assert not sent(effects, AddRaftVoterRequest)
 
 
-def test_with_auto_join_a_controller_first_removes_its_former_directory() -> None:
+def test_an_auto_joining_controller_first_removes_its_former_directory() -> None:
     replica, fetch = a_controller_outside(former=True)
     replica.now_ms = 2_000
     (asked,) = sent(replica.respond(fetch, fetch_response(1, 1)), RemoveRaftVoterRequest)

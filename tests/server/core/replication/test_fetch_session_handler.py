@@ -144,7 +144,7 @@ def test_records_for_an_earlier_leader_epoch_are_ignored() -> None:
     assert handler.handle_response(fetch_response(PartitionData(records=b"batches")), at()) == []
 
 
-def test_an_update_sent_for_an_earlier_epoch_is_fetched_again() -> None:
+def test_a_partition_is_refetched_if_its_update_was_for_an_earlier_epoch() -> None:
     """A high watermark without records would be missing until the next record."""
     handler = a_handler(ONE, TWO)
     fetch(handler)

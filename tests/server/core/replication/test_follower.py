@@ -61,7 +61,7 @@ def test_a_diverging_log_is_truncated_to_the_end_of_the_last_common_epoch() -> N
     assert follower.high_watermark == 2
 
 
-def test_a_follower_missing_the_leader_epoch_truncates_to_the_end_of_the_previous_epoch() -> None:
+def test_a_follower_that_lacks_the_diverging_epoch_truncates_to_the_end_of_the_previous_one() -> None:
     follower = a_follower(a_log_of_epochs(0, 0, 4))
     assert follower.step(LeaderResponse(3, diverging=(2, 9)), at()) == [TruncateTo(Offset(2))]
 

@@ -71,7 +71,7 @@ def test_a_stopping_or_restarted_broker_is_not_proposed_for_the_isr(change: dict
     assert fetch(leader, 3, 0) == []
 
 
-def test_a_proposed_replica_counts_before_the_controller_has_accepted_it() -> None:
+def test_a_proposed_isr_member_holds_back_the_high_watermark_before_it_is_accepted() -> None:
     leader = a_leader(isr=(1,))
     proposal(leader, 2, 0)
     leader.appended(Offset(5), at(LAG_MAX_MS * 2))
@@ -87,7 +87,7 @@ def test_only_one_isr_proposal_is_in_flight_at_a_time() -> None:
     assert fetch(leader, 3, 0) == [{1, 2, 3}]
 
 
-def test_a_lagging_follower_counts_until_it_is_removed_from_the_isr() -> None:
+def test_a_lagging_follower_holds_back_the_high_watermark_until_it_leaves_the_isr() -> None:
     leader = a_leader()
     leader.appended(Offset(5), at())
     fetch(leader, 2, 5)
@@ -101,7 +101,7 @@ def test_a_lagging_follower_counts_until_it_is_removed_from_the_isr() -> None:
     assert leader.high_watermark == 5
 
 
-def test_under_steady_writes_a_follower_is_caught_up_if_it_reaches_the_previous_log_end() -> None:
+def test_a_follower_that_reaches_the_previous_log_end_counts_as_caught_up_under_steady_writes() -> None:
     leader = a_leader()
     for second in range(100):
         leader.appended(Offset(second + 1), at(second * 1000))
@@ -116,7 +116,7 @@ def test_a_rejected_proposal_is_discarded() -> None:
     assert fetch(leader, 2, 0) == [{1, 2}]
 
 
-def test_an_outdated_proposal_counts_until_the_metadata_shows_the_new_state() -> None:
+def test_an_outdated_proposal_holds_back_the_high_watermark_until_new_metadata_arrives() -> None:
     leader = a_leader(isr=(1,))
     leader.step(IsrResponse(proposal(leader, 2, 0), ErrorCode.INVALID_UPDATE_VERSION), at())
     leader.appended(Offset(5), at(LAG_MAX_MS * 2))
@@ -146,7 +146,7 @@ def test_fetches_from_stale_broker_epochs_and_non_replicas_are_rejected() -> Non
     assert leader.follower_error(4, EPOCH, -1) is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-def test_a_follower_of_an_idle_partition_counts_as_caught_up_until_its_last_fetch() -> None:
+def test_a_follower_of_an_idle_partition_counts_as_caught_up_as_of_its_last_fetch() -> None:
     last_fetch_ms = {2: 0, 3: 0}
     leader = a_leader(last_fetch_ms=last_fetch_ms)
     fetch(leader, 2, 0)

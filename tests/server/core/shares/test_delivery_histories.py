@@ -14,7 +14,7 @@ def _run(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", range(25))
-def test_each_record_is_delivered_until_it_is_finished(seed: int) -> None:
+def test_each_record_is_redelivered_until_it_reaches_a_final_state(seed: int) -> None:
     _run(seed)
 
 

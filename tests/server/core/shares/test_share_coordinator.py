@@ -54,7 +54,7 @@ def test_a_delayed_duplicate_initialization_does_not_reset_progress(start_offset
     assert coordinator.read().start_offset == 2
 
 
-def test_kafka_can_change_the_start_offset_twice_in_the_same_epoch() -> None:
+def test_the_start_offset_can_be_initialized_twice_in_the_same_epoch() -> None:
     coordinator = Coordinator()
     coordinator.initialize(start_offset=5)
     coordinator.initialize(start_offset=0)

@@ -50,7 +50,7 @@ def test_the_next_transaction_starts_once_the_previous_markers_are_written() -> 
     assert coordinator.state.transactions[ID].partitions == {B}
 
 
-def test_the_next_transaction_is_rejected_if_the_markers_take_as_long_as_a_retry() -> None:
+def test_the_next_transaction_is_rejected_if_the_previous_markers_take_too_long() -> None:
     coordinator = Coordinator(1)
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
@@ -181,7 +181,7 @@ def test_a_new_coordinator_keeps_the_timeout_of_ongoing_transactions() -> None:
     assert coordinator.is_in(TransactionStatus.PREPARE_ABORT)
 
 
-def test_a_transaction_times_out_even_if_its_first_coordinator_had_a_fast_clock() -> None:
+def test_a_transaction_times_out_even_if_the_previous_coordinator_clock_ran_fast() -> None:
     coordinator = Coordinator()
     coordinator.wait(3_600_000)
     _, producer = coordinator.init(timeout_ms=5_000)

@@ -82,7 +82,7 @@ def test_every_read_path_counts_requests_and_bytes(kafka: Kafka, address: str) -
         ({"max_message_bytes": 20}, "MESSAGE_TOO_LARGE", 0),
     ],
 )
-def test_rejected_writes_count_as_failures_except_oversized_ones_as_in_kafka(
+def test_rejected_writes_count_as_failures_unless_they_are_oversized(
     kafka: Kafka, address: str, config: dict[str, Any], error: str, failures: int
 ) -> None:
     topic = kafka.topic(**config)

@@ -31,7 +31,7 @@ def voters_in(root: Path) -> VoterHistory:
     return history
 
 
-def test_standalone_writes_a_single_voter_quorum(tmp_path: Path) -> None:
+def test_standalone_formatting_writes_a_single_voter_quorum(tmp_path: Path) -> None:
     said = run_format(a_node(tmp_path), standalone=True)
     assert said == [
         "Bootstrap metadata: "
@@ -189,7 +189,7 @@ def test_an_older_release_version_may_be_chosen(tmp_path: Path) -> None:
     assert read_bootstrap(local_disk(), f"{tmp_path}/a").metadata_version == 21
 
 
-def test_info_prints_the_directories_and_their_problems(tmp_path: Path) -> None:
+def test_the_info_command_prints_the_directories_and_their_problems(tmp_path: Path) -> None:
     run_format(a_node(tmp_path, log_dirs=(f"{tmp_path}/a",)), standalone=True)
     (tmp_path / "file").touch()
     said: list[str] = []

@@ -61,7 +61,7 @@ async def _count_responses(settings: dict[str, str], frames: list[bytes]) -> int
 
 
 @pytest.mark.parametrize(("valid_s", "responses"), [(600, 3), (-1, 2)])
-def test_a_request_pipelined_with_the_login_is_served_only_if_credentials_are_unexpired(
+def test_a_request_pipelined_with_the_login_is_served_only_if_the_credentials_are_still_valid(
     valid_s: int, responses: int, settings: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("ottla.server.network.connection.SLICE_S", 60)

@@ -22,7 +22,7 @@ async def _open_connections(members: Members, count: int) -> None:
         await (await connect(members, "eve")).request(ApiVersionsRequest(), version=0)
 
 
-def test_a_user_without_permissions_loses_its_oldest_connection() -> None:
+def test_the_oldest_connection_is_closed_if_a_user_without_permissions_opens_too_many() -> None:
     async def story(members: Members) -> None:
         oldest = await connect(members, "eve")
         await _open_connections(members, 12)

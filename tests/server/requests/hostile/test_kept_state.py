@@ -143,7 +143,7 @@ def test_a_pattern_is_not_matched_against_unauthorized_transactional_ids() -> No
     run_secured(story)
 
 
-def test_a_listing_that_takes_many_steps_is_complete() -> None:
+def test_a_multi_step_transaction_listing_is_complete() -> None:
     names = [f"t{number}" for number in range(150)]
 
     async def story(members: Members) -> None:

@@ -1,5 +1,5 @@
-"""Simulates an application whose topics are destroyed, and whose state is copied, corrupted or runs out of
-space."""
+"""Simulates an application whose topics are destroyed, whose state is copied or corrupted, and whose disk
+runs out of space."""
 
 import asyncio
 import sys

@@ -58,7 +58,7 @@ def test_a_session_ends_when_its_credentials_expire() -> None:
     assert log_in(new_login(session_max_ms=3_000), "EXPIRING") == 3_000
 
 
-def test_an_expired_session_is_closed_until_the_next_login() -> None:
+def test_an_expired_session_stays_closed_until_the_next_login() -> None:
     login = new_login(session_max_ms=7_000)
     log_in(login)
     login.expire()
