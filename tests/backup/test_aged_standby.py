@@ -60,7 +60,9 @@ async def test_a_restore_accepts_a_chunk_that_is_larger_than_a_segment(site: Sit
 
 
 @on_site()
-async def test_a_standby_forgets_completed_transactions_while_it_follows_and_recovers(site: Site) -> None:
+async def test_a_standby_forgets_completed_transactions_both_when_following_and_when_recovering(
+    site: Site,
+) -> None:
     second_site = SecondSite(site)
     async with Producer(**ADDRESS, transactional_id="billing") as producer:
         for _ in range(5):

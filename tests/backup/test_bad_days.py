@@ -155,7 +155,9 @@ async def test_a_new_base_does_not_depend_on_corrupt_objects(site: Site) -> None
 
 
 @on_site()
-async def test_an_interrupted_restore_can_be_repeated_but_not_formatted(site: Site) -> None:
+async def test_an_interrupted_restore_can_be_retried_but_its_directory_cannot_be_formatted(
+    site: Site,
+) -> None:
     await back_up_twice(site)
     damage_last(site, "data")
     with pytest.raises(DamagedObject):
@@ -337,7 +339,9 @@ async def lose_leader_of_scratch(site: Site, write: Callable[[], Awaitable[None]
 
 
 @on_site()
-async def test_a_leaderless_partition_is_reported_and_restored_in_line_with_group_offsets(site: Site) -> None:
+async def test_a_leaderless_partition_is_reported_and_restored_to_end_at_its_committed_offset(
+    site: Site,
+) -> None:
     async def write() -> None:
         async with Producer(**ADDRESS) as producer:
             await producer.send("scratch", "lost")

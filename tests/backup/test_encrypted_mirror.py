@@ -118,7 +118,7 @@ def test_a_restore_that_cannot_read_the_history_changes_nothing(
 
 
 @pytest.mark.parametrize("mistake", _MISTAKES)
-def test_a_standby_that_cannot_read_the_history_is_not_ready_but_is_promoted_with_a_warning(
+def test_a_standby_with_unreadable_history_is_not_ready_and_warns_when_promoted(
     stores: Stores, tmp_path: Path, mistake: str
 ) -> None:
     new = stores.second_site(tmp_path, mistake)
@@ -153,7 +153,7 @@ def test_verify_works_without_the_key_pair_and_reports_unread_segments(stores: S
     assert "segments were not read" in result.output
 
 
-def test_verify_prints_the_damages_field_as_a_list(stores: Stores) -> None:
+def test_verify_lists_damaged_objects_as_a_json_array(stores: Stores) -> None:
     result = CliRunner().invoke(backup.command, ["verify", str(stores.backup), "--json"])
     assert '"damages": []' in result.output
 
@@ -166,7 +166,7 @@ def test_verify_asks_for_a_missing_mirror_and_does_not_report_the_backup_as_inta
 
 
 @pytest.mark.parametrize("is_added_later", [False, True])
-def test_without_a_key_pair_restore_points_continue_but_full_copies_wait(
+def test_restore_points_continue_but_full_copies_wait_if_the_key_pair_is_missing(
     stores: Stores, is_added_later: bool
 ) -> None:
     async def check(site: TieredSite) -> None:

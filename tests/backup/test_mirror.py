@@ -106,7 +106,7 @@ async def test_history_is_served_without_being_copied_to_the_backup_or_local_dis
 
 
 @with_history
-async def test_without_a_mirror_a_tiered_topic_is_restored_like_any_other(site: TieredSite) -> None:
+async def test_a_tiered_topic_is_restored_like_any_other_if_there_is_no_mirror(site: TieredSite) -> None:
     await site.back_up(mirror=None)
     await site.lose_and_restore()
     assert await site.names() == _NAMES
@@ -241,7 +241,7 @@ def test_a_full_copy_waits_while_the_tier_store_has_no_segments_for_a_topic(reme
 
 
 @pytest.mark.parametrize("lost", [["Zacarias"], ["Zacarias", "Ana"], _NAMES])
-def test_history_missing_from_a_point_is_not_mistaken_for_expired_after_a_restore(lost: list[str]) -> None:
+def test_missing_history_is_not_mistaken_for_expired_history_after_a_restore(lost: list[str]) -> None:
     @with_history
     async def check(site: TieredSite) -> None:
         await site.tier.delete([key for name in lost for key in keys_with(name, site.tier.objects)])
@@ -257,7 +257,7 @@ def test_history_missing_from_a_point_is_not_mistaken_for_expired_after_a_restor
 
 
 @with_history
-async def test_a_run_without_the_mirror_still_reports_history_missing_from_its_series(
+async def test_backing_up_without_the_mirror_still_reports_missing_history(
     site: TieredSite,
 ) -> None:
     await site.tier.delete(keys_with("Zacarias", site.tier.objects))
@@ -361,7 +361,9 @@ async def test_aborted_records_stay_hidden_if_their_segment_is_mirrored_late(sit
 
 
 @with_history
-async def test_a_run_without_the_mirror_reports_an_omission_until_the_next_base(site: TieredSite) -> None:
+async def test_backing_up_without_the_mirror_reports_an_omission_until_the_next_base(
+    site: TieredSite,
+) -> None:
     await site.back_up()
     assert "--mirror" in "".join((await site.back_up(mirror=None)).restore_point.omissions)
     assert not (await site.back_up(mirror=None, needs_new_base=True)).restore_point.omissions
@@ -414,7 +416,7 @@ async def test_missing_and_corrupt_mirror_objects_are_copied_again(site: TieredS
 
 
 @with_history
-async def test_a_backup_claims_only_an_empty_mirror(site: TieredSite) -> None:
+async def test_a_backup_cannot_claim_a_non_empty_mirror(site: TieredSite) -> None:
     site.mirror.objects = dict(site.tier.objects)
     with pytest.raises(BackupError, match="empty directory or prefix"):
         await site.back_up()
@@ -495,7 +497,7 @@ async def test_segments_newer_than_the_restore_point_are_never_read_and_eventual
 
 
 @with_history
-async def test_a_backup_run_by_the_recovered_old_site_changes_nothing(site: TieredSite) -> None:
+async def test_the_old_site_cannot_modify_the_backup_after_it_has_been_replaced(site: TieredSite) -> None:
     await site.back_up()
     await (await site.repository()).set_successor("restored")
     before = site.store.objects | site.mirror.objects

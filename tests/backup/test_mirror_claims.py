@@ -46,7 +46,7 @@ async def test_a_second_backup_is_rejected_and_leaves_the_mirror_unchanged(site:
 
 
 @with_history
-async def test_takeovers_retain_history_for_the_latest_keep_period_of_each_earlier_backup(
+async def test_a_takeover_honours_the_latest_keep_period_of_each_earlier_backup(
     site: TieredSite,
 ) -> None:
     await site.back_up(keep_ms=_SHORT_MS)
@@ -87,7 +87,7 @@ async def test_a_running_backup_that_loses_its_mirror_reports_the_loss_and_stops
 
 
 @with_history
-async def test_an_unclaimed_mirror_is_claimed_by_the_backup_that_has_restore_points(site: TieredSite) -> None:
+async def test_only_a_backup_with_restore_points_can_reclaim_an_unclaimed_mirror(site: TieredSite) -> None:
     await site.back_up()
     await site.mirror.delete(claims_of(site))
     existing = site.store

@@ -71,7 +71,7 @@ async def test_an_offset_is_rejected_after_a_restore_until_it_is_confirmed(site:
 
 
 @on_site()
-async def test_the_restored_end_offset_does_not_skip_new_records_after_an_open_transaction(
+async def test_resuming_at_the_restored_end_offset_skips_nothing_despite_an_open_transaction(
     site: Site,
 ) -> None:
     await site.write("kept")
@@ -197,7 +197,7 @@ async def test_a_sink_fails_after_a_restore_until_its_offsets_are_confirmed(site
 
 
 @on_site()
-async def test_a_sink_that_missed_two_restores_resumes_at_the_end_offsets_of_the_first(site: Site) -> None:
+async def test_a_sink_that_missed_two_restores_resumes_where_the_first_restore_ended(site: Site) -> None:
     await site.admin.create_topic("empty")
     await write_past_backup(site)
     await restore_and_grow(site)

@@ -27,7 +27,7 @@ def test_a_commit_whose_markers_may_be_incomplete_is_rolled_back() -> None:
     assert markers_to_roll_back([BILL], [UNFINISHED], [EARLY, LATE]) == {BILL}
 
 
-def test_a_producer_that_commits_during_all_samples_prevents_a_restore_point() -> None:
+def test_no_restore_point_is_taken_if_a_commit_spans_all_samples() -> None:
     assert markers_to_roll_back([], [UNFINISHED], [LATE]) is None
 
 

@@ -46,7 +46,7 @@ async def test_records_keep_their_offsets_timestamps_and_headers(site: Site) -> 
 
 
 @on_site()
-async def test_an_emptied_partition_continues_at_its_offset(site: Site) -> None:
+async def test_an_emptied_partition_keeps_its_end_offset(site: Site) -> None:
     await site.write("a", "b")
     await site.admin.delete_records({VITALS: 2})
     await site.back_up()
@@ -98,7 +98,7 @@ async def test_users_acls_quotas_and_configurations_are_restored(site: Site) -> 
 
 
 @on_site()
-async def test_a_restored_cluster_can_be_backed_up_with_the_users_in_its_snapshot(site: Site) -> None:
+async def test_users_survive_repeated_backups_and_restores(site: Site) -> None:
     await site.admin.set_password("ana", "secret")
     for value in "ab":
         await site.write(value)

@@ -244,7 +244,7 @@ async def test_a_standby_catches_up_on_missed_restore_points(site: Site) -> None
 
 
 @on_site()
-async def test_the_last_point_before_a_long_backup_outage_can_undo_a_mistake_made_during_it(
+async def test_a_standby_can_undo_a_mistake_made_during_a_long_backup_outage(
     site: Site,
 ) -> None:
     standby = await follow_after(site, lambda: site.write("a"), lambda: site.write("b"))
@@ -280,7 +280,7 @@ async def test_a_point_older_than_the_window_is_read_from_the_store(site: Site) 
 
 
 @on_site()
-async def test_a_promotion_can_be_corrected_in_both_directions_without_the_store(site: Site) -> None:
+async def test_a_promotion_can_be_redone_at_an_earlier_or_later_point_without_the_store(site: Site) -> None:
     standby = await follow_after(site, *(partial(site.write, value) for value in "abc"))
     site.store.objects.clear()
     for index in (2, 0, 0):

@@ -75,7 +75,7 @@ def test_a_manifest_with_an_invalid_topic_name_is_corrupt(name: str, store: Path
         asyncio.run(write_and_read())
 
 
-def test_a_topic_that_is_hidden_among_the_settings_is_not_restored() -> None:
+def test_a_manifest_with_a_topic_record_in_its_metadata_is_rejected() -> None:
     record = encode_metadata_record(TopicRecord(name="../../x", topic_id=b"x" * 16), 0)
     point = RestorePoint(brokers=[1], metadata=[record], omissions=[], position_ends={}, rolled_back={})
     with pytest.raises(DamagedObject, match="defines a topic"):

@@ -1,4 +1,4 @@
-"""The output of kafka-broker-api-versions."""
+"""Tests for the output of kafka-broker-api-versions."""
 
 from ottla.cli.shared.api_versions import version_lines
 

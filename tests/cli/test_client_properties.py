@@ -1,4 +1,4 @@
-"""Client properties, from files and command lines."""
+"""Tests for reading client properties from files and command lines."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Parsing of `--add-config` and similar options."""
+"""Tests for parsing `--add-config` and similar options."""
 
 from pathlib import Path
 

@@ -43,7 +43,7 @@ def test_an_explicit_address_takes_precedence() -> None:
     assert resolve_target({"bootstrap_server": "localhost:9092"}).bootstrap == "localhost:9092"
 
 
-def test_a_tls_client_keeps_the_usual_default(tmp_path: Path) -> None:
+def test_a_tls_client_still_defaults_to_localhost(tmp_path: Path) -> None:
     configure()
     (tmp_path / "client").write_text("security.protocol=SSL")
     assert resolve_target({"command_config": str(tmp_path / "client")}).bootstrap == "localhost:9092"

@@ -92,7 +92,7 @@ def test_an_empty_variable_counts_as_unset(monkeypatch: pytest.MonkeyPatch) -> N
     assert resolve_target({}).bootstrap == "localhost:9092"
 
 
-def test_the_local_worker_is_available_by_default_but_does_not_count_as_specified() -> None:
+def test_the_local_worker_is_the_default_but_does_not_count_as_explicitly_set() -> None:
     target = resolve_target({})
     assert (target.find(CONNECT), target.names(CONNECT)) == ("http://localhost:8083", False)
     assert resolve_target({"connect": "localhost:8083"}).names(CONNECT)

@@ -80,14 +80,14 @@ def test_no_socket_leaks_if_the_node_does_not_acknowledge_tls_shutdown(tmp_path:
     gc.collect()  # an open socket raises a ResourceWarning
 
 
-def test_without_a_properties_file_the_error_explains_how_to_specify_a_node(
+def test_the_error_explains_how_to_specify_a_node_if_there_is_no_properties_file(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["health", str(tmp_path / "server.properties")]) == 1
     assert "health HOST:PORT" in capsys.readouterr().err
 
 
-def test_a_node_that_distrusts_its_own_certificate_is_healthy_when_checked_via_its_properties_file(
+def test_a_node_checked_via_its_properties_file_need_not_trust_its_own_certificate(
     tmp_path: Path,
 ) -> None:
     now_ms, file = int(time.time() * 1000), tmp_path / "server.properties"

@@ -1,4 +1,4 @@
-"""Parsing of lines in the console producer."""
+"""Tests for parsing lines in the console producer."""
 
 import pytest
 from hypothesis import given

@@ -29,7 +29,7 @@ def test_terminal_control_characters_in_a_cell_are_escaped() -> None:
 @pytest.mark.parametrize(
     ("size", "text"), [(0, "0 B"), (999, "999 B"), (1_000, "1.0 kB"), (99_960, "100 kB"), (999_600, "1.0 MB")]
 )
-def test_a_size_has_three_digits_and_a_unit(size: int, text: str) -> None:
+def test_sizes_are_formatted_with_three_digits_and_a_unit(size: int, text: str) -> None:
     assert format_size(size) == text
 
 

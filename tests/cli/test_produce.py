@@ -1,4 +1,4 @@
-"""The commands that change topics, records and groups."""
+"""Tests for the commands that change topics, records and groups."""
 
 import io
 import json
@@ -121,7 +121,7 @@ def test_a_missing_topic_is_not_created(ottla: Ottla) -> None:
 
 
 @pytest.mark.parametrize("options", ["", "--registry mock://another"])
-def test_writing_plain_data_after_a_record_with_a_schema_requires_an_explicit_flag(
+def test_producing_plain_data_to_a_topic_with_schema_records_requires_the_no_schema_flag(
     ottla: Ottla, kafka: Kafka, options: str
 ) -> None:
     topic = kafka.topic()
@@ -164,7 +164,7 @@ def test_produce_writes_the_records_that_tail_prints(ottla: Ottla, kafka: Kafka)
     assert copied == written
 
 
-def test_a_decoded_record_is_written_only_with_a_schema(ottla: Ottla, kafka: Kafka, avro_topic: str) -> None:
+def test_producing_a_decoded_record_requires_a_schema(ottla: Ottla, kafka: Kafka, avro_topic: str) -> None:
     kafka.produce(avro_topic, b"\0\0\0\0\1\2")
     line = ottla(f"tail {avro_topic} --json --no-follow --registry {REGISTRY}")[1].encode()
     assert "needs the subject" in ottla(f"produce {kafka.topic()} --json", line)[1]

@@ -56,7 +56,7 @@ def test_an_unauthorized_change_fails(kafka: Kafka, capsys: pytest.CaptureFixtur
     assert re.search("(?i)authorization failed|not authorized|needs the permission", capsys.readouterr().err)
 
 
-def test_a_tombstone_is_reported_as_incomplete_if_the_key_lookup_is_unauthorized(
+def test_produce_warns_that_values_may_remain_if_a_tombstone_key_lookup_is_unauthorized(
     kafka: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:

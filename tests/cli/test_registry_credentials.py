@@ -167,7 +167,7 @@ def test_each_of_several_urls_gets_its_own_credentials(fail: Fail) -> None:
 
 
 @pytest.mark.parametrize("password", ["/tiger", "12/tiger", "12?tiger", "#tiger", "tiger/12"])
-def test_a_password_that_breaks_its_url_is_not_printed(password: str, fail: Fail) -> None:
+def test_a_password_that_makes_its_url_invalid_is_not_printed(password: str, fail: Fail) -> None:
     error = fail("schemas list", f"schema.registry.url=http://localhost:{password}@registry\n")
     assert "tiger" not in error
     assert "percent-encode" in error

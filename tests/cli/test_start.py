@@ -1,4 +1,4 @@
-"""`ottla start`: arguments, files, output, shutdown and error messages."""
+"""Tests for `ottla start`: arguments, files, output, shutdown and error messages."""
 
 import json
 import os

@@ -31,7 +31,9 @@ def pasted(error: str) -> list[str]:
     return shlex.split(error.partition("Add these options: ")[2])
 
 
-def test_the_two_client_listener_settings_suffice_even_after_an_earlier_run(tmp_path: Path) -> None:
+def test_setting_only_listeners_and_advertised_listeners_works_even_after_an_earlier_run(
+    tmp_path: Path,
+) -> None:
     port, next_port = consecutive_free_ports(2)
     with started(["--port", str(port)], tmp_path) as process:
         assert stop(process) == 0
@@ -53,7 +55,7 @@ def test_custom_listener_names_need_only_a_protocol_mapping(tmp_path: Path) -> N
     assert "doesn't require authentication" not in (tmp_path / "out").read_text()
 
 
-def test_a_sasl_node_suggests_pasteable_options_for_a_sasl_controller(tmp_path: Path) -> None:
+def test_a_sasl_node_suggests_working_options_for_securing_its_controller(tmp_path: Path) -> None:
     arguments = overrides(
         f"listeners=SASL_PLAINTEXT://127.0.0.1:{free_ports(1)[0]}",
         "sasl.enabled.mechanisms=PLAIN",

@@ -159,7 +159,9 @@ def test_no_form_of_the_command_creates_a_topic() -> None:
         "bootstrap.servers={address}, ,{address}",
     ],
 )
-def test_a_file_that_other_commands_accept_is_accepted(node: Kafka, tmp_path: Path, properties: str) -> None:
+def test_status_accepts_the_same_config_files_as_other_commands(
+    node: Kafka, tmp_path: Path, properties: str
+) -> None:
     config = tmp_path / "client.properties"
     config.write_text(f"bootstrap.servers={node.bootstrap}\n{properties.format(address=node.bootstrap)}")
     assert [run([command, "--command-config", str(config)]) for command in ("groups", "status")] == [0, 0]

@@ -70,7 +70,7 @@ def test_the_lag_in_a_hidden_topic_is_unknown(
     check()
 
 
-def test_a_stalled_group_is_always_shown_but_fails_only_the_group_check(
+def test_a_stalled_group_is_always_shown_but_only_the_group_status_command_fails(
     node: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     allow_only(node, "Describe", "--topic=visits", "--group=ward")

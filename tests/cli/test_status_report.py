@@ -1,4 +1,4 @@
-"""What `ottla status` prints about a cluster with a stopped broker."""
+"""Tests for what `ottla status` prints about a cluster with a stopped broker."""
 
 import pytest
 

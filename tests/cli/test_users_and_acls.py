@@ -115,7 +115,7 @@ def test_a_user_that_may_be_a_broker_is_protected(shell: Shell, action: str) -> 
     assert "stop replication" in shell.run(f"users {action} bob --yes", "new\n", code=1)
 
 
-def test_the_suggested_commands_delete_a_user_that_is_not_a_broker_after_all(shell: Shell) -> None:
+def test_the_suggested_commands_can_delete_a_user_that_was_mistaken_for_a_broker(shell: Shell) -> None:
     create_bob(shell, is_application=False)
     for line in shell.run("users delete bob --yes", code=1).splitlines()[-2:]:
         words = shlex.split(line)
@@ -189,7 +189,7 @@ def test_side_effects_on_other_permissions_are_pointed_out(shell: Shell) -> None
     assert "last ACL" in shell.run("acls delete ana --dry-run")
 
 
-def test_your_own_acls_are_not_deleted(shell: Shell) -> None:
+def test_deleting_acls_that_would_lock_out_the_current_user_is_rejected(shell: Shell) -> None:
     shell.run("acls allow ana alter --cluster --yes")
     shell.listed("acls", 1)
     shell.log_in("ana")

@@ -55,7 +55,7 @@ def test_an_expired_producer_does_not_fence_its_successor() -> None:
 
 
 @pytest.mark.parametrize("joins", [True, False])
-def test_a_manual_commit_neither_expires_nor_moves(*, joins: bool) -> None:
+def test_a_manually_committed_offset_is_unchanged_after_an_idle_week(*, joins: bool) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.send(ORDERS, ana=1, luis=2)
         topics = [ORDERS.name] if joins else []

@@ -107,7 +107,7 @@ def test_a_schema_is_found_when_formatted_by_the_java_library(given: object, wri
     assert parse("AVRO", json.dumps(given)).identity == parse("AVRO", json.dumps(written)).identity
 
 
-def test_a_referenced_type_stays_a_name() -> None:
+def test_a_referenced_type_is_not_inlined() -> None:
     parsed = parse("AVRO", json.dumps(record(bed="w.Bed")), [("w.Bed", json.dumps(record("w.Bed", a="int")))])
     assert json.loads(parsed.text) == record(bed="w.Bed")
 

@@ -30,7 +30,7 @@ PAIRS: dict[str, tuple[Kind, Any, Any]] = {
 
 
 @pytest.mark.parametrize("name", PAIRS)
-def test_work_within_one_step_is_counted(name: str) -> None:
+def test_work_within_a_single_comparison_step_counts_against_the_budget(name: str) -> None:
     kind, reader, writer = PAIRS[name]
     with pytest.raises(InvalidSchema, match="too complex"):
         compare(parse(kind, json.dumps(reader)), parse(kind, json.dumps(writer)), Budget(1_500))

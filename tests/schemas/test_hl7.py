@@ -106,7 +106,7 @@ def test_arbitrary_bytes_are_either_rejected_or_round_trip_unchanged(data: bytes
     assert message.to_bytes() == through_json(data) == data
 
 
-def test_a_name_has_the_same_shape_whatever_the_sender_puts_in_it() -> None:
+def test_a_name_has_a_consistent_json_shape_regardless_of_its_subcomponents() -> None:
     data = admission(name="de Mar&de&Mar").replace(b"|F|", b"|F^female~U|")
     pid = to_json(Message.parse(data))["segments"][2]
     assert (pid["names"][0]["family"], pid["sex"], through_json(data)) == ("de Mar", "F", data)

@@ -211,7 +211,7 @@ def test_a_time_of_day_is_either_parsed_correctly_or_rejected(name: str, seed: i
 
 
 @pytest.mark.parametrize("text", ["2026-02-11T21Z", "2026-02-11 22+01:00", "2026-02-11T16-0500"])
-def test_a_timestamp_can_end_with_the_hour(text: str) -> None:
+def test_a_timestamp_may_omit_the_minutes(text: str) -> None:
     assert parse_instant(text) == datetime(2026, 2, 11, 21, tzinfo=UTC)
 
 

@@ -39,9 +39,7 @@ def test_admin_accepts_a_topic_object_and_numeric_config_values(admin: Admin, to
     admin.delete_topics([typed])
 
 
-def test_changing_the_offsets_of_an_active_group_does_not_fail_silently(
-    ottla_servers: str, topic: str
-) -> None:
+def test_changing_the_offsets_of_an_active_group_raises_an_error(ottla_servers: str, topic: str) -> None:
     with Producer(bootstrap_servers=ottla_servers) as producer:
         producer.send(topic, "72")
     with (

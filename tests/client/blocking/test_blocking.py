@@ -51,7 +51,7 @@ def test_a_consumer_can_read_from_the_beginning_again(ottla_servers: str, topic:
         assert consumer.poll(timeout_ms=100) == []
 
 
-def test_after_an_exception_the_polled_records_are_read_again(ottla_servers: str, topic: str) -> None:
+def test_polled_records_are_read_again_after_an_exception(ottla_servers: str, topic: str) -> None:
     with Producer(bootstrap_servers=ottla_servers) as producer:
         for number in range(5):
             producer.enqueue(topic, b"%d" % number)
@@ -68,7 +68,7 @@ def test_after_an_exception_the_polled_records_are_read_again(ottla_servers: str
         assert next(consumer).value == b"1"
 
 
-def test_slow_iteration_takes_part_in_rebalances_without_duplicates(ottla_servers: str, topic: str) -> None:
+def test_a_slowly_iterating_consumer_rebalances_without_duplicates(ottla_servers: str, topic: str) -> None:
     def member() -> Consumer[bytes | None, bytes | None]:
         return Consumer(
             topic,

@@ -85,7 +85,7 @@ def test_rows_can_start_at_a_timestamp_or_an_offset(bootstrap: str, start: Any, 
     assert [row["value"] for row in rows(bootstrap, topic, **start)] == values
 
 
-def test_the_read_finishes_despite_aborted_or_newly_arriving_records(bootstrap: str) -> None:
+def test_reading_stops_despite_aborted_or_newly_arriving_records(bootstrap: str) -> None:
     topic = written(bootstrap, b"first")
     with Producer(bootstrap_servers=bootstrap, transactional_id=topic) as producer:
         producer.begin_transaction()

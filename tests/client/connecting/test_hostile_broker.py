@@ -92,7 +92,7 @@ def check_all(
 
 
 @pytest.mark.parametrize("request_class", [ApiVersionsRequest, MetadataRequest])
-def test_client_startup_fails(request_class: type[Message]) -> None:
+def test_client_startup_fails_on_malformed_responses(request_class: type[Message]) -> None:
     async def check(address: str) -> None:
         with pytest.raises(ApiError, match=r"No connection to 127\.0\.0\.1"):
             await Producer(
@@ -103,7 +103,7 @@ def test_client_startup_fails(request_class: type[Message]) -> None:
 
 
 @pytest.mark.parametrize("leader", [-1, 1, 7])
-def test_a_record_fails_within_its_timeout(leader: int) -> None:
+def test_a_send_fails_within_its_timeout_on_malformed_responses(leader: int) -> None:
     async def check(address: str) -> None:
         async with Producer(
             bootstrap_servers=address, enable_idempotence=False, delivery_timeout_ms=700, **FAST
@@ -124,7 +124,7 @@ def test_a_call_times_out_without_a_coordinator() -> None:
 
 
 @pytest.mark.parametrize("request_class", [FindCoordinatorRequest, ListOffsetsRequest, FetchRequest])
-def test_a_consumer_retries(request_class: type[Message]) -> None:
+def test_a_consumer_keeps_retrying_after_malformed_responses(request_class: type[Message]) -> None:
     async def check(address: str) -> None:
         group = "g" if request_class is FindCoordinatorRequest else None
         settings = FAST | {"socket_connection_setup_timeout_ms": 10_000}  # connecting must succeed

@@ -1,4 +1,4 @@
-"""Clients encrypt their connections, and authenticate."""
+"""Tests for client encryption and authentication."""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -121,7 +121,9 @@ def test_a_consumer_shares_a_group_with_aiokafka(
     run(work)
 
 
-def test_a_consumer_gets_the_same_partition_numbers_from_two_topics(bootstrap: str, topic: str) -> None:
+def test_two_topics_with_equal_partition_counts_are_copartitioned_across_members(
+    bootstrap: str, topic: str
+) -> None:
     topics = [topic, f"{topic}.other"]
 
     def numbers(member: Consumer, name: str) -> set[int]:
@@ -145,7 +147,7 @@ def test_a_consumer_gets_the_same_partition_numbers_from_two_topics(bootstrap: s
 
 
 @pytest.mark.parametrize("enable_auto_commit", [True, False])
-def test_with_latest_a_restart_before_the_first_commit_skips_nothing(
+def test_latest_offset_reset_skips_nothing_if_a_consumer_restarts_before_committing(
     bootstrap: str, topic: str, enable_auto_commit: bool
 ) -> None:
     def member() -> Consumer:
@@ -161,7 +163,9 @@ def test_with_latest_a_restart_before_the_first_commit_skips_nothing(
     run(work)
 
 
-def test_with_latest_a_group_gets_the_first_record_of_a_new_topic(bootstrap: str, topic: str) -> None:
+def test_latest_offset_reset_does_not_skip_the_first_record_of_a_new_topic(
+    bootstrap: str, topic: str
+) -> None:
     def member() -> Consumer:
         pattern = re.compile(f"{topic}.*")
         return Consumer(pattern, bootstrap_servers=bootstrap, group_id=topic, auto_offset_reset="latest")
@@ -177,7 +181,7 @@ def test_with_latest_a_group_gets_the_first_record_of_a_new_topic(bootstrap: str
 
 
 @pytest.mark.parametrize("reset", ["earliest", "latest"])
-def test_a_position_in_deleted_records_resets_to_the_earliest_offset_with_a_warning(
+def test_a_consumer_whose_position_was_deleted_warns_and_resets_to_the_earliest_offset(
     bootstrap: str, topic: str, reset: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def work() -> None:

@@ -192,7 +192,7 @@ def test_a_listener_error_does_not_commit_unread_records(ottla_servers: str, top
 
 
 @pytest.mark.parametrize("commits", [False, True])
-def test_close_commits_the_current_record_only_after_an_explicit_commit(
+def test_the_current_record_is_committed_only_by_an_explicit_commit_and_not_by_close(
     ottla_servers: str, topic: str, *, commits: bool
 ) -> None:
     async def work() -> None:
@@ -211,7 +211,7 @@ def test_close_commits_the_current_record_only_after_an_explicit_commit(
 
 
 @pytest.mark.parametrize("commits", [False, True])
-def test_a_blocking_close_commits_the_current_record_only_after_an_explicit_commit(
+def test_the_current_record_is_committed_only_by_an_explicit_commit_and_not_by_a_blocking_close(
     ottla_servers: str, topic: str, *, commits: bool
 ) -> None:
     asyncio.run(write(ottla_servers, topic, 5))

@@ -40,7 +40,7 @@ def test_records_arrive_in_order_and_the_latest_is_not_yet_marked_handled() -> N
 
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize("has_started", [False, True])
-def test_a_cancelled_step_loses_no_record(has_started: bool) -> None:
+def test_cancelling_anext_loses_no_records(has_started: bool) -> None:
     async def read() -> int:
         step = asyncio.create_task(records.__anext__())
         if has_started:
@@ -69,7 +69,7 @@ def test_a_closed_queue_keeps_its_records_and_propagates_the_wait_error() -> Non
     assert len(queue) == 1
 
 
-def test_a_step_waits_until_a_record_arrives() -> None:
+def test_anext_waits_until_a_record_arrives() -> None:
     async def fetch() -> None:
         await asyncio.sleep(0)
         add(queue, 7)

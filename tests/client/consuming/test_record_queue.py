@@ -72,7 +72,7 @@ def test_a_closed_idle_queue_returns_nothing(read: Reader) -> None:
     assert not any(offsets and is_idle for offsets, is_idle in interleavings(read, close))
 
 
-def test_a_read_from_a_signal_handler_returns_different_records(read: Reader) -> None:
+def test_a_read_from_a_signal_handler_never_returns_a_record_twice(read: Reader) -> None:
     for offsets, others in interleavings(read, read):
         both = sorted(offsets + [record.offset for record in others])
         assert both == list(range(len(both)))

@@ -184,7 +184,7 @@ def test_a_poll_for_zero_records_is_rejected(ottla_servers: str, topic: str) -> 
 
 
 @pytest.mark.parametrize(("start", "error"), [(None, NoOffsetForPartition), (99, OffsetOutOfRange)])
-def test_without_a_reset_policy_each_poll_fails_until_a_seek(
+def test_every_poll_fails_until_a_seek_if_there_is_no_reset_policy(
     ottla_servers: str, topic: str, start: int | None, error: type[Exception]
 ) -> None:
     async def work() -> None:

@@ -82,7 +82,7 @@ def test_the_order_of_the_members_does_not_matter(
     assert ASSIGNORS[name](there, counts) == ASSIGNORS[name](there[::-1], counts)
 
 
-def test_range_assigns_consecutive_partitions_and_the_remainder_to_the_first_members() -> None:
+def test_the_range_assignor_gives_consecutive_partitions_with_extras_to_the_first_members() -> None:
     assignment = ASSIGNORS["range"](members({"x": ("a", "b"), "y": ("a", "b")}), {"a": 3, "b": 2})
     assert shown(assignment) == {"x": "a-0 a-1 b-0", "y": "a-2 b-1"}
 
@@ -98,7 +98,7 @@ def test_round_robin_skips_members_that_do_not_subscribe_to_a_topic() -> None:
     assert shown(assignment) == {"x": "a-0", "y": "b-0", "z": "b-1 c-0 c-1 c-2"}
 
 
-def test_static_members_come_first_ordered_by_instance_id() -> None:
+def test_static_members_are_sorted_first_by_instance_id() -> None:
     there = [
         Member("m1", Subscription(("a",))),
         Member("m2", Subscription(("a",)), "second"),

@@ -1,4 +1,4 @@
-"""Encoding of subscriptions and assignments."""
+"""Tests for encoding subscriptions and assignments."""
 
 import pytest
 from hypothesis import given

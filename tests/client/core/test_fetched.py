@@ -1,4 +1,5 @@
-"""Decoding fetched data: records from the position on, without control batches and aborted transactions."""
+"""Tests that decoding fetched data returns the records from the position onwards, without control batches or
+aborted transactions."""
 
 import weakref
 
@@ -93,7 +94,7 @@ def test_records_before_the_position_are_skipped(split: int, position: int) -> N
     assert found.position == max(10, position)
 
 
-def test_the_position_advances_with_each_list_of_small_batches() -> None:
+def test_the_position_advances_after_each_merged_run_of_small_batches() -> None:
     found = fetched(*(a_batch(offset, b"a") for offset in range(200)), a_batch(205, b"b", b"c"))
     seen = [(len(found.next_records()), found.position, found.is_decoded) for _ in range(2)]
     assert seen == [(200, 200, False), (2, 207, True)]

@@ -1,4 +1,4 @@
-"""A consumer's positions and fetch requests."""
+"""Tests for a consumer's positions and fetch requests."""
 
 from datetime import timedelta
 from typing import Literal
@@ -95,7 +95,7 @@ def test_a_missing_position_without_a_reset_policy_is_an_error() -> None:
     assert "no reset policy for partitions: [t-0]" in str(fetcher.core.failure)
 
 
-def test_a_duration_is_subtracted_from_the_current_time() -> None:
+def test_a_duration_reset_policy_looks_up_the_current_time_minus_the_duration() -> None:
     fetcher = AFetcher(timedelta(hours=1))
     fetcher.core.assign([T0])
     assert fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS) == {T0: WALL_MS - 3_600_000}
@@ -238,7 +238,7 @@ def test_the_end_offset_is_recorded_despite_a_seek_during_the_fetch() -> None:
     assert fetcher.core.end_offset(T0) == 9
 
 
-def test_a_partition_that_only_waits_for_a_response_has_no_deadline() -> None:
+def test_no_deadline_is_set_while_a_partition_is_just_awaiting_a_response() -> None:
     fetcher = AFetcher().reading(t0=5)
     fetcher.core.handle_disconnect(fetcher.fetch(), fetcher.now_ms)
     fetcher.core.assign([T0, T1])

@@ -1,4 +1,4 @@
-"""Sequence numbers of an idempotent producer (KIP-98)."""
+"""Tests for an idempotent producer's sequence numbers (KIP-98)."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Partitions by key, and sticky partitions for records without a key."""
+"""Tests for partitioning by key, and for sticky partitioning of keyless records."""
 
 import sys
 from collections.abc import Iterable

@@ -105,7 +105,7 @@ def test_a_share_consumer_receives_a_replay_from_the_broker_side_dead_letter_que
 
 
 @pytest.mark.parametrize("accepts", [False, True])
-def test_a_consumer_with_stored_offsets_must_accept_replays(
+def test_a_consumer_with_stored_offsets_receives_replays_only_if_it_opts_in(
     ottla_servers: str, topic: str, *, accepts: bool
 ) -> None:
     async def handle(record: ConsumerRecord[Any, int]) -> None:

@@ -50,7 +50,9 @@ def test_a_batch_waits_for_records_until_it_is_full(bootstrap: str, topic: str) 
 
 
 @pytest.mark.parametrize("offsets", ["group", "none", "stored"])
-def test_a_failed_batch_loses_only_its_invalid_record(bootstrap: str, topic: str, offsets: str) -> None:
+def test_only_the_invalid_records_in_a_failed_batch_are_dead_lettered(
+    bootstrap: str, topic: str, offsets: str
+) -> None:
     stored: list[int] = []
     sizes = []
 

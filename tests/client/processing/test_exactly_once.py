@@ -103,7 +103,9 @@ def test_a_non_transactional_producer_is_rejected_immediately(ottla_servers: str
     run(work)
 
 
-def test_the_next_call_skips_an_undecodable_record(ottla_servers: str, topic: str) -> None:
+def test_processing_resumes_past_an_undecodable_record_when_called_again(
+    ottla_servers: str, topic: str
+) -> None:
     async def work() -> None:
         numbers, processed = Topic(topic, value=int), []
         async with (

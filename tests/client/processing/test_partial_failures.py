@@ -214,7 +214,7 @@ def test_large_records_behind_a_blocked_record_leave_memory_for_other_partitions
 
 
 @pytest.mark.parametrize(("failure_s", "is_survived"), [(5, True), (20, False)])
-def test_a_broker_error_is_retried_for_11_s_even_with_record_retries_disabled(
+def test_a_broker_error_is_retried_for_11_seconds_even_with_record_retries_disabled(
     failure_s: int, is_survived: bool
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -343,7 +343,7 @@ def test_code_that_outlives_a_failed_call_cannot_write_to_a_later_transaction(
     with_a_node(check)
 
 
-def test_a_shared_task_with_its_own_context_can_write_after_the_call_that_started_it_fails() -> None:
+def test_a_task_with_its_own_context_can_write_after_the_call_that_started_it_fails() -> None:
     async def check(node: SimulatedNode) -> None:
         results = Topic("results", value=int)
         pulses: asyncio.Queue[int] = asyncio.Queue()

@@ -129,7 +129,7 @@ def test_a_record_that_always_fails_goes_to_the_dead_letter_topic_unchanged(
     run(work)
 
 
-def test_without_a_dead_letter_topic_the_error_is_raised_and_the_record_read_again(
+def test_a_failed_record_raises_and_is_read_again_if_there_is_no_dead_letter_topic(
     ottla_servers: str, topic: str
 ) -> None:
     async def work() -> None:

@@ -207,7 +207,7 @@ def test_a_blocking_listener_runs_in_the_polling_thread(ottla_servers: str, topi
     assert asyncio.run(committed(ottla_servers, topic)) == 4  # the last record is not handled
 
 
-def test_a_blocking_listener_can_exit(ottla_servers: str, topic: str) -> None:
+def test_sys_exit_in_a_blocking_listener_propagates_to_the_caller(ottla_servers: str, topic: str) -> None:
     class Exiting(blocking.RebalanceListener):
         def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
             sys.exit(3)

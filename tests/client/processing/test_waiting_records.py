@@ -118,7 +118,7 @@ def test_a_commit_in_a_handler_includes_its_record(ottla_servers: str, topic: st
 
 
 @pytest.mark.slow
-def test_a_commit_during_an_outage_does_not_repeat_its_handler(topic: str) -> None:
+def test_a_commit_during_an_outage_does_not_cause_its_handler_to_run_again(topic: str) -> None:
     offsets = []
 
     async def work() -> None:

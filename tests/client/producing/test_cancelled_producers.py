@@ -54,7 +54,9 @@ def test_close_in_a_finally_block_preserves_cancellation(caplog: pytest.LogCaptu
 
 
 @pytest.mark.parametrize("error", [None, ValueError, SystemExit, KeyboardInterrupt])
-def test_other_exits_raise_an_error_for_lost_records(error: type[BaseException] | None) -> None:
+def test_exiting_without_cancellation_raises_an_error_for_lost_records(
+    error: type[BaseException] | None,
+) -> None:
     async def leave() -> None:
         if error is not None:
             raise error

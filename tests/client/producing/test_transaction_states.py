@@ -80,7 +80,7 @@ def test_records_outside_a_transaction_are_rejected(ottla_servers: str, topic: s
 
 
 @pytest.mark.parametrize("has_block", [True, False])
-def test_the_outcome_of_a_cancelled_commit_is_known_and_the_producer_continues(
+def test_a_producer_resolves_a_cancelled_commit_and_keeps_working(
     ottla_servers: str, topic: str, has_block: bool
 ) -> None:
     expected: list[bytes | None] = []
@@ -124,7 +124,9 @@ def test_the_outcome_of_a_cancelled_commit_is_known_and_the_producer_continues(
     assert committed(ottla_servers, topic) == expected
 
 
-def test_a_block_completes_a_commit_that_is_cancelled_too_late(ottla_servers: str, topic: str) -> None:
+def test_a_transaction_block_still_commits_if_it_is_cancelled_too_late(
+    ottla_servers: str, topic: str
+) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=ottla_servers, transactional_id=topic) as producer:
             with suppress(TimeoutError):

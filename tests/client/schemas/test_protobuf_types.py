@@ -45,7 +45,7 @@ def test_a_message_with_the_same_name_from_another_file_is_accepted() -> None:
         Protobuf(REGISTRY, class_of("copy.Fee", text)).deserialize(data)
 
 
-def test_message_indexes_that_count_map_entries_are_understood() -> None:
+def test_message_indexes_that_include_map_entry_types_can_be_decoded() -> None:
     left = serde_of("ward.Stay.Left")
     of_confluent_kafka = left.serialize(class_of("ward.Stay.Left")())[:5] + b"\4\2\4" + b"\x08\7"
     assert left.deserialize(of_confluent_kafka).day == 7

@@ -151,7 +151,9 @@ EVENTS = [record("Admitted", bed="int"), record("Discharged", bed="int")]
 
 
 @pytest.mark.parametrize("event", [Admitted(3), Discharged(3)])
-def test_the_class_selects_the_union_branch(url: str, confluent: SchemaRegistryClient, event: Any) -> None:
+def test_the_python_class_of_a_value_selects_its_avro_union_branch(
+    url: str, confluent: SchemaRegistryClient, event: Any
+) -> None:
     schema = record("Box", field={"type": "array", "items": ["null", *EVENTS]})
     class_ = box(list[Admitted | Discharged | None])
     named = {"field": [(f"lab.{type(event).__name__}", {"bed": 3}), None]}

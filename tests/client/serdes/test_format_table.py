@@ -56,7 +56,7 @@ def test_the_bytes_match_the_kafka_java_serializers() -> None:
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
-def test_adding_none_at_any_depth_only_makes_the_type_nullable(example: Example) -> None:
+def test_adding_none_to_a_type_makes_it_nullable_without_changing_its_format(example: Example) -> None:
     for serde in map(serde_for, spellings(in_all_wrappers(example.type_) | None)):
         assert serde.serialize(example.value) == example.encoded
         assert serde.deserialize(example.encoded) == example.value
@@ -88,7 +88,7 @@ def test_a_wrapped_model_inside_a_container_does_not_change_the_json() -> None:
 
 
 @pytest.mark.skipif(sys.version_info < (3, 12), reason="the `type` statement needs Python 3.12")
-def test_a_recursive_alias_is_json() -> None:
+def test_a_recursive_type_alias_is_serialized_as_json() -> None:
     scope: dict[str, Any] = {"Dose": Dose}
     exec("type Doses = Dose | list[Doses]", scope)
     serde = serde_for(scope["Doses"])
@@ -96,7 +96,7 @@ def test_a_recursive_alias_is_json() -> None:
     assert not writes_sets(serde)
 
 
-def test_final_does_not_change_the_format() -> None:
+def test_a_final_annotation_does_not_change_the_format() -> None:
     final: Any = Final
     assert serde_for(final[str]).serialize("p4") == b"p4"
 
@@ -127,7 +127,7 @@ def _reject(_: object) -> None:
         (Annotated[Dose, AfterValidator(_reject)], Dose(mg=777)),
     ],
 )
-def test_the_declared_type_validates_data_without_quoting_it(type_: Any, invalid: Any) -> None:
+def test_type_validation_errors_do_not_quote_the_data(type_: Any, invalid: Any) -> None:
     encoded = serde_for(type(invalid)).serialize(invalid)
     for serde in map(serde_for, spellings(type_)):
         with pytest.raises(InvalidData) as writing:

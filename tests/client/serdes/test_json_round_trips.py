@@ -261,6 +261,8 @@ class Route:
         (b'{"first":{"number":1},"others":[{"number":2}]}', Route(Room(1), (Room(2),))),
     ],
 )
-def test_a_key_read_without_its_defaults_serializes_like_an_equal_key(data: bytes, key: Any) -> None:
+def test_equal_keys_serialize_identically_even_if_one_was_read_without_its_defaults(
+    data: bytes, key: Any
+) -> None:
     serde = serde_for(type(key))
     assert serde.serialize(serde.deserialize(data)) == serde.serialize(key)

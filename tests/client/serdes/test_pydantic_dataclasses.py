@@ -105,7 +105,7 @@ def test_a_pydantic_dataclass_is_accepted_and_validated_where_pydantic_decodes_i
         serde.deserialize(data)
 
 
-def test_a_stream_step_may_return_a_pydantic_dataclass_until_it_must_be_serialized() -> None:
+def test_a_pydantic_dataclass_in_a_stream_is_rejected_only_when_it_must_be_serialized() -> None:
     def to_dose(mg: int) -> Dose:
         return Dose(mg)
 

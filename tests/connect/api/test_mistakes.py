@@ -121,7 +121,7 @@ class TakingAsynchronously(Source):
 
 
 @pytest.mark.parametrize("source", [Taking, TakingAsynchronously])
-def test_records_that_poll_yields_before_raising_retry_are_kept(source: type[Source]) -> None:
+def test_records_yielded_before_poll_raises_retry_are_kept(source: type[Source]) -> None:
     assert read(source, 2) == [1, 2]
 
 

@@ -35,7 +35,7 @@ def test_no_setting_can_name_a_worker_topic(properties: dict[str, str]) -> None:
         SOURCE | {"offsets.storage.topic": "offsets"},
     ],
 )
-def test_a_sink_can_read_all_other_topics_and_a_source_can_name_the_shared_offsets(
+def test_a_sink_may_read_non_worker_topics_and_a_source_may_name_the_shared_offsets_topic(
     properties: dict[str, str],
 ) -> None:
     assert configure_connector(properties, WORKER).config.name == "a"

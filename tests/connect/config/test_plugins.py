@@ -42,7 +42,7 @@ def test_a_plain_function_is_a_transformation(plugins: Plugins) -> None:
     assert changed == SourceRecord(topic="t", value="A")
 
 
-def test_a_child_process_can_receive_the_plugins_after_a_function_plugin_was_used(plugins: Plugins) -> None:
+def test_plugins_can_still_be_pickled_after_a_function_plugin_is_loaded(plugins: Plugins) -> None:
     plugins.find(Transformation, "ward_steps.loud")
     received = pickle.loads(pickle.dumps(plugins))
     assert received.find(Transformation, "ward_steps.loud").class_name == "ward_steps.loud"

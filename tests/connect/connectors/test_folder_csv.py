@@ -31,7 +31,7 @@ def test_empty_cells_are_null_only_on_request(
     assert {field.optional for field in record.value_schema.fields.values()} == {empty is None}
 
 
-def test_without_a_header_the_first_row_is_a_record(tmp_path: Path) -> None:
+def test_the_first_row_is_a_record_if_there_is_no_header(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("ana,1\ntoo,many,fields\nluis,2\n")
     with watching(tmp_path, **CSV, **NO_HEADER, **TOLERANT) as source:
         assert (values(source), len(source.failed_records)) == (ROWS, 1)

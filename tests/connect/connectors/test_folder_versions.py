@@ -115,7 +115,7 @@ def test_a_file_overwritten_with_a_changed_middle_and_extra_rows_is_read_again(
         assert "4711,Y" in values(source)
 
 
-def test_content_that_reappears_after_an_empty_file_is_skipped(tmp_path: Path) -> None:
+def test_unchanged_content_is_not_read_again_after_the_file_was_briefly_empty(tmp_path: Path) -> None:
     found = []
     with watching(tmp_path) as source:
         for text in ("yes\n", "", "yes\n"):
@@ -125,7 +125,9 @@ def test_content_that_reappears_after_an_empty_file_is_skipped(tmp_path: Path) -
     assert found == ["yes"]
 
 
-def test_a_dated_file_is_skipped_if_an_identical_one_disappears_at_the_same_time(tmp_path: Path) -> None:
+def test_a_new_file_counts_as_a_rename_if_an_identical_one_disappears_at_the_same_time(
+    tmp_path: Path,
+) -> None:
     (tmp_path / "monday").write_text("ok\n")
     with watching(tmp_path) as source:
         values(source)

@@ -65,7 +65,7 @@ def test_defaults_replace_missing_fields_and_required_nulls_but_not_optional_nul
     assert written == {"missing": 7, "null": None, "required": 7, "items": [7]}
 
 
-def test_with_the_latest_version_a_value_must_also_fit_its_own_schema() -> None:
+def test_use_latest_version_still_validates_a_value_against_its_own_schema() -> None:
     url = f"mock://{uuid4()}"
     round_trip(struct(bed=Schema(Type.INT64)), {"bed": 128}, url=url)
     with pytest.raises(DataError, match="too large for INT8"):
@@ -109,7 +109,7 @@ def write_with_latest(field: dict[str, Any], schema: Schema | None, value: Any) 
     ],
     ids=str,
 )
-def test_with_the_latest_version_only_a_missing_field_gets_its_default(
+def test_use_latest_version_applies_defaults_only_to_missing_fields(
     field: dict[str, Any], schema: Schema | None
 ) -> None:
     with pytest.raises(DataError, match=r"^Field allergies: .*null"):
@@ -118,7 +118,7 @@ def test_with_the_latest_version_only_a_missing_field_gets_its_default(
     assert write_with_latest(field, schema, {})["allergies"] is not None
 
 
-def test_with_the_latest_version_a_nullable_field_keeps_its_null() -> None:
+def test_use_latest_version_keeps_null_in_a_nullable_field() -> None:
     field = {"type": ["string", "null"], "default": "none"}
     assert write_with_latest(field, None, {"allergies": None}) == {"allergies": None}
 

@@ -12,7 +12,7 @@ from ottla.connect.converters.string_converter import StringConverter
 @pytest.mark.parametrize(
     "data", [b"12:30", b"1,2", b"[1] more", b"2024-13-45", pytest.param(b"[" * 5000, id="deep")]
 )
-def test_a_header_that_only_starts_like_another_type_passes_through_unchanged(data: bytes) -> None:
+def test_a_header_that_only_resembles_another_type_passes_through_unchanged(data: bytes) -> None:
     converter = SimpleHeaderConverter()
     assert converter.serialize("t", *converter.deserialize("t", data)) == data
 

@@ -197,7 +197,7 @@ def test_a_union_of_an_enum_and_a_string_can_be_written_again(url: str) -> None:
     assert read_back(AvroConverter, url, schema.fields, value)[1] == value
 
 
-def test_the_client_the_tools_and_the_converter_write_plain_bytes_without_a_length(url: str) -> None:
+def test_plain_bytes_are_written_without_a_length_by_the_client_tools_and_converter(url: str) -> None:
     serde = Avro(SchemaRegistry(url), '"bytes"', bytes)
     serde.register_blocking("t-value")
     data = converter(AvroConverter, url).serialize("t", Schema(Type.BYTES), b"\2bc")
@@ -214,7 +214,7 @@ def test_the_tools_show_json_numbers_in_full_and_never_write_nan() -> None:
 
 
 @pytest.mark.parametrize("items", ["null", {"type": "record", "name": "Empty", "fields": []}])
-def test_ten_bytes_that_expand_to_endless_empty_values_are_rejected(items: Any, url: str) -> None:
+def test_a_tiny_payload_that_expands_to_countless_empty_values_is_rejected(items: Any, url: str) -> None:
     schema, endless = {"type": "array", "items": items}, b"\xfe" + b"\xff" * 7 + b"\x7f\0"
     assert len(read_foreign(AvroConverter, url, schema, b"\4\0")[1]) == 2
     with pytest.raises(DataError, match="too many values"):

@@ -76,7 +76,7 @@ def test_a_postponed_record_is_redelivered_with_all_later_records_in_its_partiti
     assert len(backlog.take(backlog.next_due_s)) == 50
 
 
-def test_a_record_whose_calls_hang_leaves_half_the_time_for_other_records() -> None:
+def test_a_hanging_record_takes_up_only_half_of_the_sink_time() -> None:
     backlog = backlog_of([0])
     hanging_s = 0
     now_s = 0.0

@@ -100,7 +100,7 @@ def test_a_setting_that_would_change_the_result_is_rejected_with_a_fix(
 
 @pytest.mark.parametrize("entry", ["column.mask.with.3.chars=a", "column.exclude.list=a"])
 @pytest.mark.parametrize("tables", ["", "table.include.list=.*", "table.include.list=public.a,public.b.+"])
-def test_hiding_a_column_needs_a_list_of_the_captured_tables(entry: str, tables: str) -> None:
+def test_excluding_a_column_requires_a_table_include_list(entry: str, tables: str) -> None:
     assert "table.include.list" in str(errors("capture", f"{entry} {tables}"))
 
 

@@ -50,7 +50,7 @@ def test_the_override_policy_is_enforced() -> None:
     assert list(errors_of(result)) == ["producer.override.acks"]
 
 
-def test_a_source_that_cannot_resume_exactly_cannot_require_exactly_once() -> None:
+def test_requiring_exactly_once_fails_if_the_source_does_not_support_it() -> None:
     errors = errors_of(validated(LAB | {"exactly.once.support": "required"}))
     assert "The connector does not support exactly-once" in errors["exactly.once.support"][-1]
 

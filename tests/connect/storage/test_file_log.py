@@ -1,4 +1,4 @@
-"""The offset file of a standalone worker."""
+"""Tests for a standalone worker's offset file."""
 
 import asyncio
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The settings of a connector's clients, and what a connector may override."""
+"""Tests for a connector's client settings, and for what a connector may override."""
 
 from pathlib import Path
 

@@ -40,7 +40,7 @@ def test_a_null_is_not_replaced_by_the_field_default() -> None:
     assert formats.decode(*formats.encode(schema, {"unit": None})) == (schema, {"unit": None})
 
 
-def test_a_required_field_that_is_left_to_its_default_keeps_the_schema() -> None:
+def test_a_defaulted_required_field_round_trips_with_its_schema() -> None:
     formats = Formats(worker_config())
     schema = Schema(Type.STRUCT, fields={"unit": Schema(Type.STRING, default="mg")})
     assert formats.decode(*formats.encode(schema, {"unit": None})) == (schema, {"unit": "mg"})

@@ -234,7 +234,7 @@ def test_a_missing_topic_is_shown_as_the_current_step_until_it_exists() -> None:
     simulate(check)
 
 
-def test_slow_sinks_that_push_each_other_out_of_the_group_still_finish() -> None:
+def test_slow_sinks_finish_even_if_they_keep_being_evicted_from_the_group() -> None:
     class Slow(Collector):
         async def write(self, records: Sequence[SinkRecord]) -> None:
             await asyncio.sleep(20)

@@ -68,6 +68,8 @@ async def test_a_dead_letter_routed_by_a_transformation_is_replayed(kafka: Kafka
 
 
 @in_loop
-async def test_another_kind_of_source_replays_to_its_second_topic(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_non_mllp_source_can_replay_a_dead_letter_to_another_topic(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     await replay(kafka, Lines().of("lab", []), {"topic": kafka_topic}, topic="lab")
     assert await values(kafka, kafka_topic) == ["morphine"]

@@ -1,4 +1,4 @@
-"""HL7 connectors in real tasks: each acknowledgement code, and duplicates."""
+"""Tests for HL7 connectors in real tasks, covering each acknowledgement code and duplicates."""
 
 from collections import Counter
 
@@ -50,7 +50,7 @@ def sink_of(kafka: Kafka, topic: str, port: int, more: dict[str, str]) -> Runner
     ],
 )
 @in_loop
-async def test_a_message_is_accepted_or_becomes_a_dead_letter_with_the_code(
+async def test_a_message_is_either_accepted_or_dead_lettered_with_its_response_code(
     kafka: Kafka, kafka_topic: str, codes: str, retry_attempts: int | None, letter_attempts: int | None
 ) -> None:
     kafka.produce(kafka_topic, *map(admission, "1234"))
@@ -67,7 +67,7 @@ async def test_a_message_is_accepted_or_becomes_a_dead_letter_with_the_code(
 
 @pytest.mark.parametrize("code", ["AR", "CE"])
 @in_loop
-async def test_by_default_a_rejected_message_blocks_its_partition_until_it_is_skipped(
+async def test_a_rejected_message_blocks_its_partition_by_default_until_it_is_skipped(
     kafka: Kafka, kafka_topic: str, code: str
 ) -> None:
     kafka.produce(kafka_topic, admission(3), key=b"a")
@@ -145,7 +145,7 @@ async def test_an_operator_skips_one_message_and_resends_another(kafka: Kafka, k
 )
 @pytest.mark.parametrize("logs_content", [False, True])
 @in_loop
-async def test_the_rejection_reason_is_shown_before_a_skip_and_its_text_only_on_request(
+async def test_the_rejection_reason_is_shown_but_the_receiver_text_is_logged_only_on_request(
     kafka: Kafka, caplog: pytest.LogCaptureFixture, error: str, reason: str, logs_content: bool
 ) -> None:
     topic = kafka.topic()

@@ -122,7 +122,7 @@ async def test_a_waiting_record_blocks_only_the_records_that_must_follow_it(
     ],
 )
 @in_loop
-async def test_without_tolerance_a_record_waits_visibly_until_it_is_skipped(
+async def test_without_error_tolerance_a_failed_record_is_reported_as_waiting_until_it_is_skipped(
     kafka: Kafka, kafka_topic: str, fault: Fault, error_class: str
 ) -> None:
     kafka.produce(kafka_topic, b"bad", b"next")
@@ -143,7 +143,7 @@ async def test_without_tolerance_a_record_waits_visibly_until_it_is_skipped(
     [(hang, "4"), (raising(KeyError()), "4"), (raising(OSError()), "4"), (raising(DataError("No.")), "1")],
 )
 @in_loop
-async def test_with_tolerance_a_record_becomes_a_dead_letter_after_its_attempts(
+async def test_with_error_tolerance_a_record_is_dead_lettered_after_its_last_attempt(
     kafka: Kafka, kafka_topic: str, fault: Fault, attempts: str
 ) -> None:
     kafka.produce(kafka_topic, b"first", b"bad", b"next")
@@ -208,7 +208,9 @@ async def test_a_dead_letter_is_not_redelivered_with_the_buffered_records(
 
 
 @in_loop
-async def test_stop_iteration_from_a_plain_write_fails_its_record(kafka: Kafka, kafka_topic: str) -> None:
+async def test_stop_iteration_raised_by_a_synchronous_write_fails_its_record(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     class Searching(Sink):
         def write(self, records: Sequence[SinkRecord]) -> None:
             next(record for record in records if record.value == "good")

@@ -1,4 +1,4 @@
-"""Converters and chains of transformations."""
+"""Tests for converters and transformation chains."""
 
 import pytest
 

@@ -82,7 +82,9 @@ async def test_a_record_that_is_too_large_for_its_dead_letter_is_replayed(
 
 
 @in_loop
-async def test_a_sink_that_would_store_an_old_offset_rejects_replays(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_sink_that_stores_its_own_offsets_rejects_replays_unless_it_opts_in(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     class Storing(Ward):
         def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, int]:
             return {}
@@ -126,7 +128,7 @@ async def test_a_source_replays_with_its_corrected_converter(
 
 
 @in_loop
-async def test_a_value_that_is_only_described_in_its_dead_letter_is_not_replayed(
+async def test_a_dead_letter_whose_value_could_not_be_serialized_is_not_replayed(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     letters = kafka.topic()

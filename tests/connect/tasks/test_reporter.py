@@ -1,4 +1,4 @@
-"""The settings `reporter.*` and `behavior.on.error` of the HTTP sink."""
+"""Tests for the HTTP sink's `reporter.*` and `behavior.on.error` settings."""
 
 import pytest
 

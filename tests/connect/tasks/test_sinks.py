@@ -1,4 +1,4 @@
-"""Sinks against a broker."""
+"""Tests for sinks against a broker."""
 
 import asyncio
 from collections.abc import Mapping, Sequence

@@ -103,7 +103,7 @@ async def test_dropped_records_advance_the_offset(kafka_topic: str, delivery: De
 
 
 @in_loop
-async def test_a_record_is_visible_to_readers_once_send_returns_or_on_durable_fires(
+async def test_a_record_is_readable_once_send_returns_or_its_durability_callback_runs(
     kafka: Kafka, kafka_topic: str, delivery: Delivery
 ) -> None:
     durable, seen = list[int](), list[str]()
@@ -333,7 +333,7 @@ async def test_an_exception_in_a_transaction_block_aborts_its_records_and_offset
 
 
 @in_loop
-async def test_a_transaction_ends_after_its_interval_and_its_own_offsets_are_copied(
+async def test_an_interval_transaction_commits_offsets_to_the_connector_topic_and_copies_them(
     kafka: Kafka, kafka_topic: str, exact: Delivery
 ) -> None:
     own = kafka.topic()
@@ -457,7 +457,7 @@ async def test_a_task_does_not_let_the_brokers_auto_create_its_offsets_topic(
     "wrong", ["x" * 2_000_000, "x" * 20_000, "wrong"], ids=["producer", "broker", "converter"]
 )
 @in_loop
-async def test_offering_an_invalid_record_raises_in_the_source(
+async def test_offer_raises_a_data_error_for_an_invalid_record(
     kafka: Kafka, wrong: object, *, is_exact: bool
 ) -> None:
     topic = await asyncio.to_thread(lambda: kafka.topic(max_message_bytes=10_000))

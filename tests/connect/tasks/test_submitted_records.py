@@ -49,7 +49,7 @@ def test_a_deleted_offset_is_stored_as_none_and_forgotten() -> None:
     assert (list(records.take_offsets().values()), records.offsets()) == ([SourceOffset(A, None)], [])
 
 
-def test_a_rollback_restores_the_last_taken_offsets() -> None:
+def test_a_rollback_discards_offsets_that_have_not_been_taken_for_commit() -> None:
     records = SubmittedRecords([SourceOffset(A, {"line": 1})])
     submit(records, A, 2).is_acknowledged = True
     records.advance()

@@ -93,7 +93,7 @@ def refuse_minute_2(minute: int) -> int:
 
 
 @pytest.mark.integration
-def test_a_held_task_names_the_blocking_record_but_only_the_upstream_task_lists_it() -> None:
+def test_a_held_task_names_the_blocking_record_but_only_its_owner_lists_it_as_waiting() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, partitions=2)
         app = counting(refuse_minute_2, stall_timeout_ms=5_000)
@@ -132,7 +132,7 @@ def test_a_long_blocked_task_polls_as_rarely_as_an_idle_one(idle: timedelta | No
 
 
 @pytest.mark.integration
-def test_with_idling_disabled_no_task_waits_and_startup_logs_a_warning(
+def test_disabling_idling_prevents_waits_and_logs_a_startup_warning(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -167,7 +167,7 @@ async def start_with_a_quiet_task(node: SimulatedNode, app: App) -> SimProcess:
 
 
 @pytest.mark.integration
-def test_only_steps_downstream_of_a_held_back_result_wait_and_they_name_its_task() -> None:
+def test_only_steps_downstream_of_a_held_back_result_wait_and_report_the_blocking_task() -> None:
     async def check(node: SimulatedNode) -> None:
         process = await start_with_a_quiet_task(node, totalling(idle=MINUTE))
         assert (await seen(node), await counted(node)) == ([1, 2, 3], 0)
@@ -177,7 +177,7 @@ def test_only_steps_downstream_of_a_held_back_result_wait_and_they_name_its_task
 
 
 @pytest.mark.integration
-def test_a_quiet_task_goes_idle_even_if_the_task_waiting_for_it_may_write_its_input() -> None:
+def test_a_quiet_task_goes_idle_even_if_a_waiting_task_could_write_to_its_input() -> None:
     async def check(node: SimulatedNode) -> None:
         await start_with_a_quiet_task(
             node, totalling(idle=MINUTE / 30, output=lambda _window, _total: COUNTS)

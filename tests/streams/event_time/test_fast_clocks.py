@@ -37,7 +37,7 @@ def test_the_dead_letter_names_the_future_dated_record_and_the_remedy() -> None:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("remedy", [None, "LogAppendTime", "min"])
-def test_without_a_remedy_the_log_names_the_cause(
+def test_the_log_names_the_cause_if_no_remedy_is_configured(
     remedy: str | None, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def check(node: SimulatedNode) -> None:

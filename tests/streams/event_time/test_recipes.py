@@ -56,7 +56,7 @@ def test_an_upstream_service_backlog_is_counted_only_if_a_recipe_is_applied(
         ({"history": timedelta(days=1)}, []),
     ],
 )
-def test_a_recipe_gives_a_record_older_than_its_row_the_same_result_live_and_in_a_backlog(
+def test_each_recipe_joins_a_record_older_than_its_row_the_same_way_live_and_in_a_backlog(
     recipe: dict[str, Any], joined: list[str]
 ) -> None:
     async def admit(node: SimulatedNode, key: str) -> None:
@@ -95,7 +95,7 @@ def test_a_repartition_decouples_a_branch_from_a_blocked_join(*, has_repartition
     with_a_node(check)
 
 
-def test_an_alarm_fires_within_two_idle_periods_after_the_grace_if_no_records_arrive() -> None:
+def test_an_alarm_fires_within_two_idle_periods_after_the_grace_period_if_no_records_arrive() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         app = App("ward", bootstrap_servers=SERVERS)

@@ -19,7 +19,7 @@ def test_each_table_wins_a_timestamp_tie_with_its_stream_in_chained_joins() -> N
     assert tables_first(app.topology, ["orders", "beds", "wards"]) == ["wards", "beds", "orders"]
 
 
-def test_inputs_that_serve_as_tables_for_each_other_keep_their_order() -> None:
+def test_two_inputs_that_are_each_joined_as_the_table_of_the_other_keep_their_order() -> None:
     app = App("ward")
     app.stream(ORDERS).join(app.stream(BEDS).to_table("last-beds"), max)
     app.stream(BEDS).join(app.stream(ORDERS).to_table("last-orders"), max)

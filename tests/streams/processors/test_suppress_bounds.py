@@ -17,7 +17,7 @@ def test_a_full_buffer_emits_the_same_results_after_restarts() -> None:
     assert with_faults == without_faults
 
 
-def test_a_full_buffer_stops_the_application_and_skipped_records_do_not_fill_it() -> None:
+def test_a_full_buffer_stops_the_application_but_skipped_records_take_no_space() -> None:
     app = App("app", error_handler=log_and_continue, retry_delays_ms=[])
     table = app.stream(NUMBERS).to_table("latest")
     table.suppress("slow", time_limit=HOUR, max_records=2)

@@ -100,7 +100,7 @@ def test_a_key_can_be_queried_from_any_process_and_over_http(bootstrap: str) -> 
     run(work)
 
 
-def test_a_query_waits_for_the_given_record_both_locally_and_over_http(ottla_servers: str) -> None:
+def test_local_and_http_queries_wait_until_the_given_record_is_processed(ottla_servers: str) -> None:
     async def work() -> None:
         monitor, (port,) = Monitor(ottla_servers), free_ports(1)
         await monitor.send()

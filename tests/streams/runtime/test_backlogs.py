@@ -28,7 +28,7 @@ async def look_up(number: int) -> int:
 
 
 @pytest.mark.parametrize("beds", ["table", "stream"])
-def test_after_an_async_step_each_order_joins_the_bed_valid_at_its_timestamp(beds: str) -> None:
+def test_a_join_after_an_async_step_uses_the_value_valid_at_the_record_timestamp(beds: str) -> None:
     async def test(ward: SimulatedWard) -> None:
         await ward.create(ORDERS, BEDS)
         await ward.send(INTERLEAVED)

@@ -62,7 +62,7 @@ def test_a_paused_application_answers_queries_and_processes_nothing_until_it_res
 
 @pytest.mark.parametrize("instance_id", [None, "static"])
 @pytest.mark.parametrize("leaves", [False, True])
-def test_a_process_chooses_whether_it_leaves_the_group(
+def test_stop_can_either_leave_the_group_or_keep_the_membership(
     ottla_servers: str, instance_id: str | None, *, leaves: bool
 ) -> None:
     async def work() -> None:

@@ -177,7 +177,7 @@ def test_a_failed_call_is_retried_in_place_without_rerunning_earlier_steps() -> 
     with_a_node(check)
 
 
-def test_a_task_that_moves_during_a_pending_call_leaves_no_trace_of_the_record() -> None:
+def test_moving_a_task_during_a_pending_call_discards_the_uncommitted_state_change() -> None:
     outage = [ConnectionRefusedError]
 
     def service(count: int) -> int:

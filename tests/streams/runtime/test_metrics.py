@@ -45,7 +45,7 @@ def test_records_are_counted_by_thread_task_node_topic_and_store(ottla_servers: 
     run(work)
 
 
-def test_late_keyless_and_failed_records_count_as_dropped_and_all_report_their_age(
+def test_late_keyless_and_failed_records_count_as_dropped_but_still_report_their_latency(
     ottla_servers: str,
 ) -> None:
     async def work() -> None:

@@ -136,7 +136,7 @@ def test_a_retry_does_not_see_mutations_made_by_the_failed_call(status: int) -> 
     with_a_node(check)
 
 
-def test_transactions_grow_again_after_a_failure() -> None:
+def test_transactions_return_to_their_full_size_after_a_failure() -> None:
     errors = [HttpError(429)]
 
     def service(pulse: int) -> int:

@@ -98,7 +98,7 @@ def test_merged_sessions_leave_their_groups_even_if_the_reducer_mutates_its_argu
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_a_failing_step_after_the_cache_retries_and_skips_its_input_record(is_async: bool) -> None:
+def test_an_input_record_is_retried_and_then_skipped_if_a_step_after_the_cache_fails(is_async: bool) -> None:
     calls = []
 
     def check(total: int) -> int:

@@ -89,7 +89,7 @@ def test_results_are_written_again_once_the_topic_size_limit_is_raised(ottla_ser
     run(work)
 
 
-def test_without_transactions_a_rejected_result_does_not_affect_the_state(ottla_servers: str) -> None:
+def test_a_rejected_result_does_not_affect_the_state_when_transactions_are_off(ottla_servers: str) -> None:
     async def work() -> None:
         name = f"app-{uuid4().hex}"
         async with Admin(bootstrap_servers=ottla_servers) as admin:

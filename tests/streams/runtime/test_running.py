@@ -378,7 +378,7 @@ def test_a_standby_takes_over_without_restoring_state(
     run(work)
 
 
-def test_a_running_application_gets_a_standby_when_its_group_is_configured(bootstrap: str) -> None:
+def test_a_running_application_adds_a_standby_when_the_group_config_enables_standbys(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=1)

@@ -69,7 +69,7 @@ def test_user_tests_do_not_write_state_to_the_home_directory(home: Path) -> None
     assert not home.exists()
 
 
-def test_without_a_writable_home_the_state_is_temporary_and_the_log_says_so(
+def test_state_is_temporary_and_this_is_logged_if_the_home_directory_is_not_writable(
     home: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     home.touch()
@@ -77,7 +77,7 @@ def test_without_a_writable_home_the_state_is_temporary_and_the_log_says_so(
     assert "Set state_dir to a durable directory" in caplog.text
 
 
-def test_without_any_writable_directory_the_error_names_the_settings(
+def test_the_error_names_the_settings_if_no_directory_is_writable(
     home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     home.touch()

@@ -61,7 +61,7 @@ def test_a_repeated_deletion_keeps_the_earlier_values() -> None:
     assert dict(driver.query(wards, as_of_ms=29)) == {"ana": "north"}
 
 
-def test_records_wait_for_late_values() -> None:
+def test_a_join_with_a_grace_period_waits_for_late_table_values() -> None:
     """Each keeps its own headers."""
     app = App("ward")
     wards = app.table(WARDS, name="wards", history=HOUR)

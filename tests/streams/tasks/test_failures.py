@@ -106,7 +106,7 @@ def test_the_handler_decides_the_outcome_for_every_kind_of_failure() -> None:
 
 
 @pytest.mark.integration
-def test_without_a_dead_letter_topic_a_skipped_record_is_logged_and_rolled_back(
+def test_a_skipped_record_is_logged_and_rolled_back_if_there_is_no_dead_letter_topic(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     app = App("app", error_handler=log_and_continue, retry_delays_ms=[])

@@ -258,7 +258,7 @@ class CountingUpdates(Version):
 @pytest.mark.parametrize(
     ("old_count", "advice"), [("occupied", "reset"), pytest.param(None, "rewind", marks=pytest.mark.slow)]
 )
-def test_a_rewind_is_only_advised_if_no_stream_aggregation_would_count_twice(
+def test_a_rewind_is_advised_only_if_no_stream_aggregation_would_double_count(
     old_count: str | None, advice: str
 ) -> None:
     async def check(node: SimulatedNode) -> None:

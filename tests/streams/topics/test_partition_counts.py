@@ -52,7 +52,7 @@ def test_merged_topics_can_have_different_partition_counts(optimization: Any) ->
 
 @pytest.mark.parametrize("is_running", [True, False])
 @pytest.mark.parametrize(("optimization", "pulse_partitions"), [("all", 1), ("all", 3), ("none", 3)])
-def test_a_table_whose_keys_have_moved_stops_the_application(
+def test_adding_partitions_to_a_table_topic_stops_the_application(
     optimization: Any, pulse_partitions: int, is_running: bool
 ) -> None:
     app = App("ward", bootstrap_servers=SERVERS, topology_optimization=optimization)

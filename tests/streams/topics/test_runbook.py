@@ -105,7 +105,7 @@ def test_a_reset_loses_state_whose_input_has_expired() -> None:
     with_a_node(check)
 
 
-def test_moving_only_the_offsets_counts_records_twice() -> None:
+def test_rewinding_offsets_without_a_reset_counts_records_twice() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.send(PULSES, ana=72)
         await deploy(node, count_pulses())

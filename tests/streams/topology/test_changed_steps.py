@@ -150,7 +150,7 @@ def test_an_incompatible_step_is_rejected_even_if_the_old_version_processed_noth
     run(work)
 
 
-def test_the_state_of_a_removed_step_keeps_its_format(bootstrap: str) -> None:
+def test_a_removed_step_cannot_be_added_back_with_an_incompatible_format(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=1)

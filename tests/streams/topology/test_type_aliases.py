@@ -58,7 +58,7 @@ def test_a_wrapped_return_annotation_provides_the_format_and_the_constraints() -
             value.serialize(0)
 
 
-def test_a_new_type_used_as_a_mapper_provides_its_format() -> None:
+def test_a_newtype_used_as_a_mapper_determines_the_output_format() -> None:
     assert format_of(PatientId, None, "map_values", "value") is serde_for(str)
 
 

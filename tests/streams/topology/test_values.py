@@ -294,7 +294,7 @@ class Patient:
     visits: int = field(default=0, compare=False)
 
 
-def test_a_change_that_leaves_an_object_equal_is_saved() -> None:
+def test_a_change_is_saved_even_if_the_object_still_compares_equal() -> None:
     patients = StateStore("patients", key=str, value=Patient)
 
     def visit(context: Context[Any, Any], _pulse: int) -> None:
@@ -427,7 +427,9 @@ def test_a_function_that_returns_deferred_work_fails_the_record(step: str, funct
         lambda app, function: app.table(PULSES).map_values(function),
     ],
 )
-def test_a_coroutine_that_no_step_encodes_fails_the_record(add: Callable[[App, Any], object]) -> None:
+def test_an_unawaited_coroutine_fails_the_record_even_if_it_is_never_encoded(
+    add: Callable[[App, Any], object],
+) -> None:
     app = App("ward")
     add(app, lambda *_: is_high())
     with pytest.raises(TypeError, match="must be awaited"):
@@ -461,7 +463,7 @@ def test_keys_containing_sets_are_rejected_because_their_bytes_vary_between_proc
         pulses.process(partial(Calling, print), StateStore("seen", key=key, value=int))
 
 
-def test_a_value_leaves_its_group_even_if_an_equal_key_serializes_differently() -> None:
+def test_a_value_is_subtracted_from_its_group_even_if_an_equal_key_serializes_differently() -> None:
     app, doses = App("ward"), Topic("doses", key=str, value=Decimal)
     counts = app.table(doses).group_by(lambda dose: dose, key=Decimal).count("counts")
     driver = TopologyTestDriver(app)
@@ -547,7 +549,7 @@ def test_a_new_field_in_stored_values_needs_a_default(ottla_servers: str) -> Non
     run(work)
 
 
-def test_keys_cannot_gain_a_new_field_even_with_a_default() -> None:
+def test_adding_a_field_to_a_key_is_rejected_even_if_it_has_a_default() -> None:
     def store(key: Any) -> Store:
         return StateStore("counts", key=key, value=int).definition
 

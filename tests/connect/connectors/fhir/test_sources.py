@@ -130,7 +130,7 @@ def test_a_deletion_during_downtime_is_read_unless_the_resource_was_recreated(se
 
 
 @pytest.mark.parametrize("status", [400, 403, 404, 501])
-def test_a_server_without_a_history_is_still_read(server: SmallServer, status: int) -> None:
+def test_a_server_without_a_history_endpoint_is_still_read(server: SmallServer, status: int) -> None:
     server.answer = lambda call: Reply(status) if "_history" in call.path else server.respond(call)
     with source(server) as driver:
         for id_ in range(3):

@@ -85,9 +85,7 @@ def test_a_receiver_may_close_after_each_message() -> None:
 
 
 @pytest.mark.parametrize(("acks", "end"), [("NE|NE", b"\n"), ("SU|NE", b"\r")])
-def test_segments_end_with_cr_and_every_message_requests_an_ack_whether_accepted_or_not(
-    acks: str, end: bytes
-) -> None:
+def test_outgoing_messages_end_segments_with_cr_and_always_request_an_ack(acks: str, end: bytes) -> None:
     received, _ = deliver([admission(acks=acks).strip().replace(b"\r", end)], accept)
     assert received == [admission(acks="AL|NE")]
 
@@ -109,13 +107,13 @@ def test_a_number_keeps_its_digits_and_has_no_exponent(number: bytes, text: byte
     assert (received.rpartition(b"NTE|")[2], wrong) == (text + b"\r", [0])
 
 
-def test_a_setting_limits_the_attempts_after_a_plain_rejection() -> None:
+def test_the_retry_attempts_setting_limits_retries_after_an_ar_rejection() -> None:
     messages = list(map(admission, "12"))
     received, wrong = deliver(messages, lambda message: ack(control_id(message), "AR"), retry_attempts=5)
     assert ("".join(map(control_id, received)), wrong) == ("1111122222", [0, 1])
 
 
-def test_by_default_a_rejected_message_is_retried_indefinitely() -> None:
+def test_a_rejected_message_is_retried_indefinitely_by_default() -> None:
     codes = iter(["AR"] * 30)
     messages = list(map(admission, "1234"))
     assert deliver(messages, lambda message: ack(control_id(message), next(codes, "AA")))[1] == []

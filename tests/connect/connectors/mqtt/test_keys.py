@@ -7,7 +7,7 @@ from ottla.connect.connectors.mqtt.source import MqttSourceConnector
 LEAST = {"mqtt.server.uri": "tcp://host", "mqtt.topics": "a"}
 
 
-def test_a_scheme_has_its_default_port() -> None:
+def test_each_scheme_has_a_default_port() -> None:
     assert parse_server("tcp://host") == Server("host", 1883, uses_tls=False)
     assert parse_server("mqtts://[::1]/") == Server("::1", 8883, uses_tls=True)
 
@@ -42,7 +42,7 @@ def test_an_invalid_setting_value_is_rejected(key: str, value: str, reason: str)
 
 
 @pytest.mark.parametrize(("filters", "count"), [("a,b", 1), ("a,$share/g/b", 3)])
-def test_only_shared_subscriptions_have_several_tasks(filters: str, count: int) -> None:
+def test_only_shared_subscriptions_are_split_into_several_tasks(filters: str, count: int) -> None:
     assert len(MqttSourceConnector.from_properties(LEAST | {"mqtt.topics": filters}).split(3)) == count
 
 

@@ -94,7 +94,7 @@ def test_a_former_owner_is_fenced() -> None:
     asyncio.run(run())
 
 
-def test_a_former_owner_is_fenced_by_an_object_from_the_next_owner() -> None:
+def test_a_former_owner_is_fenced_once_the_next_owner_writes_an_object() -> None:
     async def run() -> None:
         store = EventfulStore(MemoryStore())
         former = CommitLog(store, "commits")

@@ -16,7 +16,9 @@ from ottla.connect.connectors.object_storage.errors import translated
         ("error: InvalidCertificate(\n  UnknownIssuer,", ConnectError, "not trusted: UnknownIssuer"),
     ],
 )
-def test_an_error_keeps_only_its_cause_and_is_retried_if_transient(text: str, kind: type, cause: str) -> None:
+def test_a_store_error_keeps_its_cause_but_hides_the_url_and_is_retriable_if_transient(
+    text: str, kind: type, cause: str
+) -> None:
     error = translated(GenericError(f"GET https://host/private - {text}"), "list")
     assert type(error) is kind
     assert cause in str(error)

@@ -99,7 +99,7 @@ def test_a_connector_that_lost_its_commits_overwrites_no_object_and_skips_no_rec
     assert json.loads(commit.read_bytes())["next_offset"] is None
 
 
-def test_a_replay_is_repeatable_but_does_not_overwrite_another_record_at_the_same_offset(
+def test_a_replay_is_idempotent_and_never_overwrites_another_record_at_the_same_offset(
     tmp_path: Path,
 ) -> None:
     async def replay(sink: SinkDriver, value: int) -> None:
@@ -203,7 +203,7 @@ def test_parquet_preserves_the_schema_types(tmp_path: Path) -> None:
     assert table.to_pylist(maps_as_pydicts="strict") == [value]
 
 
-def test_each_schema_has_its_own_parquet_object_and_failed_records_have_none(tmp_path: Path) -> None:
+def test_each_schema_gets_its_own_parquet_object_and_failed_records_are_omitted(tmp_path: Path) -> None:
     with new_sink(tmp_path, PARQUET) as sink:
         sink.write({"bpm": 70}, schema=PULSE)
         sink.write({"bpm": "high"}, schema=Schema(Type.STRUCT, fields={"bpm": Schema(Type.STRING)}))
@@ -267,7 +267,7 @@ def test_a_directory_name_that_no_file_system_accepts_is_rejected(tmp_path: Path
         S3SinkConnector.from_properties({"store.folder": str(tmp_path), "topics.dir": "d" * 256})
 
 
-def test_a_string_of_milliseconds_is_not_parsed_as_a_date_in_1712(tmp_path: Path) -> None:
+def test_a_string_of_epoch_milliseconds_is_not_mistaken_for_a_date(tmp_path: Path) -> None:
     with new_sink(tmp_path, BY_FIELD) as sink, pytest.raises(ConnectError, match="ISO 8601"):
         sink.write({"t": "1712011200000"})
 

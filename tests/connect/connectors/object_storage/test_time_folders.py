@@ -20,7 +20,9 @@ HOUR_MS = 3_600_000
         ("1969-12-31T23:59Z", HOUR_MS, "UTC", "d=1969-12-31/2300"),
     ],
 )
-def test_periods_follow_the_local_clock(time: str, duration_ms: int, zone: str, folder: str) -> None:
+def test_directory_periods_use_the_configured_time_zone(
+    time: str, duration_ms: int, zone: str, folder: str
+) -> None:
     folders = TimeFolders("'d'=YYYY-MM-dd/HHmm", duration_ms, ZoneInfo(zone))
     assert folders.folder(time_in_field({"t": time}, "t")) == folder
 

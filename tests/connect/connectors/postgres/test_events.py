@@ -21,6 +21,6 @@ def test_an_invalid_record_does_not_expose_excluded_or_masked_values() -> None:
     assert record.value == b'{"op":"c","before":null,"after":{"dose":"NaN","kg":"*"}}'
 
 
-def test_a_variable_is_rejected_as_a_salt() -> None:
+def test_a_config_variable_cannot_be_used_as_a_salt() -> None:
     with pytest.raises(ConfigException, match="Variables are not resolved"):
         parse_column_masks({"column.mask.hash.v2.SHA-256.with.salt.${env:SALT}": ".*"})

@@ -17,6 +17,6 @@ def test_the_warning_stays_short_for_thousands_of_tables() -> None:
     )
 
 
-def test_by_default_the_slot_outlasts_the_oldest_restore_point_of_a_ready_standby() -> None:
+def test_the_default_slot_retention_exceeds_the_maximum_restore_point_age_of_a_ready_standby() -> None:
     required = dict.fromkeys(["topic.prefix", "database.hostname", "database.user", "database.dbname"], "a")
     assert CaptureConfig.from_properties(required).slot_retention_ms > AGE_MAX_MS

@@ -1,4 +1,4 @@
-"""The log-matching check, without a database."""
+"""Tests for the log-matching check, without a database."""
 
 import pytest
 
@@ -33,7 +33,7 @@ def test_the_stream_starts_at_the_offset_if_there_is_nothing_to_compare(last: La
 
 
 @pytest.mark.parametrize("started", ["Monday", None])
-def test_the_stream_starts_at_the_last_commit_if_the_start_time_differs(started: str | None) -> None:
+def test_the_stream_starts_at_the_last_commit_if_the_server_start_time_differs(started: str | None) -> None:
     assert check_of(LAST._replace(server_started=started)).start_lsn == 500
 
 
@@ -48,7 +48,7 @@ def test_the_stream_starts_at_the_last_commit_if_the_start_time_differs(started:
         (NO_COMMIT, {}, [Keepalive(800)]),
     ],
 )
-def test_the_same_history_passes_exactly_at_the_offset(
+def test_the_check_passes_when_a_matching_history_reaches_the_offset(
     last: LastCommit, options: dict[str, int], messages: list[Message | Keepalive]
 ) -> None:
     check = check_of(last, **options)
@@ -70,7 +70,7 @@ def test_the_same_history_passes_exactly_at_the_offset(
         (NO_COMMIT, {}, [SAME]),
     ],
 )
-def test_a_missing_or_unknown_commit_fails(
+def test_the_check_fails_if_a_commit_is_missing_or_unexpected(
     last: LastCommit, options: dict[str, int], messages: list[Message | Keepalive]
 ) -> None:
     check = check_of(last, **options)

@@ -53,7 +53,7 @@ def test_other_records_pass_through_unchanged() -> None:
 @pytest.mark.parametrize(
     ("payload", "value"), [('[1, "a"]', [1, "a"]), ("{", "{"), ('{"a": null}', {"a": None})]
 )
-def test_an_expanded_payload_loses_nothing(payload: str, value: object) -> None:
+def test_a_json_payload_is_expanded_without_data_loss(payload: str, value: object) -> None:
     router = EventRouter(table_expand_json_payload=True, table_field_event_timestamp="at")
     routed = router.apply(event("c", after=OUTBOX | {"payload": payload}))
     assert routed is not None

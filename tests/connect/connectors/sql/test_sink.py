@@ -103,7 +103,7 @@ def test_stored_offsets_do_not_pass_a_record_that_fails_the_task(db: Sqlite) -> 
 
 
 @pytest.mark.integration
-def test_with_stored_offsets_each_record_is_inserted_once(db: Sqlite) -> None:
+def test_each_record_is_inserted_once_when_offsets_are_stored_in_the_database(db: Sqlite) -> None:
     def prepare() -> dict[str, object]:
         db.path.unlink(missing_ok=True)
         return db.config(auto_create=True, offsets_table="offsets")
@@ -156,7 +156,7 @@ def test_a_row_with_cdc_field_names_is_treated_as_a_plain_row(db: Sqlite) -> Non
     assert db.execute("select op, source, after from test") == [("u", "ward", '{"a":2}')]
 
 
-def test_rows_that_the_database_lost_along_with_their_offset_are_rewritten(db: Sqlite) -> None:
+def test_rows_are_rewritten_if_the_database_loses_both_them_and_their_offset(db: Sqlite) -> None:
     with SinkDriver(SqlSink, db.config(topics="t", auto_create=True, offsets_table="offsets")) as sink:
         sink.write({"n": 1}, {"n": 2})
         db.execute("delete from t where n = 2", "update offsets set next_offset = 1")
@@ -221,7 +221,7 @@ def test_a_truncate_event_is_invalid_if_the_source_may_have_merged_tables_into_i
 
 @pytest.mark.parametrize("topic", ["north.public.a_o", "mirrored.north.public.a_o"])
 @pytest.mark.parametrize("place", [{"db": "lab", "schema": "public"}, {"db": "public"}])
-def test_a_truncate_event_on_the_topic_for_its_table_deletes_the_rows(
+def test_a_truncate_event_deletes_the_rows_if_its_topic_belongs_to_that_table(
     db: Sqlite, topic: str, place: dict[str, str]
 ) -> None:
     db.execute("create table years (id integer primary key)", "insert into years values (1)")

@@ -55,7 +55,7 @@ def test_a_changed_row_is_read_again_with_its_new_column(db: Sqlite) -> None:
         assert [(each.topic, each.value["unit"]) for each in source.read()] == [("lab.results", "g")]
 
 
-def test_an_open_writer_holds_back_later_timestamps(db: Sqlite) -> None:
+def test_an_open_write_transaction_holds_back_rows_with_later_timestamps(db: Sqlite) -> None:
     db.execute(TABLE, f"insert into results values (1, '{NOON}')")
     with source_of(db, "timestamp") as source, closing(sqlite3.connect(db.path)) as writer:
         writer.execute("insert into results values (2, '2020-01-01 11:00:00')")
@@ -129,7 +129,7 @@ def test_a_table_whose_rows_could_be_missed_fails_the_task(db: Sqlite, column: s
         source.read()
 
 
-def test_a_barrier_tracks_a_transaction_after_it_is_prepared() -> None:
+def test_a_barrier_keeps_waiting_for_a_transaction_that_becomes_prepared() -> None:
     barrier = Barrier(7, 0, OpenTransactions(frozenset("a")))
     assert not barrier.is_passed(OpenTransactions(frozenset("b"), frozenset("A")), 0)
     assert barrier.is_passed(OpenTransactions(frozenset("b"), frozenset("C")), 0)
@@ -188,7 +188,7 @@ def test_a_new_row_below_the_offset_fails_the_task(db: Sqlite) -> None:
             source.read()
 
 
-def test_a_row_may_reappear_in_a_view(db: Sqlite) -> None:
+def test_a_row_that_reappears_in_a_view_does_not_fail_the_task(db: Sqlite) -> None:
     db.execute(TABLE, "create view shown as select * from results where changed > '2000'")
     db.execute(f"insert into results values (4, '{NOON}'), (5, '{NOON}')")
     with source_of(
