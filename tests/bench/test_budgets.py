@@ -45,7 +45,7 @@ def test_an_extra_30_mb_per_node_exceeds_the_memory_budget() -> None:
 
 
 @pytest.mark.parametrize(("count", "holds"), [(96, False), (98, True), (102, True), (104, False)])
-def test_a_count_must_stay_near_its_budget_in_both_directions(count: int, holds: bool) -> None:
+def test_a_count_far_above_or_below_its_budget_fails_the_check(count: int, holds: bool) -> None:
     assert Verdict("fetch", count, budget=100).holds is holds
 
 

@@ -75,7 +75,7 @@ def test_hospital_results_show_the_range_across_runs(tmp_path: Path) -> None:
         assert text in pages["docs/index.md"]
 
 
-def test_workload_variants_count_once_using_the_worst_result_for_ottla() -> None:
+def test_variants_of_a_workload_count_as_one_using_the_worst_result_for_ottla() -> None:
     commits = "offset commit, 8 connections"
     rows = [
         row("Single requests", commits, CPU_PER_REQUEST, 30, 20),

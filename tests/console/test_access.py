@@ -119,7 +119,9 @@ def test_a_change_runs_with_the_permissions_of_its_user(
     )
 
 
-def test_a_request_to_a_reader_needs_write_on_its_state_topic(stranger: Visitor, guarded: Guarded) -> None:
+def test_a_reprocess_request_requires_write_permission_on_the_state_topic(
+    stranger: Visitor, guarded: Guarded
+) -> None:
     guarded[0].produce(topic := guarded[0].topic(), b"private")
     with Admin(bootstrap_servers=guarded[0].bootstrap) as admin:
         admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 1})
@@ -203,7 +205,7 @@ def test_a_misspelled_setting_prevents_startup() -> None:
         ConsoleConfig.of({"readonly": "true"})
 
 
-def test_a_user_without_a_password_is_not_reported_as_deleted(visitor: Visitor) -> None:
+def test_deleting_a_user_without_a_password_is_not_reported_as_a_success(visitor: Visitor) -> None:
     assert "The user nobody has no password." in visitor.post("/access/delete", name="nobody").text
 
 

@@ -1,4 +1,4 @@
-"""The pages, the metric and the command for dead letters."""
+"""Tests for the dead-letter pages, metric and command."""
 
 import json
 import re
@@ -92,7 +92,9 @@ def test_deleted_dead_letters_are_not_counted(visitor: Visitor, kafka: Kafka, to
     assert open_count(visitor, topic) == 1
 
 
-def test_the_command_warns_and_explains(kafka: Kafka, topic: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_dead_letters_command_explains_its_warnings_and_rejections(
+    kafka: Kafka, topic: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     def command(*words: str) -> tuple[int, str]:
         return run(["dead-letters", *words, kafka.bootstrap]), "".join(capsys.readouterr())
 

@@ -77,7 +77,7 @@ def test_every_explicit_user_attempt_reaches_the_brokers_and_is_denied(site: Sit
     assert site.denials().count(("DescribeAcls", "Cluster:kafka-cluster")) == 3
 
 
-def test_live_updates_use_a_new_permission_once_the_page_has_seen_it(site: Site) -> None:
+def test_live_updates_use_a_new_permission_after_the_page_is_reloaded(site: Site) -> None:
     assert "retention.ms" not in site.ana.get("/topics/lab/settings", UPDATE).text
     allow(site.root, "DESCRIBE_CONFIGS", "lab")
     wait_until(lambda: "retention.ms" in site.ana.get("/topics/lab/settings").text)

@@ -1,4 +1,4 @@
-"""The layout of maps and topologies."""
+"""Tests for the layout of maps and topologies."""
 
 from collections.abc import Hashable
 from itertools import combinations
@@ -26,7 +26,7 @@ def test_boxes_lie_inside_the_drawing_and_do_not_overlap(pairs: set[tuple[int, i
 
 @given(_PAIRS)
 @settings(max_examples=40)
-def test_without_a_cycle_all_arrows_point_to_the_right(pairs: set[tuple[int, int]]) -> None:
+def test_all_arrows_point_right_in_an_acyclic_graph(pairs: set[tuple[int, int]]) -> None:
     forward = [(source, target) for source, target in pairs if source > target]
     xs = [x for _, x, _ in lay_out(_BOXES, [Arrow(*each) for each in forward]).boxes]
     assert all(xs[source] < xs[target] for source, target in forward)

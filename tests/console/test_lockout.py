@@ -52,7 +52,7 @@ def test_a_password_that_brokers_may_use_cannot_be_changed_or_deleted(root: Visi
         assert root.post(path, name="ana", **PASSWORD).status == 303
 
 
-def test_risky_changes_to_users_need_a_confirmation_or_another_user(root: Visitor) -> None:
+def test_risky_user_changes_require_confirmation_or_a_different_login(root: Visitor) -> None:
     acl = ON_CLUSTER | {"resource_type": "TOPIC", "permission_type": "ALLOW", "operation": "READ"}
     for name in ("root", "eva"):
         root.post("/access/acls", principal=name, **acl)
@@ -64,7 +64,7 @@ def test_risky_changes_to_users_need_a_confirmation_or_another_user(root: Visito
         assert root.post("/access/password", name=name, confirmed="on", **PASSWORD).status == 303
 
 
-def test_acls_that_could_lock_out_the_administrator_or_the_brokers_are_guarded(root: Visitor) -> None:
+def test_acl_changes_that_could_lock_out_the_administrator_or_the_brokers_are_guarded(root: Visitor) -> None:
     own = ON_CLUSTER | {"principal": "User:root", "permission_type": "ALLOW", "operation": "ALTER"}
     assert "first ACL for the cluster" in root.post("/access/acls", **own).text
     assert root.post("/access/acls", **own, confirmed="on").status == 303

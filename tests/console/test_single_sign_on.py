@@ -105,7 +105,7 @@ def test_people_with_the_same_name_have_their_own_permissions(proxy: Visitor, gu
     assert (page.status, topic in page.text) == (200, False)
 
 
-def test_the_audit_trail_records_the_name_and_the_sub(proxy: Visitor, audit: Audit) -> None:
+def test_the_audit_trail_records_the_user_name_and_the_sub_claim(proxy: Visitor, audit: Audit) -> None:
     proxy.post("/topics", forwarded(sub="7f3a", preferred_username="bo"), name="denied")
     assert {(entry["user"], entry["sub"]) for entry in audit()} == {("bo", "7f3a")}
 
@@ -145,7 +145,7 @@ def test_an_expired_token_is_explained(proxy: Visitor, monkeypatch: pytest.Monke
     assert (page.status, "Your access token has expired" in page.text) == (401, True)
 
 
-def test_other_sites_can_send_the_browser_back_but_cannot_embed_a_page(proxy: Visitor) -> None:
+def test_other_sites_can_link_to_a_page_but_cannot_embed_it(proxy: Visitor) -> None:
     assert proxy.get("/topics", forwarded() | _NAVIGATION).status == 200
 
     for change in (
@@ -233,7 +233,7 @@ async def verified_user(config: ConsoleConfig) -> User:
     )
 
 
-def test_a_person_keeps_one_watcher_with_their_newest_token(guarded: Guarded) -> None:
+def test_each_user_has_one_watcher_which_uses_their_newest_token(guarded: Guarded) -> None:
     config = ConsoleConfig.of(guarded[1])
 
     async def visit() -> None:

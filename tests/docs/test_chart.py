@@ -185,7 +185,7 @@ def test_a_numeric_storage_class_stays_a_string() -> None:
     assert brokers["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"] == "2024"
 
 
-def test_a_parent_chart_switches_the_chart_on_and_off(tmp_path: Path) -> None:
+def test_a_parent_chart_can_enable_and_disable_the_chart(tmp_path: Path) -> None:
     write_parent_chart(tmp_path, {"image": "ottla", "secrets": {"create": False}})
     assert "kafka-broker" in shell("helm template kafka . --set global.site=north", tmp_path)
     assert not shell("helm template kafka . --set ottla.enabled=false", tmp_path).strip()
@@ -234,7 +234,7 @@ def test_extras_apply_only_to_pods_in_their_group(group: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["secrets", "tmp", "scripts"])
-def test_a_volume_can_have_a_common_name(name: str) -> None:
+def test_a_user_volume_with_a_common_name_does_not_collide_with_chart_volumes(name: str) -> None:
     for pod in pods(render(pods={"volumes": [{"name": name, "emptyDir": {}}]})).values():
         names = [volume["name"] for volume in pod["spec"]["volumes"]]
         assert len(names) == len(set(names))

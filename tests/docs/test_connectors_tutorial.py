@@ -15,7 +15,7 @@ from tests.support.postgres import PASSWORD, postgres_server
 
 
 @pytest.mark.needs("mosquitto", "postgres", "psql")
-def test_a_pulse_and_an_admission_become_rows_by_configuration_alone(tmp_path: Path) -> None:
+def test_the_tutorial_turns_a_pulse_and_an_admission_into_rows_without_code(tmp_path: Path) -> None:
     with postgres_server() as server:
         with_ports, (mqtt, mllp) = with_free_ports(), free_ports(2)
         ours = {"5432/hospital": f"{server.port}/postgres", "secret": PASSWORD, "1884": mqtt, "2575": mllp}

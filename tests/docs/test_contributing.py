@@ -41,7 +41,7 @@ def test_each_bug_finding_command_prints_its_result(command: str, tmp_path: Path
     assert process.returncode == 0 or "GROWS" in process.stdout  # processes still grow in their first rounds
 
 
-def test_the_first_change_makes_its_failing_test_pass(tmp_path: Path) -> None:
+def test_the_walkthrough_change_makes_its_failing_test_pass(tmp_path: Path) -> None:
     steps = list(blocks(ROOT / "CONTRIBUTING.md"))
     sink = Path(shutil.copy(ROOT / "src/ottla/connect/connectors/file_stream_sink.py", tmp_path))
     tests = (ROOT / "tests/connect/connectors/test_file_stream.py").read_text()

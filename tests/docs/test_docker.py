@@ -127,7 +127,7 @@ def test_all_roles_start_in_any_order_as_any_user(root: str) -> None:
 
 @pytest.mark.usefixtures("image")
 @pytest.mark.parametrize("variable", ["A=b", "KAFKA_LOG_DIRS=/var/lib/kafka/data"])
-def test_a_node_without_a_named_volume_warns(variable: str) -> None:
+def test_a_node_warns_if_it_has_no_named_volume(variable: str) -> None:
     with container(f"--env={variable}", "ottla") as name:
         expect_healthy(name)
         assert "has no volume" in run("docker", "logs", name)
@@ -325,7 +325,7 @@ def test_a_broken_broker_fails_the_command_but_the_other_nodes_start(composed: P
 
 @pytest.mark.needs("kafka", "peer-testcontainers")
 @pytest.mark.usefixtures("image")
-def test_testcontainers_for_java_start_the_image(tmp_path: Path) -> None:
+def test_the_image_starts_under_testcontainers_for_java(tmp_path: Path) -> None:
     [snippet] = [block.text for block in IMAGE_PAGE if block.language == "java"]
     (tmp_path / "Example.java").write_text(IN_JAVA % snippet)
     run("java", "-cp", f"{KAFKA_LIB}/*:{ROOT}/build/peers/testcontainers/*", tmp_path / "Example.java")
@@ -333,6 +333,6 @@ def test_testcontainers_for_java_start_the_image(tmp_path: Path) -> None:
 
 @pytest.mark.needs("frameworks")
 @pytest.mark.usefixtures("image")
-def test_testcontainers_for_python_start_the_image() -> None:
+def test_the_image_starts_under_testcontainers_for_python() -> None:
     [snippet] = [block.text for block in IMAGE_PAGE if block.language == "python"]
     run(FRAMEWORKS / "bin/python", "-c", IN_PYTHON % snippet)

@@ -195,7 +195,7 @@ def test_the_counter_continues_after_a_restart(source: Connector) -> None:
     assert numbers == list(range(1, len(numbers) + 1))
 
 
-def test_a_run_that_returns_raises_the_alert_and_is_not_repeated(source: Connector) -> None:
+def test_a_source_whose_run_method_returns_raises_an_alert_and_is_not_restarted(source: Connector) -> None:
     source.start("ending.Returns")
     assert source.trace_with("returned") == "The source's run has returned."
     assert source.has_alert

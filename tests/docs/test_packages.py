@@ -145,7 +145,7 @@ def advice(extra: str) -> re.Pattern[str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["*.whl", "*.tar.gz"])
-def test_a_package_starts_a_node_and_runs_the_readme_examples(
+def test_each_built_package_can_start_a_node_and_run_the_readme_examples(
     packages: Path, pattern: str, tmp_path: Path
 ) -> None:
     [package] = packages.glob(pattern)

@@ -181,7 +181,7 @@ def test_existing_proxy_exclusions_are_preserved(variable: str, hosts: str) -> N
     assert hosts in os.environ["NO_PROXY"].split(",")
 
 
-def test_without_a_proxy_the_environment_is_unchanged() -> None:
+def test_the_environment_is_unchanged_if_no_proxy_is_set() -> None:
     before = dict(os.environ)
     add_this_machine_to_no_proxy()
     assert os.environ == before

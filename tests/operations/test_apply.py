@@ -80,7 +80,9 @@ def example(monkeypatch: pytest.MonkeyPatch) -> str:
     )
 
 
-def test_a_second_run_only_resets_passwords_that_it_cannot_verify(operator: Operator, example: str) -> None:
+def test_a_second_apply_changes_nothing_except_unverifiable_passwords(
+    operator: Operator, example: str
+) -> None:
     assert "swordfish" not in operator.apply(example)
     assert [change["resource"] for change in operator.plan(example, "--prune")["changes"]] == [
         "user billing",
@@ -171,7 +173,7 @@ def test_a_permanent_throttle_is_a_setting_like_any_other(operator: Operator) ->
     assert not operator.plan(files)["changes"]
 
 
-def test_a_possible_broker_user_is_deleted_only_when_named_explicitly(operator: Operator) -> None:
+def test_a_user_that_may_be_a_broker_is_deleted_only_when_named_explicitly(operator: Operator) -> None:
     operator.apply(
         "users: {app: &user {password: a, mechanisms: [SCRAM-SHA-256]}, broker: *user}\n"
         "acls: {app: [{allow: read, topic: a}]}"
@@ -214,12 +216,16 @@ def with_certificates(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Ite
         }
 
 
-def test_prune_keeps_the_acls_for_its_own_certificate(with_certificates: dict[str, Operator]) -> None:
+def test_prune_keeps_the_acls_for_the_certificate_it_authenticates_with(
+    with_certificates: dict[str, Operator],
+) -> None:
     with_certificates["node"].apply("acls: {CN=ana: [{allow: alter, cluster: true}]}")
     assert with_certificates["ana"].plan("acls:", "--prune")["changes"] == []
 
 
-def test_prune_refuses_to_delete_acls_that_may_be_its_own(with_certificates: dict[str, Operator]) -> None:
+def test_prune_refuses_to_delete_acls_that_could_lock_out_the_caller(
+    with_certificates: dict[str, Operator],
+) -> None:
     with_certificates["node"].apply("acls: {bo: [{allow: alter, cluster: true}]}")
     assert "lock you out" in with_certificates["bo"].apply("acls:", "--prune", code=1)
     assert "Deleted ACLs of User:bo" in with_certificates["node"].apply("acls: {bo: []}", "--prune")

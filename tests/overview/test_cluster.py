@@ -142,7 +142,7 @@ def test_a_running_broker_with_a_failed_disk_is_not_reported_as_down_or_catching
     assert finding.suggestion.command[:3] == ("status", "topic", "orders")
 
 
-def test_a_replicated_topic_that_needs_all_its_replicas_is_at_risk() -> None:
+def test_a_topic_whose_min_isr_equals_its_replica_count_is_at_risk() -> None:
     [finding] = findings(cluster(min_isr={"orders": 2}))
     assert finding.severity is Severity.WARNING
     assert finding.what.startswith("Stopping one broker blocks writes to orders")
@@ -170,7 +170,7 @@ def test_election_is_suggested_only_for_a_partition_that_needs_it() -> None:
     assert advice.command[-5:] == ("unclean", "--topic", "orders", "--partition", "1")
 
 
-def test_brokers_hosting_different_partitions_must_all_be_started() -> None:
+def test_the_advice_lists_every_broker_needed_to_bring_offline_partitions_back() -> None:
     texts = [advice.text.partition(",")[0] for advice in advice_for_offline((2,), (3,), (2,))]
     assert texts == ["Start broker 2", "Start broker 3"]
 

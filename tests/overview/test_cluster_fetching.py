@@ -39,7 +39,7 @@ def test_a_controller_counts_as_down_until_its_new_disk_is_a_voter() -> None:
     assert second_node([LEADER, NEW_DISK], [OLD_DISK]).alive
 
 
-def test_a_broker_with_replicas_is_fenced_if_kafka_3_does_not_list_it() -> None:
+def test_a_replica_host_that_kafka_3_does_not_list_is_reported_as_fenced() -> None:
     async def kafka_3(call: Call[DescribedCluster]) -> DescribedCluster:
         if not isinstance(call.request, DescribeClusterRequest):
             partitions = [MetadataResponsePartition(replica_nodes=[1, 2])]

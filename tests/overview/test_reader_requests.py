@@ -118,7 +118,7 @@ def test_a_skipped_record_becomes_a_dead_letter_and_the_reader_continues(kind: s
     play(script, kind)
 
 
-def test_a_report_lasts_while_its_reader_runs_and_then_expires() -> None:
+def test_a_wait_report_expires_only_after_its_reader_stops() -> None:
     async def script(scene: Scene) -> None:
         scene.errors[0] = ConnectionError
         await scene.start()
@@ -150,7 +150,7 @@ def test_a_skip_request_survives_a_restart_and_ends_when_its_record_is_committed
     play(script, kind)
 
 
-def test_skipping_an_already_processed_record_says_so() -> None:
+def test_skipping_a_record_reports_if_it_was_already_processed() -> None:
     async def script(scene: Scene) -> None:
         scene.errors[0] = ConnectionError
         await scene.start()
@@ -174,7 +174,7 @@ def test_resent_records_reach_the_reader_and_do_not_become_dead_letters(kind: st
     play(script, kind, count=4)
 
 
-def test_a_large_range_resumes_after_a_restart_and_needs_few_entries() -> None:
+def test_a_large_resend_range_resumes_after_a_restart_and_stores_few_entries() -> None:
     async def script(scene: Scene) -> None:
         await scene.start()
         scene.handled.clear()

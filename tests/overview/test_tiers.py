@@ -30,7 +30,7 @@ COPIED = PartitionCopies({b"old": Copy(99, 50 * GIB, True), b"new": Copy(199, 2 
         (COPIED, {"remote.copy.lag.ms": "-1", "remote.copy.lag.bytes": str(GIB)}, 7, True),
     ],
 )
-def test_only_failures_and_unwanted_backlogs_count(
+def test_uploads_count_as_behind_only_for_failures_and_unintended_backlogs(
     copies: PartitionCopies, config: dict[str, str], local_gib: int, expected: bool
 ) -> None:
     config = {"segment.bytes": str(GIB), **config}

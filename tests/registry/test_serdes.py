@@ -68,7 +68,7 @@ def test_each_naming_strategy_and_each_reference_uses_the_expected_subject(url: 
     assert subjects(url) == ["a-b-value", "a-b-ward.Stay", "ward.Stay", "ward.Vital"]
 
 
-def test_without_automatic_registration_a_schema_is_only_looked_up(url: str) -> None:
+def test_a_schema_is_only_looked_up_if_automatic_registration_is_off(url: str) -> None:
     topic = Topic("t", value=Avro(SchemaRegistry(url, auto_register=False), VITAL, Vital))
     with pytest.raises(RegistryError, match="automatic registration is off"):
         topic.register_blocking()

@@ -9,7 +9,7 @@ from tests.support.environment import isolated
     "name",
     ["SCHEMA_REGISTRY_URL", "KAFKA_OPTS", "OTTLA_PASSWORD", "http_proxy", "COLUMNS", "LC_ALL", "PGHOST"],
 )
-def test_a_user_setting_is_removed(name: str) -> None:
+def test_a_user_environment_variable_is_removed(name: str) -> None:
     assert isolated({name: "value"}) == isolated({})
 
 

@@ -103,7 +103,7 @@ def test_the_page_says_when_a_run_used_no_containers(attempts: list[Result]) -> 
     assert "**Container images:** none\n" in page([attempts[0]._replace(images="")], [])
 
 
-def test_a_commit_names_the_tests_that_it_fixes(changes: list[Change]) -> None:
+def test_a_change_lists_the_tests_that_it_fixes(changes: list[Change]) -> None:
     assert [change.fixes for change in changes] == [["tests/test_it.py::test_is_fixed"]]
 
 
@@ -131,7 +131,9 @@ def test_concurrent_tests_split_the_elapsed_time(attempts: list[Result]) -> None
     assert "`tests/cli` | 1 | 0 | 0 | 2.0 |" in text
 
 
-def test_merged_journals_add_up_and_need_every_shard(attempts: list[Result], tmp_path: Path) -> None:
+def test_merging_journals_sums_the_results_and_requires_every_shard(
+    attempts: list[Result], tmp_path: Path
+) -> None:
     passed = attempts[0]._replace(outcome="passed", ended_s=600, duration_s=60)
     for shard in EVERY_NIGHT:
         with pytest.raises(SystemExit, match=f"didn't finish: {shard}"):

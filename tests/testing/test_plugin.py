@@ -38,7 +38,7 @@ def test_it(streams_driver): assert streams_driver == 7
         pytest.param(_OWN_PARAMETER, "", id="own-parameter"),
     ],
 )
-def test_an_unrelated_test_passes_once(source: str, options: str, tmp_path: Path) -> None:
+def test_the_plugin_does_not_affect_an_unrelated_test(source: str, options: str, tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(source)
     command = [
         sys.executable,

@@ -208,7 +208,7 @@ def test_a_broker_with_many_partitions_keeps_few_files_open() -> None:
         assert len(list(Path("/dev/fd").iterdir())) < before + 150
 
 
-def test_read_keeps_records_that_arrive_together_with_the_metadata(
+def test_read_does_not_lose_records_that_arrive_in_the_same_poll_as_the_metadata(
     kafka: Kafka, kafka_topic: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("ottla.testing.kafka._POLL_MS", 20_000)  # long enough for one poll to fetch both

@@ -65,7 +65,7 @@ def test_no_package_is_listed_twice() -> None:
 
 
 @pytest.mark.parametrize("path", ["constraints.txt", _LOWEST])
-def test_the_constraints_pin_all_packages_but_the_frameworks(path: str) -> None:
+def test_the_constraints_pin_all_packages_except_the_frameworks(path: str) -> None:
     groups = [entries for name, entries in _GROUPS.items() if name != "frameworks"]
     assert unpinned(packages(_BASE, *_EXTRAS.values(), *groups), path) == [], _ADVICE
 
@@ -101,7 +101,7 @@ def test_no_pinned_file_names_an_index(path: Path) -> None:
     assert "://" not in path.read_text()
 
 
-def test_a_package_that_excludes_python_4_is_not_required_there() -> None:
+def test_a_package_that_does_not_support_python_4_is_not_required_on_python_4() -> None:
     """Poetry resolves for every Python that a project allows, and finds no solution otherwise."""
     future = {"python_version": "4.0", "python_full_version": "4.0.0"}
     supported = {

@@ -32,7 +32,7 @@ def test_no_urls_are_generated_without_a_repository() -> None:
     assert not package_metadata(_README, "")["urls"]
 
 
-def test_a_package_says_how_to_install_it_by_name() -> None:
+def test_the_package_description_shows_the_pip_install_command() -> None:
     description = package_metadata(_README, _REPOSITORY)["readme"]["text"]
     assert "`pip install ottla`" in description
     assert "published" not in description

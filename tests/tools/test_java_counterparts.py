@@ -47,7 +47,7 @@ def class_files(names: set[str]) -> dict[str, bytes]:
 
 
 @pytest.mark.parametrize("part", _WITHOUT_COUNTERPART)
-def test_each_class_and_operator_names_its_counterpart_or_has_none(part: str) -> None:
+def test_each_class_and_operator_names_its_java_counterpart_if_one_exists(part: str) -> None:
     sections = (section.split("\n", 1) for section in re.split(r"\n##+ ", reference(part)))
     unnamed = {
         title.rpartition(".")[2]

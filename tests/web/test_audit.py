@@ -141,7 +141,7 @@ def test_only_mutating_routes_log_an_audit_line(
     assert lines() == expected
 
 
-def test_the_audit_log_keeps_the_name_and_authors_of_a_deleted_connector(
+def test_the_audit_log_records_who_created_and_deleted_a_connector(
     guarded: Guarded, tmp_path: Path, lines: Lines
 ) -> None:
     config = {"connector.class": "MllpSource", "topic": "patients"}

@@ -25,7 +25,7 @@ def log_in(url: str, password: bytes, address: str) -> int:
 
 
 @pytest.mark.parametrize(("proxies", "status"), [("127.0.0.0/8", 200), ("192.0.2.1", 429)])
-def test_a_lockout_is_limited_to_one_client_address_only_behind_a_trusted_proxy(
+def test_lockouts_apply_per_client_address_only_behind_a_trusted_proxy(
     config: type[ServiceConfig], proxies: str, status: int, tmp_path: Path
 ) -> None:
     users = tmp_path / "users"

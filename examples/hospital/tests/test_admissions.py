@@ -72,7 +72,9 @@ def test_an_erased_patient_leaves_only_a_tombstone() -> None:
 
 
 @pytest.mark.parametrize(("admission", "patient"), [("A-1", "P-2"), ("A-2", "P-1")])
-def test_an_admission_has_one_patient_and_a_patient_has_one_bed(admission: str, patient: str) -> None:
+def test_reusing_an_admission_id_or_admitting_a_patient_twice_is_rejected(
+    admission: str, patient: str
+) -> None:
     admit("A-1", ANA)
     with pytest.raises(HTTPException, match="409"):
         admit(admission, replace(ANA, patient=patient))

@@ -26,7 +26,7 @@ def beds_after(*values: object, step_ms: int = 0) -> list[dict[str, Any]]:
         return view.beds()
 
 
-def test_the_order_between_topics_does_not_matter() -> None:
+def test_the_board_is_the_same_regardless_of_the_order_across_topics() -> None:
     first, *others = [
         beds_after(*order) for order in permutations([ANA, ADMITTED, Pulse("A-1", 72), Bill("A-1", 1)])
     ]
@@ -45,7 +45,7 @@ def test_a_tombstone_erases_the_name() -> None:
     assert beds_after(ANA, ADMITTED, None)[0]["name"] is None
 
 
-def test_a_corrected_result_is_shown_too() -> None:
+def test_a_corrected_result_is_shown_alongside_the_original() -> None:
     results = [LabResult("A-1", "Sodium", value, is_abnormal=False) for value in ("140", "110")]
     assert len(beds_after(ADMITTED, *results)[0]["timeline"]) == 3
 

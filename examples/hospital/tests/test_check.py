@@ -25,7 +25,7 @@ def test_the_check_detects_missing_and_duplicate_data(
 
 
 @pytest.mark.parametrize(("taken_bed", "state"), [("A1", "waiting"), (None, "green")])
-def test_the_board_must_show_a_patient_until_the_discharge(taken_bed: str | None, state: str) -> None:
+def test_the_board_must_show_a_patient_until_discharge(taken_bed: str | None, state: str) -> None:
     stay = {**STAY, "taken_bed": taken_bed}
     assert judge([stay], {"A-1": "A1"}, [], Counter(["A-1"]), now_s=60).state == state
 

@@ -71,7 +71,7 @@ def test_each_drop_to_a_zero_pulse_triggers_an_immediate_alert(ward: TopologyTes
         assert [alert.kind for _, alert in ward.read(events.alerts)] == kinds
 
 
-def test_the_next_patient_without_a_pulse_also_triggers_an_alert(ward: TopologyTestDriver) -> None:
+def test_a_zero_pulse_from_the_next_patient_also_triggers_an_alert(ward: TopologyTestDriver) -> None:
     ward.send(vitals, Vitals(0), key="A1")
     ward.send(events.admissions, Admitted("A-2", "P-2", "A1"), key="A1")
     ward.send(vitals, Vitals(0), key="A1")

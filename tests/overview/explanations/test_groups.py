@@ -103,7 +103,7 @@ def test_a_stopped_static_member_is_not_mistaken_for_a_rebalance(commands_work: 
     commands_work(found)
 
 
-def test_empty_groups_share_one_answer(commands_work: Verify) -> None:
+def test_groups_without_members_share_one_explanation(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=5, offset=2)
         await alter_offsets(cluster.client, "x-ray", {ORDERS: 4})
@@ -134,7 +134,7 @@ def test_a_group_that_never_commits_has_an_unknown_lag() -> None:
 
 
 @pytest.mark.parametrize(("has_offset", "severity"), [(False, Severity.UNKNOWN), (True, Severity.INFO)])
-def test_only_a_committed_offset_distinguishes_restarts_from_a_crash_loop(
+def test_restarts_count_as_a_crash_loop_only_if_the_group_has_never_committed(
     *, has_offset: bool, severity: Severity
 ) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
@@ -162,7 +162,7 @@ def test_read_and_write_rates_are_compared(written: int, cause: str) -> None:
     assert f"processed 2 records, and {written} were written" in explained(situation, cause).evidence[0]
 
 
-def test_a_new_partition_is_initially_unassigned(commands_work: Verify) -> None:
+def test_an_unassigned_new_partition_is_explained(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await stack.enter_async_context(member(cluster, group_protocol="classic"))
         await cluster.client.call(create_partitions({ORDERS.topic: 2}))
@@ -189,7 +189,7 @@ def test_a_member_subscribed_to_another_topic_is_explained(
     commands_work(explained(situation, cause, auto_create_topics_enable="false"))
 
 
-def test_a_group_waits_for_an_open_transaction() -> None:
+def test_a_group_blocked_by_an_open_transaction_is_explained() -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=2, offset=2)
         await stack.enter_async_context(open_transaction(cluster))
@@ -202,7 +202,7 @@ def test_a_group_waits_for_an_open_transaction() -> None:
     )
 
 
-def test_a_group_cannot_read_an_offline_partition(commands_work: Verify) -> None:
+def test_a_group_blocked_by_an_offline_partition_is_explained(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_topic("single", assignment={0: [4]}))
         await alter_offsets(cluster.client, "ward", {ORDERS._replace(topic="single"): 0})
@@ -241,7 +241,7 @@ def test_a_group_cannot_commit_while_the_offsets_topic_lacks_replicas() -> None:
     assert explained(situation, "commits-refused", min_insync_replicas="3").severity is Severity.CRITICAL
 
 
-def test_a_rebalance_waits_for_a_member_that_keeps_its_partitions() -> None:
+def test_the_explanation_names_the_member_that_is_holding_up_a_rebalance() -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_partitions({ORDERS.topic: 2}))
         vanished = await stack.enter_async_context(member(cluster, group_protocol="consumer"))
@@ -253,7 +253,7 @@ def test_a_rebalance_waits_for_a_member_that_keeps_its_partitions() -> None:
 
 
 @pytest.mark.parametrize(("times", "severity"), [(1, None), (3, Severity.WARNING)])
-def test_slow_processing_is_still_the_cause_after_the_member_rejoins(
+def test_slow_processing_is_still_reported_as_the_cause_after_the_member_rejoins(
     commands_work: Verify, times: int, severity: Severity | None
 ) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:

@@ -30,7 +30,9 @@ def run_suggested(answer: Any, tool: str, capsys: pytest.CaptureFixture[str]) ->
     return capsys.readouterr().out
 
 
-def test_a_share_group_beyond_the_log_end_can_be_reset(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_suggested_reset_fixes_a_share_group_that_is_past_the_log_end(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     with broker() as kafka:
         topic = kafka.topic()
         with Admin(bootstrap_servers=kafka.bootstrap) as admin:

@@ -33,7 +33,7 @@ def test_a_healthy_cluster_has_nothing_to_explain() -> None:
     in_a_cluster(check)
 
 
-def test_partitions_missing_the_same_broker_share_an_answer(commands_work: Verify) -> None:
+def test_partitions_missing_the_same_broker_share_one_explanation(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_topic("more", 4, 3, configs={"min.insync.replicas": "2"}))
         await cluster.members.brokers[2].stop()

@@ -145,7 +145,7 @@ def test_the_listed_fields_are_shown(rules: str, expected: object) -> None:
     assert exported(showing(rules), record)["value"] == expected
 
 
-def test_the_key_headers_and_a_whole_value_can_be_listed_and_found() -> None:
+def test_allowlisted_keys_headers_and_whole_values_are_shown_and_searchable() -> None:
     record = stored(b"text", b"bed-7", **{"x-a": b"1", "y": b"2", "x-stacktrace": b"3"})
     line = exported(decoder := showing("*, key, header:x-*"), record)
     assert (line["key"], line["value"]) == ("bed-7", "text")
@@ -171,7 +171,7 @@ def test_shown_hl7_fields_match_the_parser(data: bytes) -> None:
 
 
 @pytest.mark.parametrize("between", [b"", b"\n", b"\x1c\x0b", b"\r"])
-def test_a_message_that_swallowed_another_is_hidden(between: bytes) -> None:
+def test_two_hl7_messages_that_run_together_are_hidden(between: bytes) -> None:
     assert exported(showing(RULES), stored(admission()[:-1] + between + admission()))["value"] == MASK
 
 

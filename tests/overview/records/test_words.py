@@ -87,7 +87,7 @@ def test_an_hl7_condition_matches_the_whole_field_or_its_first_component(value: 
 
 
 @pytest.mark.parametrize("condition", ["a = eva", " .a =eva ", "b= x "])
-def test_a_condition_matches_as_typed_and_trimmed(condition: str) -> None:
+def test_a_condition_matches_both_with_and_without_surrounding_whitespace(condition: str) -> None:
     assert finds(PLAIN, stored(b'{"a": "eva", "b": " x "}'), where=(parse_condition(condition),))
 
 
@@ -116,7 +116,7 @@ def test_a_fully_masked_value_is_reported(search: Search, rules: str, value: byt
     assert bool(matcher.notices) == is_hidden
 
 
-def test_a_key_that_did_not_match_can_match_with_a_schema_header() -> None:
+def test_the_same_key_bytes_match_only_when_a_schema_header_is_present() -> None:
     data = avro("string", '"p1"')
     records = [stored(b"", data[5:]), stored(b"", data[5:], **{KEY_HEADER: data[:5]})]
     matcher = Matcher(Search(key="p1"), DECODER)

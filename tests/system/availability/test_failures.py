@@ -91,7 +91,7 @@ def test_the_ottla_client_continues_after_a_power_loss(
         assert traffic[OTTLA].longest_pause_s(since_s, watch_s=3) < _PROMISED_S
 
 
-def test_clients_leave_a_broker_that_is_cut_off_from_the_controllers(
+def test_clients_fail_over_from_a_broker_that_is_cut_off_from_the_controllers(
     deployment: Deployment, traffic: dict[str, Traffic]
 ) -> None:
     since_s = time.monotonic()

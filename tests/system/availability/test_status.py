@@ -20,7 +20,7 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
 """
 
 
-def test_an_application_sees_the_loss_of_a_broker_and_then_of_the_quorum(
+def test_status_reports_the_loss_of_a_broker_and_then_the_loss_of_the_quorum(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     config = tmp_path / "application.properties"

@@ -42,7 +42,7 @@ def test_restored_end_offsets_are_printed_and_can_be_shown_again(intact: Path, t
     assert "\n  vitals: 0=2\n" in ottla("backup", "ends", intact, "--at", restored["time"])
 
 
-def test_several_topics_are_restored_around_damage_only_on_request(damaged: Path) -> None:
+def test_restoring_damaged_topics_requires_the_skip_damage_option(damaged: Path) -> None:
     with broker() as kafka:
         command = ("restore", "topics", damaged, kafka.bootstrap, "--topic", "beds", "--topic", "vitals")
         assert "--skip-damage" in ottla(*command, code=1)

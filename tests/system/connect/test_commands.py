@@ -155,7 +155,9 @@ def test_dead_letters_are_delivered_once_their_cause_is_fixed(
     assert len(kafka.read(topic)) == 1
 
 
-def test_without_a_worker_the_command_says_how_to_start_one(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_command_explains_how_to_start_a_worker_if_none_is_running(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     assert run(["connect", "--connect", "127.0.0.1:1"]) == 1
     assert "connect start" in capsys.readouterr().err
 

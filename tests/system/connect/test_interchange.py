@@ -21,7 +21,9 @@ def state_of(worker: WorkerProcess, name: str) -> str | None:
 
 
 @pytest.mark.parametrize("support", ["enabled", pytest.param("disabled", marks=pytest.mark.slow)])
-def test_distributed_workers_take_turns(support: str, tmp_path: Path, kafka: Kafka) -> None:
+def test_distributed_ottla_and_java_workers_can_take_over_from_each_other(
+    support: str, tmp_path: Path, kafka: Kafka
+) -> None:
     topic, source, sink = kafka.topic(), tmp_path / "source", tmp_path / "sink"
     properties = distributed(uuid4().hex) | {"exactly.once.source.support": support}
     for turn, is_java in enumerate(TURNS):
@@ -39,7 +41,9 @@ def test_distributed_workers_take_turns(support: str, tmp_path: Path, kafka: Kaf
 
 
 @pytest.mark.slow
-def test_standalone_workers_take_turns_with_one_offset_file(tmp_path: Path, kafka: Kafka) -> None:
+def test_standalone_ottla_and_java_workers_can_reuse_the_same_offset_file(
+    tmp_path: Path, kafka: Kafka
+) -> None:
     topic, properties = kafka.topic(), {"offset.storage.file.filename": "offsets"}
     connectors = [tmp_path / f"{name}.properties" for name in "ab"]
     for name, connector in zip("ab", connectors, strict=True):

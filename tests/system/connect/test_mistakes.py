@@ -79,7 +79,7 @@ def test_a_removed_module_does_not_affect_other_connectors(create: Create, tmp_p
     expect_running(worker, "other")
 
 
-def test_a_client_that_cannot_fence_fails_only_its_connector(create: Create, tmp_path: Path) -> None:
+def test_a_fencing_failure_affects_only_its_own_connector(create: Create, tmp_path: Path) -> None:
     worker = create(exactly_once_source_support="enabled").start()
     worker.put("in", "GeneratorSource", **IDLE)
     expect_running(worker, "in")
@@ -92,7 +92,9 @@ def test_a_client_that_cannot_fence_fails_only_its_connector(create: Create, tmp
     assert "Traceback" not in worker.log
 
 
-def test_a_preparing_leader_lets_exactly_once_tasks_start(create: Create, tmp_path: Path) -> None:
+def test_exactly_once_tasks_start_while_the_leader_is_in_preparing_mode(
+    create: Create, tmp_path: Path
+) -> None:
     leader = create(exactly_once_source_support="preparing").start()
     create(exactly_once_source_support="enabled").start()
     (tmp_path / "limit").touch()
@@ -108,7 +110,7 @@ def test_partially_stored_task_configs_are_not_committed(create: Create, kafka: 
     assert keys[:3] == [b"connector-in", b"task-in-0", b"task-in-0"]
 
 
-def test_compaction_keeps_task_configs_when_a_connector_is_put_twice(
+def test_submitting_a_connector_twice_does_not_rewrite_its_task_configs(
     create: Create, kafka: Kafka, group: str
 ) -> None:
     worker = create().start()
@@ -241,7 +243,7 @@ def test_a_worker_says_why_its_group_may_have_no_coordinator(tmp_path: Path, gro
         worker.expect(lambda: "offsets.topic.replication.factor" in worker.log)
 
 
-def test_deleting_an_offset_for_a_sink_that_never_ran_works_if_a_topic_is_given(
+def test_deleting_an_offset_for_a_sink_that_never_ran_requires_a_topic(
     create: Create, kafka: Kafka, group: str
 ) -> None:
     worker = create().start()

@@ -55,7 +55,7 @@ class WorkerWithFullOutput(WorkerProcess):
         return ["sh", "-c", 'exec "$@" >/dev/full', "sh", *super().command(files)]
 
 
-def test_a_worker_starts_tasks_even_when_its_output_is_full(kafka: Kafka, tmp_path: Path) -> None:
+def test_a_worker_starts_tasks_even_when_it_cannot_write_to_its_output(kafka: Kafka, tmp_path: Path) -> None:
     with WorkerWithFullOutput(tmp_path, kafka.bootstrap, distributed(uuid4().hex)) as worker:
         source, sink = copy(worker.start(), tmp_path, kafka.topic())
         source.write_text("one\n")

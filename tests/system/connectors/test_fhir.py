@@ -60,7 +60,7 @@ def charts(server: FhirClient) -> list[tuple[str, list[str]]]:
     )
 
 
-def test_each_patient_gets_their_own_results_through_the_recipe(
+def test_the_recipe_attaches_each_result_to_the_right_patient(
     deployment: Deployment, server: FhirClient
 ) -> None:
     bundle = transaction(2)

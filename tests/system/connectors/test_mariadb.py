@@ -23,7 +23,7 @@ QUERY = {"query": "select * from t", "topic_prefix": "t"}
         ("int auto_increment primary key", 0, "a", 0),
     ],
 )
-def test_the_sink_stores_the_value(
+def test_the_sink_stores_values_of_each_column_type(
     mariadb: MariaDb, column: str, value: object, term: str, stored: object
 ) -> None:
     mariadb.execute(f"create table test (a {column})")
@@ -41,7 +41,7 @@ def test_the_sink_stores_the_value(
         ("bigint unsigned", 2**64 - 1, Decimal(2**64 - 1), Type.BYTES),
     ],
 )
-def test_the_source_reads_the_value_with_a_schema(
+def test_the_source_reads_each_column_type_with_a_schema(
     mariadb: MariaDb, keys: dict[str, str], column: str, literal: object, value: object, schema_type: Type
 ) -> None:
     mariadb.execute(f"create table t (a {column})", f"insert into t values ({literal})")

@@ -218,7 +218,7 @@ def test_a_record_that_the_server_rejects_does_not_affect_other_records(
     assert device.receive(1) == [(f"{name}/7", bytes(5_000_000))]
 
 
-def test_the_next_server_is_tried(server: Mosquitto, device: Device, name: str) -> None:
+def test_the_next_server_is_tried_if_one_is_unavailable(server: Mosquitto, device: Device, name: str) -> None:
     device.subscribe(name)
     with new_sink(
         server, name, {"mqtt.server.uri": f"tcp://127.0.0.1:{free_ports(1)[0]},{server.uri}"}

@@ -93,7 +93,9 @@ def test_the_documented_examples_send_a_pulse_to_kafka_and_back(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("exactly_once", ["disabled", "enabled"])
-def test_one_device_does_not_stop_the_first_example(tmp_path: Path, exactly_once: str) -> None:
+def test_a_misbehaving_device_does_not_stop_the_first_documented_example(
+    tmp_path: Path, exactly_once: str
+) -> None:
     unreadable = Properties(PacketTypes.PUBLISH)  # type: ignore[no-untyped-call]
     unreadable.UserProperty = ("unit", "\ufeffbpm")
     with (

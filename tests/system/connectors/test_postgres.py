@@ -164,7 +164,7 @@ def test_a_former_or_future_partition_uses_its_parent_table_settings(
     ("rename", "new_name"),
     [("rename bpm to pulse", "public.beds.pulse"), ("rename to cots", "public.cots.bpm")],
 )
-def test_dropping_the_old_column_name_from_a_mask_does_not_expose_the_backlog(
+def test_a_mask_on_a_renamed_column_needs_both_names_until_the_backlog_is_read(
     database: Database, rename: str, new_name: str
 ) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60)")
@@ -327,7 +327,7 @@ def test_the_slot_releases_an_offset_only_when_a_much_later_one_is_stored() -> N
 
 
 @pytest.mark.parametrize(("keeps_all", "released_lsn"), [(False, 7), (True, 0)])
-def test_the_slot_advances_early_near_the_wal_limit_unless_commits_would_wait_for_it(
+def test_the_slot_advances_early_near_the_wal_limit_unless_it_must_keep_everything(
     keeps_all: bool, released_lsn: int
 ) -> None:
     retention = Retention(60)
@@ -599,7 +599,7 @@ def test_a_snapshot_of_a_newly_added_table_resumes_without_affecting_other_table
         assert summary(source.read(1)) == [("c", 3)]
 
 
-def test_a_user_needs_only_the_captured_columns_of_a_published_schema(database: Database) -> None:
+def test_a_user_needs_select_permission_only_on_the_captured_columns(database: Database) -> None:
     database.execute(f"""
         {BEDS}; insert into beds values (1, 60);
         create publication dbz_publication for tables in schema public;
@@ -786,7 +786,7 @@ def test_a_snapshot_yields_to_a_migration(database: Database) -> None:
 
 @pytest.mark.parametrize("setting", ["column.exclude.list", "column.mask.with.2.chars"])
 @pytest.mark.parametrize("is_streaming", [False, True])
-def test_a_table_is_skipped_if_a_tolerated_rename_would_expose_a_column(
+def test_a_table_is_skipped_in_tolerant_mode_if_a_rename_would_expose_a_masked_column(
     database: Database, setting: str, *, is_streaming: bool
 ) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60), (2, 60)")

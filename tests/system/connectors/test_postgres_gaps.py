@@ -141,7 +141,7 @@ def test_a_warning_survives_snapshots_and_restarts_until_a_later_signal(database
 
 
 @pytest.mark.parametrize(("action", "rows"), [("dismiss", 0), ("snapshot", 2)])
-def test_a_request_clears_the_warning_for_its_table_and_is_applied_once(
+def test_an_operator_request_clears_the_warning_for_its_table_and_is_applied_once(
     database: Database, action: str, rows: int
 ) -> None:
     with source_of(database) as source:
@@ -223,7 +223,7 @@ def test_publishing_a_table_late_triggers_a_snapshot_and_a_warning(database: Dat
     ],
     ids=["not owned", "not readable", "with row security", "unlogged"],
 )
-def test_other_tables_continue_and_the_sql_in_the_status_fixes_the_broken_one(
+def test_other_tables_continue_while_one_is_broken_and_the_suggested_sql_fixes_it(
     database: Database, obstacle: str, is_at_start: bool
 ) -> None:
     user = f"{database.name}_user"

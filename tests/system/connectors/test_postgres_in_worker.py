@@ -123,7 +123,7 @@ def test_the_status_of_a_running_task_includes_its_warning(
     worker.request("DELETE", "/connectors/doses")
 
 
-def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
+def test_the_cli_and_the_console_can_dismiss_a_warning_and_request_a_snapshot(
     deployment: Deployment, database: Database
 ) -> None:
     def ottla(*arguments: str) -> str:
@@ -159,7 +159,7 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
     worker.request("DELETE", "/connectors/orders")
 
 
-def test_a_tolerated_change_is_reported_without_stopping_other_tables(
+def test_a_tolerated_invalid_change_is_reported_without_stopping_other_tables(
     deployment: Deployment, database: Database
 ) -> None:
     def warned() -> set[str]:
@@ -292,7 +292,7 @@ def test_each_change_arrives_once_despite_outages_during_and_after_the_snapshot(
 
 
 @pytest.mark.slow
-def test_without_transactions_a_delete_after_an_unstored_offset_is_not_lost(
+def test_a_delete_after_an_unstored_offset_is_not_lost_in_at_least_once_mode(
     database: Database, tmp_path: Path
 ) -> None:
     database.execute("create table beds (id int primary key); insert into beds values (1), (2)")

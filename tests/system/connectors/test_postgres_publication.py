@@ -96,13 +96,13 @@ def test_rows_that_were_deleted_before_their_table_was_published_cause_a_warning
         wait_for_warning(source, "earlier events may be missing")
 
 
-def test_without_snapshots_a_new_table_still_delivers_its_first_rows(database: Database) -> None:
+def test_a_new_table_delivers_its_first_rows_even_with_snapshots_disabled(database: Database) -> None:
     with streaming(database, snapshot_mode="no_data", **LISTS[0]) as source:
         database.execute(f"{BEDS}; insert into beds values (1, 0)")
         assert summary(source.read(1)) == [("r", 1, 0)]
 
 
-def test_without_snapshots_an_old_table_that_joins_delivers_only_changes(database: Database) -> None:
+def test_a_newly_published_table_delivers_only_changes_with_snapshots_disabled(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0); create publication dbz_publication")
     with streaming(database, snapshot_mode="no_data", **LISTS[0]) as source:
         database.execute("alter publication dbz_publication add table beds; insert into beds values (2, 0)")

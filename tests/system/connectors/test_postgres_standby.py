@@ -100,7 +100,7 @@ def test_capture_warns_if_and_only_if_the_server_would_treat_it_as_a_standby(
 
 
 @pytest.mark.parametrize("names", ["*", "FIRST 1 (ottla, real)"])
-def test_commits_do_not_wait_for_capture_even_before_its_next_review(
+def test_commits_do_not_wait_for_capture_even_right_after_the_standby_setting_changes(
     source: SourceDriver, database: Database, tmp_path: Path, names: str
 ) -> None:
     state = "select sync_state from pg_stat_replication where application_name = 'real'"

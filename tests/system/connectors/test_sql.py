@@ -181,7 +181,7 @@ def test_the_error_names_a_column_that_is_too_small(
             sink.write({"dose": too_large})
 
 
-def test_no_value_in_any_column_fails_the_task(database: Database) -> None:
+def test_unusual_values_in_any_column_type_do_not_fail_the_task(database: Database) -> None:
     kinds = [
         "int",
         "numeric",

@@ -12,7 +12,9 @@ pytestmark = pytest.mark.needs("postgres")
 
 
 @pytest.mark.parametrize("condition", ["insufficient_privilege", "undefined_column", "raise_exception"])
-def test_a_trigger_fails_only_its_row_and_is_not_quoted(database: Database, condition: str) -> None:
+def test_a_trigger_error_fails_only_its_row_and_its_message_is_not_quoted(
+    database: Database, condition: str
+) -> None:
     with pytest.raises(psycopg.Error) as raised:
         database.execute(f"DO $$ BEGIN RAISE {condition} USING MESSAGE = 'no consent of Jane Doe'; END $$")
     error = translated(DBAPIError("", None, raised.value), "postgresql")

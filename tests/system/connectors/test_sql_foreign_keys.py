@@ -64,7 +64,7 @@ def produce(kafka: Kafka, topic: str, *rows: object) -> None:
 
 @pytest.mark.parametrize("more", [{}, {"offsets.table": "offsets"}])
 @in_loop
-async def test_only_the_child_row_waits_even_across_a_restart(
+async def test_a_child_row_waits_for_its_parent_even_across_a_restart(
     kafka: Kafka, database: Database, more: dict[str, str]
 ) -> None:
     encounter = kafka.topic()
@@ -256,7 +256,7 @@ def test_a_delete_cascades_into_an_explicitly_listed_table(target: Any) -> None:
 
 
 @pytest.mark.parametrize("value", [None, event("t", None)])
-def test_a_row_that_cascades_to_itself_is_deleted(target: Any, value: object) -> None:
+def test_a_self_referencing_row_with_a_cascading_key_can_be_deleted(target: Any, value: object) -> None:
     target.execute(STAFF.replace("(id))", "(id) on delete cascade)"))
     target.execute("insert into test values (1, 1)")
     with sink_of(target, **BY_KEY) as sink:

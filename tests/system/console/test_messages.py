@@ -39,7 +39,7 @@ def masked(kafka: Kafka) -> Iterator[str]:
         yield visitor.url
 
 
-def test_a_message_is_found_by_typing_a_word_and_opens_in_its_row(page: Page, url: str, topic: str) -> None:
+def test_a_word_search_finds_a_message_and_its_row_can_be_expanded(page: Page, url: str, topic: str) -> None:
     page.goto(f"{url}/topics/{topic}/messages")
     rows = page.locator(".row")
     expect(rows).to_have_count(50)
@@ -183,7 +183,7 @@ def test_a_large_export_is_truncated_with_a_notice(page: Page, url: str, kafka: 
 
 
 @pytest.mark.parametrize("button", [".toggle", "#export"])
-def test_the_page_reloads_when_a_proxy_redirects_its_script(
+def test_the_page_reloads_when_a_proxy_redirects_a_background_request(
     page: Page, url: str, topic: str, button: str
 ) -> None:
     def redirect_scripts(route: Route) -> None:

@@ -13,7 +13,7 @@ from tests.system.console.browser import check_page
 pytestmark = [pytest.mark.needs("chromium"), pytest.mark.slow]
 
 
-def test_one_id_finds_a_whole_stay_and_unticking_a_topic_reruns_the_search(
+def test_a_patient_id_search_spans_topics_and_reruns_when_a_topic_is_unticked(
     page: Page, url: str, kafka: Kafka
 ) -> None:
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:

@@ -226,7 +226,7 @@ def test_a_forged_token_grants_no_access(hospital: Hospital, page: Page) -> None
     [([], []), (["sasl.oauthbearer.sub.claim.name=preferred_username"], ["salaries", "vitals"])],
     ids=["recipe", "names"],
 )
-def test_a_keycloak_user_called_admin_is_a_super_user_only_if_the_brokers_use_names(
+def test_a_keycloak_user_called_admin_is_a_super_user_only_if_brokers_identify_users_by_name(
     hospital: Hospital, page: Page, changes: list[str], topics: list[str]
 ) -> None:
     with deployed(hospital, *changes):

@@ -8,7 +8,7 @@ from tests.system.differential.recording import load
 
 
 @pytest.mark.parametrize("listener", ["broker", "controller"])
-def test_every_version_has_a_valid_a_borderline_and_an_invalid_request(listener: str) -> None:
+def test_valid_borderline_and_invalid_requests_are_recorded_for_every_version(listener: str) -> None:
     labels = {label for label in load("every_api") if label.startswith(listener)}
     assert labels == {
         f"{listener}: {api.name} v{version} {kind}"

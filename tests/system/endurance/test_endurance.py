@@ -16,7 +16,7 @@ def test_no_process_leaks_while_clients_topics_and_connectors_come_and_go(tmp_pa
 
 @pytest.mark.slow
 @pytest.mark.parametrize("leaks", [False, True])
-def test_memory_counts_until_it_is_freed_even_if_the_heap_cannot_shrink(*, leaks: bool) -> None:
+def test_only_unfreed_memory_counts_as_a_leak_even_if_the_heap_cannot_shrink(*, leaks: bool) -> None:
     samples, kept = [], []
     for number in range(1, 5):
         blocks = [bytearray(b"x") * 100_000 for _ in range(100 * number)]
@@ -26,7 +26,7 @@ def test_memory_counts_until_it_is_freed_even_if_the_heap_cannot_shrink(*, leaks
     assert is_flat(samples) is not leaks
 
 
-def test_growth_in_the_first_half_and_single_peaks_count_as_flat() -> None:
+def test_early_growth_and_isolated_peaks_are_not_reported_as_leaks() -> None:
     samples = [Usage(min(number, 360), min(number, 360)) for number in range(720)]
     samples[700] = Usage(1_000, 1_000)
     assert is_flat(samples)

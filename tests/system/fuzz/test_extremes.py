@@ -147,13 +147,13 @@ def test_denials_for_users_with_long_names_do_not_flood_the_log(siege: Siege) ->
 
 
 @pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)
-def test_some_extreme_requests_do_no_harm(client: Client, siege: Siege) -> None:
+def test_a_small_sample_of_extreme_requests_does_no_harm(client: Client, siege: Siege) -> None:
     assert list(sweep(siege, client._replace(elements=client.elements[:1]), every=447)) == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)
-def test_many_extreme_requests_do_no_harm(client: Client, tmp_path: Path) -> None:
+def test_a_large_sample_of_extreme_requests_does_no_harm(client: Client, tmp_path: Path) -> None:
     with besieged(tmp_path) as own:
         assert list(sweep(own, client, seed=CLIENTS.index(client), every=max(1, 19 // EFFORT))) == []
 

@@ -21,7 +21,7 @@ def test_only_this_machine_can_reach_the_published_ports() -> None:
     assert {port.split(":")[0] for port in ports} == {"127.0.0.1"}
 
 
-def test_no_tag_is_built_for_two_services() -> None:
+def test_no_two_services_build_the_same_image_tag() -> None:
     """Docker builds all services at the same time, and then fails with "already exists"."""
     for files in ([EXAMPLE / "compose.yaml"], list(ROOT.glob("compose*.yaml"))):
         tags = [each["image"] for each in read_services(files).values() if {"build", "image"} <= each.keys()]
@@ -60,7 +60,7 @@ def wait_until_whole(hospital: ComposedCluster) -> None:
 
 @pytest.mark.slow
 @pytest.mark.needs("postgres", "mosquitto", "curl")
-def test_the_check_is_green_again_after_a_broker_and_connect_are_killed(tmp_path: Path) -> None:
+def test_the_demo_check_passes_again_after_a_broker_and_connect_are_killed(tmp_path: Path) -> None:
     with composed(tmp_path, first="examples/hospital/compose.yaml") as hospital:
         wait_until_whole(hospital)
         assert "outbox" in Visitor(url(hospital, 8401)).get("/connectors").text

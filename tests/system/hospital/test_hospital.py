@@ -40,7 +40,7 @@ def test_the_example_uses_only_the_public_api() -> None:
     }
 
 
-def test_the_hospital_survives_kill_everything_and_stops_with_ctrl_c(tmp_path: Path) -> None:
+def test_the_hospital_survives_the_kill_everything_button_and_stops_on_ctrl_c(tmp_path: Path) -> None:
     with running_hospital(tmp_path) as hospital:
         wait_until(lambda: hospital.state()["check"]["state"], equals="green", timeout_s=200, interval_s=0.5)
         assert Visitor(hospital.board).get("/state", {"Host": "evil.example"}).status == 400
@@ -56,7 +56,7 @@ def test_the_hospital_survives_kill_everything_and_stops_with_ctrl_c(tmp_path: P
     assert "Traceback" not in hospital.output.read_text()
 
 
-def test_ctrl_c_while_the_hospital_loads_shows_no_traceback(tmp_path: Path) -> None:
+def test_pressing_ctrl_c_during_hospital_startup_shows_no_traceback(tmp_path: Path) -> None:
     (tmp_path / "asyncio.py").write_text("raise KeyboardInterrupt")
     done = subprocess.run(
         [sys.executable, "-m", "hospital", "--help"], cwd=tmp_path, env=ENVIRONMENT, capture_output=True
@@ -92,7 +92,7 @@ def test_a_mistyped_cluster_is_reported_and_leaves_no_data(tmp_path: Path) -> No
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--secure",)])
-def test_the_check_is_green_after_each_button_and_after_a_restart(
+def test_the_demo_recovers_after_each_fault_button_is_pressed_and_after_a_restart(
     tmp_path: Path, options: tuple[str, ...]
 ) -> None:
     (folder := tmp_path / "José, 100%?").mkdir()

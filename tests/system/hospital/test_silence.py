@@ -42,7 +42,7 @@ def monitoring(monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
         *(pytest.param(name, marks=pytest.mark.slow) for name in ProcessFault.__members__ if name != "KILL"),
     ],
 )
-def test_after_an_outage_only_the_silent_monitor_is_reported(monitoring: Any, outage: str) -> None:
+def test_only_the_silent_monitor_is_reported_after_an_outage(monitoring: Any, outage: str) -> None:
     events = monitoring.events
     working = ["A1", "A2", "A3"]
 

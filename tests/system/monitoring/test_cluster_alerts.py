@@ -37,7 +37,7 @@ def create(cluster: ComposedCluster, brokers: list[int], configs: dict[str, str]
         producer.send("vitals", b"72")
 
 
-def test_each_lost_broker_raises_the_next_alert(cluster: ComposedCluster, prometheus: Prometheus) -> None:
+def test_alerts_escalate_as_more_brokers_are_lost(cluster: ComposedCluster, prometheus: Prometheus) -> None:
     create(cluster, [4, 5, 6], {"min.insync.replicas": "2"})
     cluster.kill("broker-3")
     prometheus.expect("OttlaProcessDown", "OttlaUnderReplicatedPartitions", "OttlaOneMoreFailureStopsWrites")
@@ -51,7 +51,9 @@ def test_each_lost_broker_raises_the_next_alert(cluster: ComposedCluster, promet
     prometheus.expect_none_of(*set(ALL) - {"OttlaUncleanLeaderElection"})
 
 
-def test_each_lost_controller_raises_the_next_alert(cluster: ComposedCluster, prometheus: Prometheus) -> None:
+def test_alerts_escalate_as_more_controllers_are_lost(
+    cluster: ComposedCluster, prometheus: Prometheus
+) -> None:
     cluster.kill("controller-3")
     prometheus.expect("OttlaOneMoreFailureStopsQuorum")
     prometheus.expect_none_of("OttlaNoActiveController")
@@ -66,9 +68,7 @@ def test_each_lost_controller_raises_the_next_alert(cluster: ComposedCluster, pr
     prometheus.expect_none_of(*ALL)
 
 
-def test_a_leader_that_was_not_in_sync_raises_an_alert(
-    cluster: ComposedCluster, prometheus: Prometheus
-) -> None:
+def test_an_unclean_leader_election_raises_an_alert(cluster: ComposedCluster, prometheus: Prometheus) -> None:
     create(cluster, [4, 5], {"unclean.leader.election.enable": "true"})
     cluster.kill("broker-2")
     leader = cluster.address("broker-1", 9404)

@@ -20,7 +20,7 @@ def _read(reader: Consumer[Any, Any]) -> None:
     reader.poll(timeout_ms=100)
 
 
-def test_an_unavailable_store_raises_three_alerts_but_not_for_a_delayed_topic(tmp_path: Path) -> None:
+def test_an_unavailable_store_raises_the_tiering_alerts_except_for_a_delayed_topic(tmp_path: Path) -> None:
     store = tmp_path / "store"
     settings = [f"{name}={value}" for name, value in QUICK.items()]
     with watched(tmp_path, f"ottla.remote.log.storage.url={store}", *settings) as (node, prometheus):

@@ -17,7 +17,9 @@ def back_up(tiered: TieredCluster, code: int = 0) -> tuple[Path, Path]:
     return backup, mirror
 
 
-def test_a_restored_cluster_serves_the_history_and_replaces_its_original(tiered: TieredCluster) -> None:
+def test_a_restored_cluster_serves_the_history_and_replaces_the_original_cluster(
+    tiered: TieredCluster,
+) -> None:
     backup, mirror = back_up(tiered)
     directory = backup.with_name("restored")
     restore = ("restore", "cluster", backup, "--dir", directory / "data")
@@ -79,7 +81,7 @@ def test_a_topic_is_restored_with_its_history_into_a_cluster_without_tiered_stor
         assert committed(node.bootstrap, TOPIC) == tiered.committed
 
 
-def test_a_second_backup_must_take_over_the_mirror_and_warns_that_it_is_unencrypted(
+def test_a_second_backup_needs_a_mirror_takeover_and_warns_about_an_unencrypted_mirror(
     tiered: TieredCluster,
 ) -> None:
     backup, mirror = back_up(tiered)

@@ -117,7 +117,7 @@ def test_a_broker_without_a_store_rejects_a_tiered_topic_before_opening_the_log(
     assert {path: path.read_bytes() for path in files} == files
 
 
-def test_a_broker_that_starts_before_its_share_is_mounted_keeps_its_segments(tiered: TieredCluster) -> None:
+def test_a_broker_keeps_its_segments_if_it_starts_before_the_store_is_mounted(tiered: TieredCluster) -> None:
     node = tiered.cluster.nodes[1]
     node.stop()
     tiered.store.rename(tiered.store.with_name("hidden"))

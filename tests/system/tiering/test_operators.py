@@ -84,7 +84,7 @@ def test_status_does_not_mention_uploads_when_the_cluster_is_keeping_up(tiered: 
     assert "Uploads" not in run(tiered, "status")
 
 
-def test_unread_remote_log_metadata_is_reported(tiered: TieredCluster) -> None:
+def test_a_failure_to_read_remote_log_metadata_is_reported(tiered: TieredCluster) -> None:
     async def find(cluster: Cluster) -> Finding | None:
         topics = await fetch_topics(cluster, TOPIC, RemoteCopies(timeout_s=-1))
         return await upload_lag_findings(cluster, await probe_brokers(cluster), topics.partitions, [])

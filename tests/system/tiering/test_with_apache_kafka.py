@@ -86,7 +86,9 @@ def expire(tiered: TieredCluster, end: int) -> None:
     assert tiered.tool("get-offsets", "--topic", TOPIC, "--time=earliest").split() == [f"{TOPIC}:0:{start}"]
 
 
-def test_each_system_follows_reads_and_expires_what_the_other_has_uploaded(tiered: TieredCluster) -> None:
+def test_each_system_can_replicate_read_and_expire_segments_uploaded_by_the_other(
+    tiered: TieredCluster,
+) -> None:
     bootstrap = tiered.cluster.bootstrap
     tiered.create(str(OTTLA))
     ends = [upload(tiered, OTTLA)]

@@ -265,7 +265,7 @@ def test_each_event_survives_a_database_incident(
         asyncio.run(run())
 
 
-def test_restarts_at_a_rejected_event_do_not_duplicate_events_in_other_topics(
+def test_restarting_after_a_rejected_event_does_not_duplicate_events_in_other_topics(
     production: Production, database: Database
 ) -> None:
     async def run() -> None:

@@ -48,7 +48,7 @@ def test_an_unacknowledged_record_does_not_block_records_after_a_gap(recorder: R
     assert member.read(keeps=0, until=gaps.offsets_of(topic)[3])[:4] == gaps.offsets_of(topic)[:4]
 
 
-def test_after_a_restart_only_unfinished_records_are_delivered(node: OttlaNode, recorder: Recorder) -> None:
+def test_only_unfinished_records_are_delivered_after_a_restart(node: OttlaNode, recorder: Recorder) -> None:
     before = gaps.Member(recorder, "middle", "restarted")
     before.create_group()
     before.read(keeps=1)

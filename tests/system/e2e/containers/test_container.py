@@ -29,7 +29,7 @@ def configured(directory: Path, *variables: str, code: int = 0) -> tuple[str, st
     return completed.stdout, config.read_text() if config.exists() else ""
 
 
-def test_without_variables_a_container_is_a_combined_node(tmp_path: Path) -> None:
+def test_a_container_defaults_to_a_combined_node_if_no_variables_are_set(tmp_path: Path) -> None:
     _, properties = configured(tmp_path)
     assert "process.roles=broker,controller" in properties
 
@@ -96,5 +96,5 @@ def test_the_right_name_is_suggested_for_a_misspelt_variable(tmp_path: Path) -> 
     assert output.count("Did you mean") == 1
 
 
-def test_every_image_default_has_an_effect() -> None:
+def test_no_default_setting_in_the_image_is_ignored() -> None:
     assert not list(ignored_keys(read_properties_file(str(ROOT / "deploy/docker/server.properties"))))

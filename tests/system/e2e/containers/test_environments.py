@@ -182,7 +182,7 @@ def test_data_on_an_anonymous_volume_stays_in_use_with_a_warning(tmp_path: Path)
     assert not list(tmp_path.glob("volume/**/meta.properties"))
 
 
-def test_a_log_dir_outside_any_volume_is_replaced_because_only_root_can_create_it(tmp_path: Path) -> None:
+def test_the_suggested_config_moves_a_log_dir_that_is_outside_any_volume(tmp_path: Path) -> None:
     variables = CASES["confluent with ZooKeeper"]["environment"] | {"KAFKA_LOG_DIRS": "/no-volume/logs"}
     assert after_one_paste(tmp_path, variables).items() >= VOLUME.items()
 
@@ -223,7 +223,7 @@ def test_the_suggested_config_drops_advertised_listeners_from_a_static_controlle
 
 
 @pytest.mark.parametrize("roles", ["", "broker"])
-def test_a_properties_file_from_the_old_image_blocks_startup_until_it_is_mounted(
+def test_a_properties_file_at_the_old_path_blocks_startup_until_it_is_mounted_at_the_new_one(
     roles: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (file := tmp_path / "server.properties").write_text("log.retention.hours=-1")
@@ -249,7 +249,9 @@ def test_a_properties_file_from_the_old_image_blocks_startup_until_it_is_mounted
         ),
     ],
 )
-def test_only_three_combined_nodes_keep_three_replicas(variables: dict[str, str], replicas: str) -> None:
+def test_the_suggested_config_keeps_three_replicas_only_for_three_combined_nodes(
+    variables: dict[str, str], replicas: str
+) -> None:
     advice = migration_advice({"KAFKA_CFG_PROCESS_ROLES": "broker,controller", **variables}, mounted={})
     assert (pasted := pasted_lines(advice))
     assert pasted.get("KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR", "3") == replicas
@@ -261,7 +263,7 @@ def test_a_node_with_roles_warns_about_variables_that_have_no_effect(tmp_path: P
         assert "no effect: KAFKA_CFG_NUM_PARTITIONS, KAFKA_ZOOKEEPER_CONNECT" in container.output
 
 
-def test_cluster_nodes_keep_their_quorum(tmp_path: Path) -> None:
+def test_the_suggested_config_keeps_the_quorum_voters(tmp_path: Path) -> None:
     voters = "0@kafka-0:9093,1@kafka-1:9093,2@kafka-2:9093"
     variables = {"KAFKA_CFG_NODE_ID": "1", "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": voters}
     assert after_one_paste(tmp_path, variables)["KAFKA_CONTROLLER_QUORUM_VOTERS"] == voters

@@ -47,7 +47,7 @@ def _placement(bootstrap: str) -> Mapping[int, list[int]]:
     return {index: partition.replicas for index, partition in partitions.items()}
 
 
-def test_a_broker_stops_without_a_controller_and_immediately_on_a_second_signal(
+def test_a_broker_can_stop_without_a_controller_and_a_second_signal_stops_it_immediately(
     tmp_path: Path,
 ) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2) as cluster:

@@ -55,7 +55,7 @@ def first_of_librdkafka(bootstrap: str, settings: dict[str, str]) -> bytes | str
     return error.name() if (error := message.error()) else message.value()
 
 
-def test_crc_checks_detect_a_corrupt_replica_and_removing_it_repairs_it(tmp_path: Path) -> None:
+def test_a_corrupt_replica_is_detected_by_crc_checks_and_repaired_by_deleting_it(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2) as cluster:
         damaged, intact = cluster.nodes_with("broker")
         orders = Replicated(damaged.bootstrap)

@@ -96,7 +96,7 @@ def test_a_node_stops_even_if_its_output_is_also_on_the_full_disk(tmp_path: Path
         assert node.process.wait(10) == 1
 
 
-def test_a_node_serves_and_stops_cleanly_if_only_its_output_is_full(tmp_path: Path) -> None:
+def test_a_node_serves_and_stops_cleanly_even_if_it_cannot_write_to_stdout(tmp_path: Path) -> None:
     port, _ = consecutive_free_ports(2)
     ottla = [sys.executable, "-m", "ottla"]
     start = [*ottla, "start", "--port", str(port)]

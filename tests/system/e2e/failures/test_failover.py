@@ -114,7 +114,7 @@ def test_a_paused_active_controller_resigns_when_it_resumes(
     assert cluster.active_controller()[1] == successor
 
 
-def test_without_detection_a_dead_broker_leads_until_its_session_times_out(tmp_path: Path) -> None:
+def test_a_dead_broker_leads_until_its_session_times_out_if_crash_detection_is_off(tmp_path: Path) -> None:
     properties = {
         "ottla.dead.process.detection.enable": "false",
         "broker.session.timeout.ms": "3000",

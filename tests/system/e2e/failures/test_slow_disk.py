@@ -171,7 +171,7 @@ def test_a_failed_fsync_is_not_acknowledged_and_takes_its_directory_offline(
         assert topic.partitions[0].error_code == ErrorCode.KAFKA_STORAGE_ERROR
 
 
-def test_the_slow_disk_works_with_a_space_in_the_directory_name(tmp_path: Path) -> None:
+def test_the_slow_disk_helper_works_with_a_space_in_the_directory_name(tmp_path: Path) -> None:
     directory = tmp_path / "Apache Kafka"  # as in the benchmark
     directory.mkdir()
     mapped_files = subprocess.check_output(["cat", "/proc/self/maps"], env=slow_disk(directory), text=True)

@@ -103,7 +103,9 @@ def test_creating_partitions_beyond_the_quota_is_rejected(
     assert response.throttle_time_ms > 0
 
 
-def test_processor_time_is_limited(client: Connection, request: pytest.FixtureRequest) -> None:
+def test_the_request_percentage_quota_throttles_a_client(
+    client: Connection, request: pytest.FixtureRequest
+) -> None:
     limit(client, request.node.name, "request_percentage", 0.001)
     responses = [ask(client, "metadata", 5, MetadataRequest()) for _ in range(3)]
     assert 0 < responses[-1].throttle_time_ms <= 1_000

@@ -252,7 +252,7 @@ def test_a_batch_larger_than_a_segment_aborts_only_the_move(tmp_path: Path) -> N
         assert node.produce("big") is ErrorCode.NONE
 
 
-def test_a_leader_without_records_knows_its_epoch_after_a_move(tmp_path: Path) -> None:
+def test_an_empty_leader_keeps_its_epoch_after_a_directory_move(tmp_path: Path) -> None:
     with serving(tmp_path, *overrides(tmp_path)) as node:
         fill(node, "empty", 1)
         delete_all_records(node, "empty")

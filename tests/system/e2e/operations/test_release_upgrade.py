@@ -9,7 +9,7 @@ from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
 
 
-def test_a_static_quorum_is_upgraded_by_release_version(
+def test_upgrading_by_release_version_enables_all_features_on_a_static_quorum(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with our_cluster(tmp_path, combined=1, release="4.0.2") as cluster:

@@ -137,7 +137,7 @@ def test_rejected_and_duplicate_batches_are_reported_in_order(
 
 @pytest.mark.parametrize("version", VERSIONS)
 @pytest.mark.parametrize("place", ["length", "tags of the partition", "tags of the request"])
-def test_a_malformed_request_gets_the_same_response_after_a_valid_one(
+def test_a_malformed_request_gets_the_same_response_whether_or_not_it_follows_a_valid_one(
     topics: tuple[Topic, Topic], version: int, place: str
 ) -> None:
     topic, _ = topics

@@ -131,7 +131,7 @@ def test_an_authenticated_client_can_send_large_requests(connection: Connection)
     assert connection.receive("metadata", 1).brokers
 
 
-def test_an_unknown_mechanism_is_answered_with_the_enabled_ones(connection: Connection) -> None:
+def test_the_error_for_an_unknown_mechanism_lists_the_enabled_ones(connection: Connection) -> None:
     response = ask(connection, "sasl_handshake", SaslHandshakeRequest(mechanism="GSSAPI"))
     assert (response.error_code, response.mechanisms) == (ErrorCode.UNSUPPORTED_SASL_MECHANISM, ["PLAIN"])
     with pytest.raises(ConnectionClosed):

@@ -105,7 +105,7 @@ def test_make_accepts_the_python_versions_that_the_package_declares() -> None:
     assert re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text()) == sorted(TESTED.split())
 
 
-def test_without_any_python_make_says_what_to_install(machine: Machine) -> None:
+def test_make_says_what_to_install_if_there_is_no_python(machine: Machine) -> None:
     assert "sudo apt install python3-venv" in machine.start(until="Error 1")
 
 
@@ -115,7 +115,9 @@ def test_a_working_environment_does_not_need_python_on_the_path(machine: Machine
 
 
 @with_each_untested_python
-def test_an_installed_tested_version_replaces_a_failed_environment(machine: Machine, python: str) -> None:
+def test_a_broken_environment_is_rebuilt_with_an_installed_tested_python(
+    machine: Machine, python: str
+) -> None:
     subprocess.run([python, "-m", "venv", "--without-pip", machine.checkout / ".venv"], check=True)
     machine.install(python)
     machine.install(sys.executable, name=f"python3.{sys.version_info.minor}")
@@ -136,7 +138,7 @@ def test_a_tested_python_is_downloaded_into_the_checkout_if_none_is_installed(
 
 
 @with_each_untested_python
-def test_a_failed_download_prints_three_lines_on_what_to_install(machine: Machine, python: str) -> None:
+def test_a_failed_download_prints_brief_installation_instructions(machine: Machine, python: str) -> None:
     machine.install(python)
     *_, cause, remedy, next_step, _ = machine.start(until="Error 1").splitlines()
     assert "could not be downloaded" in cause

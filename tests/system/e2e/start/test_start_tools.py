@@ -40,7 +40,7 @@ def formatted(directory: Path, **changes: str) -> Path:
     return path
 
 
-def test_server_start_does_not_format(tmp_path: Path) -> None:
+def test_server_start_does_not_format_storage(tmp_path: Path) -> None:
     error = refused([str(properties(tmp_path))], tmp_path, command="server-start")
     assert "meta.properties" in error
     assert not (tmp_path / "logs/meta.properties").exists()
@@ -87,7 +87,7 @@ def test_nodes_are_found_among_all_processes() -> None:
     ]
 
 
-def test_a_node_without_a_file_has_no_properties() -> None:
+def test_a_node_started_without_a_properties_file_reports_no_properties() -> None:
     assert properties_of(RunningNode(12, "--port 0")) is None
 
 

@@ -139,7 +139,9 @@ def inject_failures(cluster: OurCluster, chain: Chain, records: int, rounds: int
 @pytest.mark.parametrize(
     ("records", "rounds"), [(20_000, 3), pytest.param(100_000 * EFFORT, 8 * EFFORT, marks=pytest.mark.slow)]
 )
-def test_every_key_passes_each_level_exactly_once(tmp_path: Path, records: int, rounds: int) -> None:
+def test_every_key_passes_through_each_stage_of_the_chain_exactly_once(
+    tmp_path: Path, records: int, rounds: int
+) -> None:
     with our_cluster(tmp_path, combined=3, properties=CLUSTER) as cluster:
         chain = Chain(tmp_path, cluster.bootstrap)
         try:

@@ -143,7 +143,9 @@ def test_transaction_max_timeout_ms_limits_the_transaction_timeout(tmp_path: Pat
 
 
 @pytest.mark.parametrize("verifies", [True, False])
-def test_without_verification_any_transactional_batch_is_appended(tmp_path: Path, verifies: bool) -> None:
+def test_any_transactional_batch_is_appended_if_verification_is_disabled(
+    tmp_path: Path, verifies: bool
+) -> None:
     with serving(tmp_path, f"transaction.partition.verification.enable={verifies}") as node:
         assert node.create("t", 1) is ErrorCode.NONE
         request = _produce_request("t", "unknown", producer_id=5, epoch=0, sequence=0)

@@ -160,7 +160,7 @@ def test_starting_a_node_or_worker_fails_with_a_one_line_error(
 
 
 @pytest.mark.parametrize("fixture", ["kafka", "kafka_process"])
-def test_the_test_broker_is_rejected(fixture: str, request: pytest.FixtureRequest) -> None:
+def test_the_test_broker_fixtures_fail_on_windows(fixture: str, request: pytest.FixtureRequest) -> None:
     with pytest.raises(pytest.fail.Exception, match=f"^The test broker {REFUSAL}$"):
         request.getfixturevalue(fixture)
 
