@@ -98,7 +98,7 @@ def test_round_robin_skips_members_that_do_not_subscribe_to_a_topic() -> None:
     assert shown(assignment) == {"x": "a-0", "y": "b-0", "z": "b-1 c-0 c-1 c-2"}
 
 
-def test_static_members_are_sorted_first_by_instance_id() -> None:
+def test_static_members_come_first_and_are_ordered_by_instance_id() -> None:
     there = [
         Member("m1", Subscription(("a",))),
         Member("m2", Subscription(("a",)), "second"),

@@ -1,5 +1,4 @@
-"""Tests that decoding fetched data returns the records from the position onwards, without control batches or
-aborted transactions."""
+"""Tests that decoding a fetch starts at the position and skips control batches and aborted transactions."""
 
 import weakref
 

@@ -134,7 +134,7 @@ def test_a_group_that_never_commits_has_an_unknown_lag() -> None:
 
 
 @pytest.mark.parametrize(("has_offset", "severity"), [(False, Severity.UNKNOWN), (True, Severity.INFO)])
-def test_restarts_count_as_a_crash_loop_only_if_the_group_has_never_committed(
+def test_restarts_have_unknown_severity_if_the_group_has_never_committed(
     *, has_offset: bool, severity: Severity
 ) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:

@@ -1,5 +1,4 @@
-"""`python -m tests.sim.planted WORDS`: for each seed, show which of the bugs whose names contain WORDS it
-finds."""
+"""`python -m tests.sim.planted WORDS`: show which seeds find each bug whose name contains WORDS."""
 
 import logging
 import sys

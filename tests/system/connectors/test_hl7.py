@@ -109,7 +109,7 @@ def test_hapi_receives_messages_and_rejects_one() -> None:
 
 
 @pytest.mark.slow
-def test_a_slow_receiver_causes_no_stuck_task_duplicate_messages_or_leaked_names(tmp_path: Path) -> None:
+def test_a_slow_receiver_does_not_cause_duplicates_or_leaked_names_or_a_stuck_task(tmp_path: Path) -> None:
     received: list[int] = []
 
     def answer(message: bytes) -> bytes:

@@ -102,7 +102,9 @@ def test_a_new_table_delivers_its_first_rows_even_with_snapshots_disabled(databa
         assert summary(source.read(1)) == [("r", 1, 0)]
 
 
-def test_a_newly_published_table_delivers_only_changes_with_snapshots_disabled(database: Database) -> None:
+def test_a_newly_published_existing_table_delivers_only_changes_with_snapshots_disabled(
+    database: Database,
+) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0); create publication dbz_publication")
     with streaming(database, snapshot_mode="no_data", **LISTS[0]) as source:
         database.execute("alter publication dbz_publication add table beds; insert into beds values (2, 0)")

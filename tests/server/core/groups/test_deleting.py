@@ -124,7 +124,7 @@ def test_offsets_of_a_deleted_topic_are_deleted_in_every_group() -> None:
     assert len(coordinator.state.pending) == 0
 
 
-def test_deleting_a_group_writes_only_two_tombstones() -> None:
+def test_deleting_a_group_with_one_offset_writes_two_tombstones() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits(1))
     assert coordinator.state.groups["g"] == GroupMetadata()

@@ -96,7 +96,7 @@ def test_the_work_for_a_topology_is_proportional_to_its_size(subtopologies: tupl
     assert len(lookups) < 10 * _MANY
 
 
-def test_a_topology_whose_subtopologies_read_the_same_topic_is_rejected() -> None:
+def test_a_topology_is_rejected_if_too_many_subtopologies_read_the_same_topic() -> None:
     readers = tuple(subtopology(str(number), "t") for number in range(_MANY))
     with pytest.raises(ApiError, match="read the same topics"):
         plan_topics(Topology(0, readers), {"t": 50}.get)

@@ -108,7 +108,7 @@ def test_a_long_directory_name_is_truncated() -> None:
 
 
 @pytest.mark.parametrize("content", [b"", bytes(43)])
-def test_a_topic_id_file_that_was_never_synced_is_treated_as_missing(content: bytes) -> None:
+def test_an_empty_or_zero_filled_topic_id_file_is_treated_as_missing(content: bytes) -> None:
     disk = MemoryDisk()
     disk.replace("/data/t-0/partition.metadata", content)
     assert read_partition_metadata(disk, "/data/t-0") is None
