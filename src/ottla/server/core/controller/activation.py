@@ -27,8 +27,9 @@ class Activate(NamedTuple):
     def decide(self, context: ControllerContext) -> None:
         """Bootstrap the log if it is empty, and start a new session for every unfenced broker.
 
-        Sessions aren't stored in the log, so they have to be recreated. The broker in this process is
-        skipped, so that its previous incarnation can't delay its registration.
+        Sessions aren't stored in the log, so they have to be recreated. The broker that runs in this process
+        doesn't get a session, so that a session for its previous incarnation can't delay its new
+        registration.
         """
         transaction = context.state.transaction
         # An unfinished transaction is about to be aborted, so ignore its changes.

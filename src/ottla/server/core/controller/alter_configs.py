@@ -152,8 +152,8 @@ def _check_cordoned(
 ) -> None:
     """Validate a change to cordoned.log.dirs.
 
-    Only the broker knows which paths are valid, so a request sent directly to the controller may remove paths
-    but not add them.
+    Only the broker knows which paths are valid, so a request that is sent directly to the controller may
+    remove paths but not add them.
     """
     if context.level < metadata_version.CORDONED_LOG_DIRS:
         name = metadata_version.NAMES[metadata_version.CORDONED_LOG_DIRS]

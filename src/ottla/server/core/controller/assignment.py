@@ -41,7 +41,7 @@ def check_manual_assignment(
 ) -> None:
     """Raise ApiError unless `replicas` lists distinct, registered brokers that aren't fully cordoned.
 
-    If `replication_factor` is given, there must be exactly that many.
+    If `replication_factor` is given, the number of replicas must match it.
     """
     if not replicas:
         raise _invalid_assignment("includes an empty replica list.")

@@ -94,7 +94,10 @@ def _quota_definitions(entity: QuotaEntity) -> Mapping[str, tuple[str, int] | No
 
 
 def _is_address_or_host_name(text: str) -> bool:
-    """Check the syntax only, without a DNS lookup. A host name can't end in a numeric label (RFC 1123)."""
+    """Return whether `text` is a well-formed IP address or host name, without a DNS lookup.
+
+    A host name can't end in a numeric label (RFC 1123).
+    """
     from ipaddress import ip_address
 
     try:

@@ -97,7 +97,10 @@ def _alter_resources(
     alter: Callable[[ConfigResource, Wanted], list[MetadataRecord]],
     authorize: PermissionCheck,
 ) -> tuple[list[MetadataRecord], list[_Result]]:
-    """Alter each resource. Return the records of all allowed changes, and a result per resource."""
+    """Alter each resource, and return the records and one result per resource.
+
+    The records cover only the changes that are allowed.
+    """
     records: list[MetadataRecord] = []
     results: dict[tuple[int, str], _Result] = {}
     occurrences = Counter((requested.resource_type, requested.resource_name) for requested in resources)

@@ -137,7 +137,10 @@ class _Created(NamedTuple):
 
 
 def _check_size(request: CreateTopicsRequest, num_partitions: int) -> None:
-    """Reject a request for too many partitions, before replica placement allocates memory for them."""
+    """Reject a request that asks for too many partitions.
+
+    This check runs before replica placement allocates memory for the partitions.
+    """
     total = 0
     for topic in request.topics:
         if topic.assignments:

@@ -183,5 +183,5 @@ def _check_renewer(token: DelegationToken, requester: Principal) -> None:
 
 
 def _cap_duration(requested_ms: int, limit_ms: int) -> int:
-    """Return the requested duration capped at `limit_ms`, or `limit_ms` if none was requested."""
+    """Return the requested duration, capped at `limit_ms`. Default to `limit_ms` if none was requested."""
     return min(requested_ms, limit_ms) if requested_ms > 0 else limit_ms

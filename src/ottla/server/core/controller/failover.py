@@ -41,8 +41,8 @@ class ContinueFailover(NamedTuple):
     is_electing: bool = False
     """Whether the last pass elected leaders.
 
-    If so, this pass tries elections first, because it would take a scan of all partitions to confirm that
-    none has to move. Whenever a replica goes offline, the next pass starts with moves again.
+    If so, this pass tries elections before moves, because confirming that no partition has to move would
+    require a full scan. Whenever a replica goes offline, the next pass starts with moves again.
     """
 
     def decide(self, context: ControllerContext) -> None:
@@ -85,7 +85,10 @@ def moves_from(
 def elections(
     context: ControllerContext, unfenced: int = NO_LEADER, first_topic: bytes = ZERO
 ) -> list[MetadataRecord]:
-    """Return the next batch of elections for leaderless partitions. Broker `unfenced` counts as active."""
+    """Return the next batch of elections for leaderless partitions.
+
+    The broker whose id is `unfenced` is treated as active.
+    """
     keys = partitions_where(context.image, has_no_leader, first_topic)
     return _one_pass(context, leader_and_isr_updates(context, keys, add=unfenced, limit=CHANGES_PER_PASS_MAX))
 
@@ -109,7 +112,10 @@ def _next_moves(context: ControllerContext, first_topic: bytes = ZERO) -> tuple[
 
 
 def _offline_replicas(image: MetadataImage) -> Iterator[tuple[int, list[Uuid] | None]]:
-    """Yield each affected broker with its failed directories, or None if the whole broker is offline."""
+    """Yield each broker that has offline replicas, together with its failed directories.
+
+    The directories are None if the whole broker is offline.
+    """
     # Start with inactive brokers: they are the usual case, and can be found without a partition scan.
     yield from ((broker.id, None) for broker in image.brokers.sorted() if not broker.active)
 

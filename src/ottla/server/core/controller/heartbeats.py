@@ -30,8 +30,8 @@ class BrokerHeartbeat(NamedTuple):
         current = _state_of(broker, session)
 
         failure_records = offline_directory_records(context, broker, request.offline_log_dirs)
-        # Don't unfence the broker yet if a directory has just failed: it would be elected right away, based
-        # on an image that doesn't reflect the failure.
+        # Don't unfence the broker yet if a directory has just failed: the broker would be elected right away,
+        # based on an image that doesn't reflect the failure.
         may_lead = not failure_records and not broker.in_controlled_shutdown
         next_state = self._next(context, current, session, may_lead=may_lead)
 
@@ -119,12 +119,12 @@ class ExpireBrokerSession(NamedTuple):
 
 
 class FenceDeadBroker(NamedTuple):
-    """Fence a broker whose process has exited, as shown by its address refusing connections."""
+    """Fence a broker that refuses connections, which shows that its process has exited."""
 
     broker_id: int
     epoch: int
     since_ms: int
-    """When the broker's connection was found to be closed. Any later heartbeat proves that it is alive."""
+    """When the connection was found to be closed. Any later heartbeat proves that the broker is alive."""
 
     def decide(self, context: ControllerContext) -> None:
         session = context.soft.session(self.broker_id, self.epoch)
@@ -203,7 +203,7 @@ def _transition(
 
 
 def _fence(context: ControllerContext, broker: BrokerRegistration) -> list[MetadataRecord]:
-    """Return records that move the broker's partitions, then fence it."""
+    """Return the records that move the broker's partitions and then fence the broker."""
     return [*moves_from(context, broker.id), registration_change(broker, fenced=True)]
 
 

@@ -117,7 +117,7 @@ def _find_error(
     proposal: PartitionData,
     isr: Sequence[BrokerState],
 ) -> ErrorCode | None:
-    """Validate a proposal, and return the error code, or None if it is acceptable."""
+    """Validate a proposal. Return an error code, or None if the proposal is acceptable."""
     if partition is None:
         return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     refusal = _find_stale_error(sender, partition, proposal)

@@ -79,8 +79,8 @@ def leader_and_isr_updates(
     leaving or has stopped is treated as inactive.
 
     Until a restored partition has its first leader, its replicas are identical and safely on disk. A replica
-    therefore stays eligible unless its broker `has_new_disk`, and only an operator can elect a different
-    replica.
+    therefore stays eligible unless its broker has a new disk (`has_new_disk`), and only an operator can elect
+    a different replica.
     """
     removed = tuple(broker_id for broker_id in (remove, unclean_shutdown) if broker_id != NO_LEADER)
 
@@ -123,7 +123,7 @@ def _stays_offline(
     """Return True only if a partition is leaderless, and neither its leader nor its ISR can change.
 
     This is a shortcut: every failover pass visits these partitions again, and building an empty change for
-    each would be slow.
+    each partition would be slow.
     """
     if partition.leader != NO_LEADER or partition.is_reassigning:
         return False

@@ -17,7 +17,7 @@ from ottla.server.core.state_machine.now import Now
 
 
 class RefusalLine(str):
-    """A log line about a rejected command. Clients can trigger these without limit."""
+    """A log line about a rejected command. Clients can trigger any number of these lines."""
 
     __slots__ = ()
 

@@ -55,8 +55,8 @@ class PartitionChangeBuilder:
             partition: The current state.
             topic_id: The id of the partition's topic.
             partition_id: The partition index.
-            acceptable: Returns whether a broker may lead, which requires it to be active and its directory to
-                be online.
+            acceptable: Returns whether a broker may lead. The broker must be active, and the replica's
+                directory must be online.
             level: The metadata.version.
             min_isr: The number of in-sync replicas needed to commit, or None if ELR is disabled.
             default_directory: Returns the directory for a broker's new replica.
@@ -203,8 +203,8 @@ class PartitionChangeBuilder:
         elif record.leader >= 0 and self.partition.last_known_elr:
             record.last_known_elr = []
         elif self.lost_disk and self.lost_disk == self.partition.last_known_elr and len(self.replicas) > 1:
-            # Forget the last known leader, whose disk is now empty. Kafka would elect it, and the other
-            # replicas would then truncate their logs to match.
+            # Forget the last known leader, whose disk is now empty. Kafka would elect that broker, and the
+            # other replicas would then truncate their logs to match.
             record.last_known_elr = []
 
     def _set_assignment(self, record: PartitionChangeRecord) -> None:

@@ -97,7 +97,7 @@ def start_periodic_timers(context: ControllerContext) -> None:
 
 
 def _repeat_after_pass(context: ControllerContext, event: Event[ControllerContext], interval_ms: int) -> None:
-    """Run again after the interval, or almost immediately if this pass reached its size limit."""
+    """Schedule `event` after the interval, or almost immediately if this pass reached its size limit."""
     _repeat(context, event, _NEXT_PASS_MS if len(context.records) == RECORDS_PER_PASS_MAX else interval_ms)
 
 

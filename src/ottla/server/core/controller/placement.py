@@ -79,7 +79,7 @@ class _Ring:
         self._given = 0
 
     def next(self, stripe: int) -> int | None:
-        """Return the next broker for this stripe, or None once the stripe has used them all."""
+        """Return the next broker for this stripe, or None once the stripe has used every broker."""
         if not self._brokers:
             return None
 
@@ -152,7 +152,10 @@ class _Stripes:
         raise AssertionError("some broker is unfenced")
 
     def _reshuffle(self) -> None:
-        """Reshuffle once every unfenced broker has been a leader, so that assignments don't repeat."""
+        """Reshuffle after every unfenced broker has had a turn as leader.
+
+        This keeps assignments from repeating.
+        """
         _shuffle(self._racks, self._entropy)
         for rack in self._by_name:
             rack.fenced.shuffle(self._entropy)

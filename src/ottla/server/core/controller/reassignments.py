@@ -110,7 +110,7 @@ class AlterPartitionReassignments(NamedTuple):
         move = reassign(partition.replicas, tuple(requested.replicas))
         change = partition_change_builder(context, topic, requested.partition_index)
         change.replicas = move.replicas
-        # If the new target adds or removes nothing, Kafka keeps the corresponding list from the ongoing
+        # If the new target has no replicas to add (or none to remove), Kafka keeps that list from the ongoing
         # reassignment. We do the same, but drop entries that contradict the new target, because they would
         # prevent the reassignment from completing.
         change.removing = move.removing or without(change.removing, tuple(requested.replicas))

@@ -33,7 +33,7 @@ from ottla.server.core.metadata.record import MetadataRecord
 class RegisterBroker(NamedTuple):
     """Register an incarnation of a broker.
 
-    Since `version` 3, the request also indicates whether the broker's previous shutdown was clean.
+    If `version` is 3 or later, the request also indicates whether the broker's previous shutdown was clean.
     """
 
     request: BrokerRegistrationRequest
@@ -46,8 +46,8 @@ class RegisterBroker(NamedTuple):
         """Run one pass of a registration, and return None if another pass is needed.
 
         Each pass cleans up some of the previous incarnation's partitions, and the last pass registers the new
-        incarnation. This ensures that a broker that may have lost records leaves every ISR and ELR before it
-        can be elected (KIP-966), even if the controller fails between passes.
+        incarnation. A broker that may have lost records therefore leaves every ISR and ELR before it can be
+        elected (KIP-966), even if the controller fails between passes.
 
         Raises:
             ApiError: If the registration is rejected.
@@ -84,7 +84,10 @@ class RegisterBroker(NamedTuple):
         return BrokerRegistrationResponse(error_code=error.code)
 
     def _refuse_earlier_request(self, context: ControllerContext) -> None:
-        """Reject this broker's pending registration, if any, so that it can't overwrite the newer one."""
+        """Reject this broker's earlier registration request, if one is still pending.
+
+        Otherwise the earlier request could overwrite the newer registration.
+        """
         earlier = _stop_waiting(context, self.request.broker_id)
         if earlier is not None:
             context.respond(earlier, self.refused(ApiError(ErrorCode.DUPLICATE_BROKER_REGISTRATION)))

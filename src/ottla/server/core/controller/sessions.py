@@ -51,9 +51,9 @@ class SoftState(NamedTuple):
         return self._replace(registering=PersistentMap(waiting))
 
     def lowest_active_offset(self, brokers: BrokersImage) -> int | None:
-        """Return the lowest metadata offset that the active brokers have read, or None if there are none.
+        """Return the lowest metadata offset that the active brokers have read.
 
-        Brokers that are fenced or shutting down are ignored.
+        Brokers that are fenced or shutting down are ignored. Return None if no broker is active.
         """
         sessions = (self.session(broker.id, broker.epoch) for broker in brokers.alive())
         offsets = (

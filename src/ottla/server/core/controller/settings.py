@@ -35,7 +35,10 @@ class ConfigRules(Protocol):
     def effective_topic_configs(
         self, topic: Mapping[str, str], broker: Mapping[str, str], cluster: Mapping[str, str]
     ) -> Sequence[EffectiveConfig]:
-        """Return a topic's effective settings by name, given the topic, broker and cluster overrides."""
+        """Return a topic's effective settings, sorted by name.
+
+        The result takes the topic, broker and cluster overrides into account.
+        """
 
 
 class Quorum(NamedTuple):
@@ -65,7 +68,7 @@ class ControllerConfig(NamedTuple):
     unclean_leader_election_enable: bool = False
     broker_session_timeout_ms: int = 9_000
     max_idle_interval_ms: int = 500
-    """How often to write a NoOpRecord, or 0 to disable them (metadata.max.idle.interval.ms)."""
+    """How often to write a NoOpRecord, or 0 to never write one (metadata.max.idle.interval.ms)."""
     auto_leader_rebalance_enable: bool = True
     leader_imbalance_check_interval_ms: int = 300_000
     unclean_leader_election_interval_ms: int = 300_000

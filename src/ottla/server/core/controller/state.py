@@ -18,7 +18,7 @@ from ottla.server.core.state_machine.maps import PersistentMap
 
 
 class ControllerState(NamedTuple):
-    """The durable state. It is immutable, so that a failed append can roll back to the previous one."""
+    """The durable state. It is immutable, so that the previous state can be restored if an append fails."""
 
     image: MetadataImage = EMPTY
     next_offset: int = 0

@@ -155,7 +155,7 @@ def _check_dependencies(
 
 
 def _unsupported_reason(context: ControllerContext, name: str, level: int) -> str | None:
-    """Return why some node doesn't support the level, or None if they all do.
+    """Return the reason why a node doesn't support the level, or None if every node supports it.
 
     Fenced and stopped nodes are checked too.
     """

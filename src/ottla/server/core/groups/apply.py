@@ -57,7 +57,7 @@ def apply(state: GroupsState, record: LogEntry, offset: int | None = None) -> Gr
 def apply_marker(
     state: GroupsState, producer_id: int, committed: bool, offset: int | None = None
 ) -> GroupsState:
-    """Complete the producer's transaction. On commit, its pending offsets replace any older ones."""
+    """Complete the producer's transaction. A commit replaces older offsets with the pending ones."""
     marker_offset = state.next_offset if offset is None else offset
     offsets = state.offsets
     transactions = state.open_transactions
@@ -78,7 +78,7 @@ def apply_marker(
 
 
 def skip_to(state: GroupsState, offset: int) -> GroupsState:
-    """Advance the state to at least `offset`, skipping a gap such as one left by compaction."""
+    """Advance the state to at least `offset`, skipping a gap in the log (after compaction, for example)."""
     return state._replace(next_offset=max(offset, state.next_offset))
 
 

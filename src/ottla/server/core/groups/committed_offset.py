@@ -20,7 +20,7 @@ class CommittedOffset(NamedTuple):
     topic_id: bytes
     """The topic's id at the time of the commit, or zero if the record version predates topic ids."""
     record_offset: int
-    """The commit record's own offset in the log, which determines the later of two commits."""
+    """The offset of the commit record in the log. It determines which of two commits is the later one."""
 
     def matches_topic_id(self, topic_id: bytes) -> bool:
         """Return whether the offset belongs to the topic with this id. An unknown id matches every topic."""

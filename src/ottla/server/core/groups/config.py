@@ -11,7 +11,7 @@ class GroupSetting(NamedTuple):
     """Name of the override, for example `consumer.session.timeout.ms`."""
     default: int
     lowest: int
-    """The minimum value. A stored override can be lower if the minimum was raised after it was set."""
+    """The minimum value. A stored override can be lower, if it was set before the minimum was raised."""
     highest: int
 
     def value(self, override: str | None) -> int:
@@ -100,7 +100,7 @@ class GroupsConfig:
     group_share: ModernGroupsConfig = SHARE_DEFAULTS
     group_share_initialize_retry_interval_ms: int = 30_000
     offset_metadata_max_bytes: int = 4_096
-    """Maximum length of an offset's metadata. As in Kafka, it counts UTF-16 code units, not bytes."""
+    """Maximum length of an offset's metadata. As in Kafka, this is in UTF-16 code units, not bytes."""
     offsets_retention_minutes: int = 7 * 24 * 60
     offsets_retention_check_interval_ms: int = 600_000
     offsets_commit_timeout_ms: int = 5_000

@@ -19,7 +19,7 @@ from ottla.server.core.metadata.topics import TopicsImage
 _LATEST = 3
 _MEMBER_ELEMENTS = 10_000
 _ELEMENTS_PER_PARTITION = 3
-"""The same per-partition allowance as in ConsumerGroupHeartbeat.
+"""How many elements a member may list per partition. ConsumerGroupHeartbeat uses the same allowance.
 
 A separate limit is needed here because the request's own element limit doesn't apply to embedded bytes.
 """

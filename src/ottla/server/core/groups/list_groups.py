@@ -12,7 +12,7 @@ from ottla.server.core.groups.types.group import ListableGroup
 from ottla.server.core.state_machine.decision import CommandRefused
 
 _NAMES_IN_FILTERS = {"NotReady": "not_ready"}
-"""The states whose name in Kafka's filters isn't simply the lower-case state name."""
+"""The names that Kafka's filters use for states, where they differ from the lower-case state name."""
 
 
 class ListedGroup(NamedTuple):

@@ -38,7 +38,7 @@ class GroupMachine(NamedTuple):
 
     @property
     def overwriting_types(self) -> frozenset[int]:
-        """The record types for which only the last record per key matters: offset commits.
+        """The record types for which only the last record per key matters. These are the offset commits.
 
         Group records depend on earlier records, so all of them are replayed.
         """
@@ -149,4 +149,4 @@ _START_BY_TYPE: Final[Mapping[type, Callable[[GroupsContext, str, Any], None]]] 
     ShareGroup: start_sessions,
     StreamsGroup: start_streams_timers,
 }
-"""The function that starts the member timers after loading, for each type of group."""
+"""For each type of group, the function that starts the member timers after loading."""

@@ -8,7 +8,7 @@ from ottla.server.core.groups.context import GroupsContext
 class FenceMember(Protocol):
     """A function that removes a member and logs the reason. Each group type provides its own.
 
-    It does nothing if the member has already left the group, or if the member is no longer at `epoch`.
+    The function does nothing if the member has already left the group, or is no longer at `epoch`.
     """
 
     def __call__(

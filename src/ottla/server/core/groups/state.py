@@ -56,7 +56,7 @@ class Initializing(NamedTuple):
     state_epoch: int
     """The state epoch that all attempts use.
 
-    If a retry used a higher epoch and arrived late, it would reset a state that is already in use.
+    If a retry used a higher epoch and arrived late, it would reset share state that is already in use.
     """
     busy_until_ms: int
     """The earliest monotonic time at which another attempt may start."""

@@ -9,8 +9,8 @@ class AppendRefused(Exception):
     """The log rejected an append. Nothing was written, and `error` is returned to the client.
 
     `record_errors` holds (record index, message) pairs (KIP-467). As in Kafka, the response only includes
-    `message` if there are record errors. The exception is a rejection for lack of disk space, which Kafka
-    doesn't have, and which is always explained.
+    `message` if there are record errors. However, a rejection for lack of disk space always includes the
+    message. Kafka doesn't have that kind of rejection.
     """
 
     def __init__(self, error: ErrorCode, message: str, record_errors: Sequence[tuple[int, str]] = ()) -> None:

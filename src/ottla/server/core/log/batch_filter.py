@@ -8,13 +8,16 @@ Invariants:
 - A tombstone that is its key's latest record stays until its delete horizon, `delete.retention.ms` after the
   first round that saw it. A marker's horizon is only set once its transaction's batches are gone.
 - Neither tombstones nor markers expire while a replica is out of sync.
-- An active producer's last batch keeps its header, and with it the sequence number, even if it is emptied.
+- An active producer's last batch keeps its header, which holds the sequence number, even if all its records
+  are removed.
 
 For example, key A has a value at offset 10 and a tombstone at 20. The first round removes the value and sets
-the horizon. A consumer that has already read the value has until then to learn about the deletion.
+the horizon. A consumer that has already read the value must read the tombstone before the horizon to learn
+about the deletion.
 
-Going by the clock alone would break replicas. A follower that goes offline at offset 15 and returns after the
-horizon would never receive the tombstone. It would keep A forever, and serve it if it became the leader.
+Expiring tombstones by time alone would make replicas diverge. A follower that goes offline at offset 15 and
+returns after the horizon would never receive the tombstone. The follower would keep A forever, and would
+serve A if it became the leader.
 """
 
 from collections.abc import Mapping
@@ -58,9 +61,9 @@ class BatchFilter:
     """Applies the retention rules for one compaction round.
 
     A record is retained unless there is a later record with the same key. A tombstone is retained until its
-    batch's delete horizon, which is set by the first round that reads it (KIP-534). An active producer's last
-    batch is always retained, emptied if necessary, to preserve the producer's last sequence number. The
-    round's final batch is also retained, to preserve its last offset.
+    batch's delete horizon, which is set by the first round that reads the batch (KIP-534). An active
+    producer's last batch is always retained, even if it is left empty, to preserve the producer's last
+    sequence number. The round's final batch is also retained, to preserve its last offset.
 
     Tombstones and markers are kept past their horizon while any replica is out of sync, because that replica
     may still hold the deleted or aborted records and would otherwise keep them forever.
@@ -90,9 +93,10 @@ class BatchFilter:
     def apply(
         self, batch: memoryview, header: BatchHeader, allowance: WorkBudget
     ) -> WithJobs[FilteredBatch | None]:
-        """Return the batch's replacement, or None if it should be removed."""
+        """Return the batch's replacement, or None if the batch should be removed."""
         if header.is_control:
-            # Call this even if the marker hasn't expired, because it also records that the transaction ended.
+            # Call `can_discard_marker` even if the marker hasn't expired, because the call also records that
+            # the transaction ended.
             decided = self._transactions.can_discard_marker(header, end_transaction(batch, 0, header))
             discard = decided and self._has_expired(header)
         else:

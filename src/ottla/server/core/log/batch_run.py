@@ -1,8 +1,8 @@
 """Validates and indexes a run of consecutive batches from one leader epoch during recovery.
 
 A gigabyte can hold 15 million batches, but few of them affect the recovered state: the indexes only need an
-entry every 4 KiB, and only each producer's last five batches are remembered. Apart from those, and the ones
-that start or end a transaction, a batch costs no more than its checksum.
+entry every 4 KiB, and only each producer's last five batches are remembered. Batches that start or end a
+transaction matter too. For every other batch, the only cost is verifying its checksum.
 """
 
 from collections import defaultdict

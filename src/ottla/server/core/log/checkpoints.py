@@ -1,8 +1,8 @@
 """Checkpoint and metadata files of a log directory, in Kafka's formats.
 
-A log directory keeps its partitions' recovery points, log start offsets, high watermarks and cleaner offsets
-in one file each (`OffsetCheckpointFile`). A clean shutdown also leaves a marker file there
-(`CleanShutdownFileHandler`). Each log's own directory contains a file that stores the topic id
+A log directory has four checkpoint files (`OffsetCheckpointFile`), which hold its partitions' recovery
+points, log start offsets, high watermarks and cleaner offsets. A clean shutdown also leaves a marker file
+there (`CleanShutdownFileHandler`). Each log's own directory contains a file that stores the topic id
 (`PartitionMetadataFile`).
 """
 
@@ -63,7 +63,7 @@ def delete_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]
 
 
 def read_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]:
-    """Return whether `directory` contains a clean shutdown marker, and its broker epoch (if any)."""
+    """Return whether `directory` has a clean shutdown marker, and the marker's broker epoch (if any)."""
     path = f"{directory}/{CLEAN_SHUTDOWN}"
     return (True, _broker_epoch(disk.read_all(path))) if disk.exists(path) else (False, None)
 

@@ -76,7 +76,7 @@ def cleanable(
 
 
 def pick_log_to_compact(candidates: Iterable[Cleanable]) -> Cleanable | None:
-    """Pick the log to compact next: overdue logs go first, then the one with the highest dirty ratio."""
+    """Pick the log to compact next: overdue logs first, and then by highest dirty ratio."""
     due = (candidate for candidate in candidates if candidate.is_due)
     return max(due, key=lambda candidate: (candidate.must_clean, candidate.ratio), default=None)
 
@@ -84,7 +84,7 @@ def pick_log_to_compact(candidates: Iterable[Cleanable]) -> Cleanable | None:
 def must_roll(log: PartitionLog, now: Now) -> bool:
     """Return whether records have been in the active segment for longer than `max.compaction.lag.ms`.
 
-    The active segment is never compacted, and in an idle partition there are no appends to roll it.
+    The active segment is never compacted, and an idle partition has no appends that would trigger a roll.
     """
     active = log.segments.active
     if not log.config.has_compaction_deadline or not active.size or log.changes.is_truncating:

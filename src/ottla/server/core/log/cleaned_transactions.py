@@ -1,7 +1,8 @@
 """Tracks the transactions in the batches that compaction has read (`CleanedTransactionMetadata`).
 
 Compaction removes records that belong to aborted transactions. A marker is kept for as long as any of its
-transaction's batches remain, and after that until the delete horizon, so that consumers can still read it.
+transaction's batches remain. After that, it is kept until the delete horizon, so that consumers can still
+read it.
 """
 
 from collections.abc import Iterable

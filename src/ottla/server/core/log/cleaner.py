@@ -9,14 +9,15 @@ Invariants:
 - Retained records keep their offsets. Aborted records aren't mapped, so they never supersede a value.
 - New files are written as `.cleaned`, synced, and renamed to `.swap` before they replace the old ones. A
   crash therefore leaves either the old segments or the new ones (see `leftovers.py`).
-- The round is aborted if the log was truncated, or the segments being read were deleted, during a pause.
-- Every batch is validated before it is copied, because rewriting it would give damage a valid checksum.
+- The round is aborted if, during a pause, the log was truncated or the segments being read were deleted.
+- Every batch is validated before it is copied, because rewriting a corrupt batch would give it a valid
+  checksum.
 
 For example, offsets 0 to 3 have the keys A, B, A and B, and offset 3 was aborted. The map is {A: 2, B: 1}, so
 records 1 and 2 remain. Mapping every record would remove B's only committed value.
 
-It isn't enough to check the log once at the start. If it were truncated to offset 2 during the round, the
-swap would bring back record 2, and drop record 0, which is now A's latest value.
+It isn't enough to check the log once at the start. If the log were truncated to offset 2 during the round,
+the swap would bring back record 2. It would also drop record 0, which is now A's latest value.
 """
 
 from collections.abc import Callable, Generator, Iterator, Sequence
@@ -212,7 +213,7 @@ class _Round:
                 cleaned.file.set_modified(0)
 
             # Sync before the swap, since recovery trusts `.swap` files. The log can change during the sync,
-            # so check it again afterwards, and don't yield between that check and the swap.
+            # so check the log again afterwards, and don't yield between that check and the swap.
             yield cleaned.files
             self._check_unchanged(group)
         except BaseException:
@@ -292,7 +293,7 @@ class _Round:
     def _batches(
         self, segment: Segment, position: int, transactions: CleanedTransactions
     ) -> Iterator[tuple[memoryview, BatchHeader] | DiskWait]:
-        """Validate and yield each batch, so that a corrupt one is never rewritten with a new checksum.
+        """Validate and yield each batch, so that a corrupt batch is never rewritten with a new checksum.
 
         Each aborted transaction is added to `transactions` before its first batch is yielded.
         """
@@ -330,8 +331,8 @@ class _Round:
     def _read(self, segment: Segment, position: int, first_size: int) -> memoryview:
         """Read at least the first batch (`first_size` bytes) and the next batch's length field.
 
-        The result is only valid until the next call, which reuses the buffer because allocating a new one
-        would cost more than the read itself. Raises CorruptBatch.
+        The result is only valid until the next call, which reuses the buffer. Allocating a new buffer would
+        cost more than the read itself. Raises CorruptBatch.
         """
         size = min(max(first_size, _CHUNK_BYTES) + LOG_OVERHEAD, segment.size - position)
         if first_size <= size:
@@ -356,7 +357,7 @@ def group_segments(log: PartitionLog, end: int, first_uncleanable: int) -> list[
     totals = [0, 0, 0]
     for number, segment in enumerate(segments):
         next_base = segments[number + 1].base_offset if number + 1 < len(segments) else first_uncleanable
-        # Counting an index's entries would load it, so use the file size, which is exact for a closed
+        # Counting an index's entries would load the index, so use its file size, which is exact for a closed
         # segment.
         sizes = [segment.size, segment.index.file.size(), segment.time_index.file.size()]
         totals = [total + size for total, size in zip(totals, sizes, strict=True)]

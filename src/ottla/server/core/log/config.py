@@ -13,7 +13,7 @@ from ottla.protocol.records.compression import Codec
 FOREVER = 0x7FFFFFFFFFFFFFFF
 """Kafka's `Long.MAX_VALUE`, which means no limit."""
 _SAME = -2
-"""As a local retention setting, means "the same as the overall retention"."""
+"""The value of a local retention setting that means "the same as the overall retention"."""
 _MINUTE = 60 * 1000
 _DAY = 24 * 60 * _MINUTE
 _MEBIBYTE = 1024 * 1024

@@ -3,8 +3,8 @@
 A log updates its in-memory state immediately, and enqueues the corresponding file operations. The files pass
 through the same states as they would without the queue, so recovery doesn't need to know about it.
 
-Appends bypass the queue, because retention and compaction never touch the active segment. A truncation does,
-so nothing may be appended while `is_truncating` is true.
+Appends bypass the queue, because retention and compaction never touch the active segment. A truncation does
+touch that segment, so nothing may be appended while `is_truncating` is true.
 """
 
 from collections.abc import Callable, Iterator
@@ -59,7 +59,7 @@ class FileChanges:
         self.run(remove_all)
 
     def replace(self, path: str, data: bytes) -> None:
-        """Replace a file. The write is only queued if it could otherwise overtake a truncation."""
+        """Replace a file. The write bypasses the queue, unless it has to wait for a truncation."""
         if not self.uses_workers:
             self._disk.replace(path, data)
         elif self.is_truncating:

@@ -8,7 +8,8 @@ Invariants:
 - Every record below the recovery point is on disk, along with its leader epoch and its file's directory
   entry. Syncing only the file would let a power cut remove a newly rolled segment altogether.
 - The recovery point leaves a segment only after that segment's final indexes are synced.
-- Only one background sync runs at a time. Flush calls that it doesn't cover share the next one.
+- Only one background sync runs at a time. Flush calls that the running sync doesn't cover all share the next
+  sync.
 - A failed sync is never retried, because a second fsync would report success even though records were lost.
   The log directory must go offline instead.
 
@@ -16,8 +17,9 @@ For example, a sync up to offset 100 is running when the log is truncated to 80 
 sync may have missed the new records. The truncation increments `_generation`, so we disregard the sync when
 it completes, and start another one for any caller that is still waiting.
 
-Advancing the recovery point when a sync starts, or whenever one completes, would declare records durable
-while they are only in the page cache. After a power cut, recovery could skip a damaged segment.
+It would be wrong to advance the recovery point when a sync starts, or after every completed sync, because
+that would declare records durable while they are only in the page cache. After a power cut, recovery could
+skip a damaged segment.
 """
 
 from collections.abc import Callable
@@ -67,7 +69,7 @@ class Flusher:
 
         self._waiting: list[tuple[int, FlushCallback]] = []
         self._syncing_to = -1
-        """The offset up to which the running fsync is flushing, or -1 if there is none."""
+        """The offset up to which the running fsync is flushing, or -1 if no fsync is running."""
         self._after_sync: list[Callable[[], None]] = []
         self._limit = _NO_LIMIT
         """The highest offset that the recovery point may reach before the next fsync."""
@@ -109,7 +111,7 @@ class Flusher:
         """Return the highest recovery point that is safe to checkpoint.
 
         The next segment may start at `end_offset`. A checkpoint at that offset would make recovery trust the
-        previous segment's indexes, even though they aren't synced until after the roll.
+        previous segment's indexes, even though those indexes aren't synced until after the roll.
         """
         if end_offset == self._indexes_synced_at:
             return end_offset
@@ -224,7 +226,7 @@ class Flusher:
 
         if self._partition_dir.changes.is_truncating:
             # The files aren't ready yet. Treat the wait as a sync from an earlier generation, so that a real
-            # one follows it.
+            # sync starts when the wait is over.
             self._partition_dir.changes.then(lambda error: self._on_synced(end, generation - 1, error))
             return
 
@@ -252,7 +254,7 @@ class Flusher:
             files += [segment.file] if segment is self._segments.active else segment.files
         files += self._snapshots.unsynced.values()
 
-        # Reset these now, not on completion: a roll during this sync must carry over to the next.
+        # Reset these fields now, not on completion: a roll during this sync must carry over to the next sync.
         directories = self._unsynced_directories
         self._unsynced_directories = []
         self._snapshots.unsynced = {}
@@ -263,7 +265,8 @@ class Flusher:
         assert self._syncing_to >= 0, "a log has one sync at a time"
         self._syncing_to = -1
 
-        # Run these before checking for failure, because they wait for the disk even if the log was deleted.
+        # Run these callbacks before checking for failure, because they wait for the disk even if the log was
+        # deleted.
         while self._after_sync:
             self._after_sync.pop()()
 

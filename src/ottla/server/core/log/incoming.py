@@ -88,7 +88,8 @@ def _check_content(
         largest = _check_records(content, start, header, config, now_ms, partition, allowance)
         is_stamped = header.attributes & LOG_APPEND_TIME_FLAG
         if is_stamped:
-            # Copy it, because a second check needs the flag to pick the right timestamps.
+            # Change a copy, because if the batch is checked again, that check needs the original flag to pick
+            # the right timestamps.
             data = bytearray(data)
         if is_stamped or largest != header.max_timestamp:
             set_max_timestamp(data, CREATE_TIME, largest)
@@ -110,6 +111,10 @@ def _check_records(
 ) -> int:
     """Validate the uncompressed records in `content[start:]`, and return the header's max timestamp."""
     size_max = RECORD_BYTES_MAX if start else config.max_decompressed_message_bytes
+    """Validate the uncompressed records in `content[start:]`.
+
+    Return the maximum timestamp that the batch header should hold.
+    """
     scan = RecordScan(content, start, header.record_count, size_max)
     while not scan.is_complete:
         if allowance.steps <= 0:

@@ -1,15 +1,15 @@
 """Tracks the offset at which each leader epoch starts.
 
-Two replicas can hold different records at the same offset. Since each epoch has only one leader, they can
-find where their logs diverge by comparing epochs (KIP-101, KIP-279). The entries are saved in
-`leader-epoch-checkpoint`: a line with `0`, a line with their count, and then an `epoch offset` line for each.
-That file and the segments reach the disk separately, so a crash can leave them in disagreement.
+Two replicas can hold different records at the same offset. Since each epoch has only one leader, the replicas
+can find where their logs diverge by comparing epochs (KIP-101, KIP-279). The entries are saved in
+`leader-epoch-checkpoint`: a line with `0`, a line with the number of entries, and then one `epoch offset`
+line per entry. That file and the segments reach the disk separately, so they can disagree after a crash.
 
 Invariants:
 
 - Both epochs and offsets are in ascending order.
-- A new epoch is on disk before the recovery point passes its first record. Until then, recovery can find it
-  in the batches.
+- A new epoch is on disk before the recovery point passes the epoch's first record. Until then, recovery can
+  find the epoch in the batches.
 - Removed entries may remain in the file for a while, because loading the log removes them again.
 - If a batch and the file disagree, the batch wins.
 
@@ -17,7 +17,8 @@ For example, with the entries (3, 0) and (5, 100), a follower that asks about ep
 at offset 100. It truncates to 100, and then appends records from epoch 5.
 
 Simply trusting the file at startup would be wrong. A power cut can undo that follower's truncation and
-appends, yet keep its new checkpoint. The old records would then pass for epoch 5, and hide the divergence.
+appends, yet keep its new checkpoint. The old records would then appear to belong to epoch 5, which would hide
+the divergence.
 """
 
 from bisect import bisect_right
@@ -66,7 +67,10 @@ class LeaderEpochs:
         return list(self._entries)
 
     def between(self, start: int, end: int) -> list[EpochStart]:
-        """Return the epochs covering offsets `start` up to `end`, with the first clipped to `start`."""
+        """Return the epochs that cover the offsets from `start` up to `end`.
+
+        The first epoch is clipped so that it doesn't begin before `start`.
+        """
         return [entry for entry in _clip_start(start, self._entries) if entry.start_offset < end]
 
     def epoch_at(self, offset: int) -> int:
@@ -155,7 +159,7 @@ class LeaderEpochs:
         assert self.latest == UNDEFINED_EPOCH, "an empty log has no epoch"
 
     def reset(self, entries: list[EpochStart], start_offset: int) -> None:
-        """Replace all epochs with another replica's, starting at `start_offset`."""
+        """Replace all epochs with another replica's epochs, starting at `start_offset`."""
         self.clear()
         self._replace(_clip_start(start_offset, entries))
 

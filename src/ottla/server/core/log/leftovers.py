@@ -34,7 +34,7 @@ def clear_leftovers(partition_dir: PartitionDirectory, names: Sequence[str]) -> 
 
     if cleaned:
         # Sync the removals first. If a power cut brought back a `.swap` index after the `.cleaned` files were
-        # gone, it would be mistaken for the old segment's index.
+        # gone, that index would be mistaken for the old segment's index.
         partition_dir.disk.sync_dir(partition_dir.path)
     for name in cleaned:
         partition_dir.disk.remove(f"{partition_dir.path}/{name}")

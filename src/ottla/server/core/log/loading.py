@@ -1,9 +1,9 @@
 """Loads an existing log from disk, after either a clean shutdown or a crash (`LogLoader`).
 
 After a clean shutdown, the files are trusted and barely read. After a crash, recovery checks every segment
-starting with the one that contains the recovery point. It truncates the log at the first corrupt batch, but
-tolerates missing offsets, because compaction leaves gaps and empty segments that remain even if the topic is
-no longer compacted.
+starting with the one that contains the recovery point, and truncates the log at the first corrupt batch.
+Recovery tolerates missing offsets, because compaction leaves gaps and empty segments, and these remain even
+if the topic is no longer compacted.
 """
 
 from collections.abc import Generator, Sequence
@@ -228,7 +228,7 @@ class _LogLoader:
                 self._partition_dir.disk.remove(self._epochs.path)
 
     def _read_epochs(self, start: int, end: int) -> Generator[None, None, None]:
-        """Scan the segments that recovery skipped for epochs older than the epoch file's first entry.
+        """Look for epochs that predate the epoch file's first entry, in segments that recovery skipped.
 
         Epochs can be missing if the file was lost, or if a crash moved the log start offset back to its
         checkpoint. Nothing is missing if the earlier messages have no epochs, or if epoch numbering restarted
@@ -370,7 +370,7 @@ class _LogLoader:
 
         If the snapshots from a clean shutdown are missing, this has to read every batch, and corruption in
         those batches must not prevent startup. We also take a snapshot at the active segment, so that a later
-        truncation doesn't have to read them all again.
+        truncation doesn't have to read all the batches again.
         """
         offsets = [end]
         if self._clean and self._snapshots.latest is None:
@@ -380,7 +380,7 @@ class _LogLoader:
             yield from self._producers.rebuild(self._segments, start, offset, self._now.wall_ms)
 
     def _restart_empty(self, end: int) -> Generator[LoadingStep, None, None]:
-        """Restart the log empty at its checkpointed start, because its segments ended earlier, at `end`."""
+        """Empty the log and restart it at the checkpointed start offset, which lies beyond its `end`."""
         if len(self._segments):
             yield DeletedAllSegments(end, self._log_start)
             self._discard(list(self._segments))
@@ -398,7 +398,7 @@ class _LogLoader:
         self._partition_dir.remove_discarded()
 
     def _remove_stray_snapshots(self) -> None:
-        """Remove snapshots that have no matching segment, except the latest and the latest committed."""
+        """Remove snapshots without a matching segment, except the latest one and the latest committed one."""
         bases = set(self._segments.base_offsets)
         strays = [offset for offset in self._snapshots.offsets if offset not in bases]
         recent = [offset for offset in strays if offset > self._segments.active.base_offset]

@@ -16,7 +16,7 @@ ENTRY_SIZE = 8
 
 
 class OffsetIndex:
-    """Maps offsets to file positions. Entries are in ascending order of both."""
+    """Maps offsets to file positions. Both the offsets and the positions are in ascending order."""
 
     __slots__ = ("_offsets", "_positions", "_written", "base_offset", "file", "max_entries")
 

@@ -45,7 +45,7 @@ class CandidateBatch(NamedTuple):
     header: BatchHeader
     data: bytes
     skipped: int
-    """The number of headers that were scanned before this one."""
+    """The number of headers that were scanned before this batch."""
 
     def find(self, timestamp: int, start: int, allowance: WorkBudget) -> FoundOffset | None:
         """Return the first record at or after offset `start` whose timestamp is at least `timestamp`."""
@@ -68,7 +68,8 @@ class CandidateBatch(NamedTuple):
 def newest_batch(segments: ReadableSegments) -> CandidateBatch | None:
     """Return the first batch with the largest timestamp.
 
-    The time index knows its offset, so the scan is short. We give up if the index turns out to be wrong.
+    The time index stores that batch's offset, so the scan is short. We give up if the index turns out to be
+    wrong.
     """
     segment = segments.newest()
     timestamp, offset = segment.largest
@@ -83,9 +84,9 @@ def newest_batch(segments: ReadableSegments) -> CandidateBatch | None:
 def first_batch(segments: ReadableSegments, timestamp: int, start: int) -> CandidateBatch | None:
     """Return the first batch that extends to at least offset `start` and time `timestamp`.
 
-    Records that are older than their predecessors aren't in the time index, so the scan can be long. In that
-    case it stops early and returns the batch it has reached, which limits both its duration and the number of
-    bytes that must be cached.
+    Records that are older than their predecessors aren't in the time index, so the scan can be long. A long
+    scan stops early and returns the batch that it has reached, which limits both the scan's duration and the
+    number of bytes that must be cached.
     """
     skipped = 0
     for segment in segments.reaching(timestamp, start):

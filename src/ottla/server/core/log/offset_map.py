@@ -55,7 +55,7 @@ class OffsetMap:
         last_offset = header.last_offset
         for span in spans:
             offset = base_offset + int(span.offset_delta)
-            if not before < offset <= last_offset:  # Apache Kafka does store batches like this
+            if not before < offset <= last_offset:  # Apache Kafka does store such invalid batches
                 raise InvalidRecord(f"The batch at {base_offset} has a record with offset {offset}")
             if offset > self.latest_offset and (key := span.key_in(data)) is not None:
                 self.put(key, offset)
@@ -93,7 +93,10 @@ class OffsetMap:
         return self._shard_of(stored).get(stored, -1)
 
     def discard(self, count: int) -> None:
-        """Remove at least `count` keys, or all that remain. Freeing them all at once would stall the loop."""
+        """Remove at least `count` keys, or all the keys that remain.
+
+        Freeing the whole map at once would stall the event loop.
+        """
         remaining = self._count - count
         for shard in self._shards:
             if self._count <= remaining:

@@ -93,7 +93,7 @@ class PartitionDirectory:
         self.changes.then(on_marked)
 
     def swap(self, old: Sequence[Segment], cleaned: Segment, config: LogConfig, now: Now) -> None:
-        """Replace the `old` segments' files with `cleaned`'s, keeping `cleaned` readable throughout."""
+        """Replace the `old` segments' files with those of `cleaned`, which stays readable throughout."""
         cleaned.pin_files()
         cleaned.suffix = ""
         paths = cleaned.paths[: len(cleaned.files)]
@@ -150,7 +150,7 @@ def _change_suffix(disk: Disk, paths: Sequence[str], old: str, new: str) -> None
     """Change the suffix on all of a segment's files, starting with the log.
 
     The log and its two indexes share a single directory sync, because recovery can rebuild an index that goes
-    missing in a power cut. It can't detect a missing transaction index, so that file is renamed last.
+    missing in a power cut. Recovery can't detect a missing transaction index, so that file is renamed last.
     """
     for path in paths:
         disk.rename(path + old, path + new, durable=path not in paths[:2])

@@ -61,7 +61,7 @@ _new = tuple.__new__  # twice as fast as calling `Appended(…)`
 
 
 class Appended(NamedTuple):
-    """The result of an append. For a duplicate batch, the offsets are the original batch's."""
+    """The result of an append. For a duplicate batch, the offsets are those of the original batch."""
 
     first_offset: Offset
     last_offset: Offset
@@ -114,10 +114,10 @@ class PartitionLog(ReadableLog):
         )
 
         self.truncations = 0
-        """The number of truncations so far. Compaction checks it between steps to detect that the log has
-        changed."""
+        """The number of truncations so far. Compaction checks this counter between steps to detect that the
+        log has changed."""
         self.is_uncleanable = False
-        """Whether compaction has found a corrupt batch, in which case it skips this log until the broker
+        """Whether compaction has found a corrupt batch. If so, compaction skips this log until the broker
         restarts."""
         self.first_gap = first_gap
         """The first missing offset in the part of the log that was not flushed before a crash, or None.
@@ -203,7 +203,7 @@ class PartitionLog(ReadableLog):
             allowance = WorkBudget() if origin is _CLIENT else unlimited()
             data, header = check_batch(data, origin, config, now.wall_ms, self.partition, allowance)
         if config.message_timestamp_type == LOG_APPEND_TIME:
-            data = bytearray(data)  # copy it, since a batch rejected below may be checked again
+            data = bytearray(data)  # copy the batch: if it is rejected below, it may be checked again
             set_max_timestamp(data, LOG_APPEND_TIME, now.wall_ms)
             header = read_header(data)
         set_offset_and_epoch(data, header, first, leader_epoch)
@@ -234,7 +234,7 @@ class PartitionLog(ReadableLog):
         that needs a new segment, or when validation takes too long. If the disk fails, raises OSError and
         appends nothing.
         """
-        # This is the hot path for small requests. It halves their cost when many are in flight.
+        # This is the hot path for small requests. A combined write halves their cost when many are in flight.
         config = self.config
         segment = self.segments.active
         staged = None
@@ -319,8 +319,8 @@ class PartitionLog(ReadableLog):
                 self.epochs.assign(header.leader_epoch, header.base_offset)
         segment = self.segments.active
         if not self._has_room(segment, size, last, newest, now):
-            # Compaction may have removed the offsets before `first`. If the new segment started after them,
-            # the gap between the segments would look like lost records after a crash.
+            # Compaction may have removed the offsets before `first`. If the new segment started after those
+            # offsets, the gap between the segments would look like lost records after a crash.
             fits_index = last - self.log_end_offset <= RELATIVE_OFFSET_MAX
             segment = self._next_segment(size, self.log_end_offset if fits_index else first, now)
 
@@ -470,8 +470,8 @@ class PartitionLog(ReadableLog):
             return False
 
         if offset < self.segments.first.base_offset:
-            # A tiered log keeps its start offset, so that the leader will tell it to reload the remote
-            # prefix.
+            # A tiered log keeps its start offset, so that the leader will tell this replica to reload the
+            # remote prefix.
             start = self.log_start_offset if self.config.remote_storage_enable else offset
             self.truncate_fully_and_start_at(min(offset, start), now)
             return True
@@ -506,7 +506,7 @@ class PartitionLog(ReadableLog):
             self.epochs.reset(prefix.epochs, prefix.start)
             self._producers.restart_from(prefix.end, prefix.producer_snapshot)
             # Create the segment last, because a log that didn't know about the open transactions would
-            # mishandle their aborts.
+            # mishandle their abort markers.
             self.segments.add(self._partition_dir.create_sole_segment(prefix.end, self.config, now))
             self._truncated_to(prefix.end)
         self.log_start_offset = prefix.start
@@ -567,7 +567,7 @@ class PartitionLog(ReadableLog):
 
         deletions: list[Deletion] = []
         for reason, breached in local_rules(self.config, self.size, now.wall_ms):
-            # Only delete a segment once the next one, and therefore its producer snapshot, is on disk.
+            # Only delete a segment once the next segment and that segment's producer snapshot are on disk.
             limit = min(copied_end, self.recovery_point, self.segments.active.base_offset)
             if to_delete := deletable_segments(self.segments, limit, self.log_end_offset + 1, breached):
                 self._discard(to_delete, now)
@@ -660,7 +660,10 @@ class PartitionLog(ReadableLog):
 
     @property
     def must_flush(self) -> bool:
-        """Whether appended records only count once flushed, because of `flush.messages` or a slow disk."""
+        """Whether appended records must be flushed before they count as written.
+
+        This is required by `flush.messages`, or when a slow disk has fallen behind.
+        """
         flusher = self._flusher
         return self.log_end_offset - flusher.recovery_point >= self.config.flush_messages or flusher.is_behind
 

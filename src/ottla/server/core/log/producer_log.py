@@ -45,7 +45,7 @@ class ProducerLog:
         return ProducerLog(state, self.snapshots, self.expiration_ms)
 
     def appended(self, staged: PendingProducerUpdates, segment: Segment) -> None:
-        """Apply `staged` after a write to `segment`, and add aborted transactions to its index."""
+        """Apply `staged` after a write to `segment`, and add aborted transactions to the segment's index."""
         state = self.state
         state.commit(staged)
         for completed in staged.completed:
@@ -95,7 +95,10 @@ class ProducerLog:
         assert self.state.first_unstable_offset is None, "an empty log has no open transaction"
 
     def restart_from(self, offset: int, snapshot: bytes) -> None:
-        """Replace all state with another replica's snapshot at `offset`, already validated by the caller."""
+        """Replace all state with another replica's snapshot at `offset`.
+
+        The caller must already have validated the snapshot.
+        """
         self.restart_at(offset)
         self.state.load(decode(snapshot))
         self.snapshots.adopt(offset, snapshot)
@@ -125,7 +128,7 @@ class ProducerLog:
         self.take_snapshot()
 
     def roll_back_to(self, earlier: "ProducerLog") -> None:
-        """Adopt the state from a separate replay, after the log was truncated to its end offset."""
+        """Adopt the state from the replay `earlier`, after the log was truncated to that replay's end."""
         self.end_offset = earlier.end_offset
         self.state.roll_back_to(earlier.state)
 
@@ -143,7 +146,7 @@ class ProducerLog:
         """Rebuild the state as of offset `end` from a snapshot and the batches that follow it.
 
         Batches below `log_start` are replayed too, so that a restart doesn't change the state. Corruption is
-        skipped if the whole segment is below `log_start`; anywhere else, it raises CorruptBatch.
+        skipped if the whole segment is below `log_start`. Corruption anywhere else raises CorruptBatch.
         """
         yield from self._load_snapshot(segments, end, now_ms)
 
@@ -207,7 +210,7 @@ def _is_active_after(limit_ms: int, segments: Segments) -> Callable[[ProducerEnt
     """Return a predicate for producers that are in a transaction or may have written after `limit_ms`.
 
     A snapshot only stores record timestamps, which can be much older than the append itself. The segment's
-    modification time never is, so we check that too.
+    modification time is never older than the append, so we check that time too.
     """
 
     @cache

@@ -47,8 +47,8 @@ class SegmentReplay:
     """A single replay pass over a segment, which leaves the segment's indexes unchanged.
 
     A corrupt batch is reported to `on_damage`, which must clear the state, and the replay continues at the
-    next index entry. If there is no callback, the error is raised instead, and verifying checksums is left to
-    recovery.
+    next index entry. Without that callback, the error is raised instead, and the replay leaves checksum
+    verification to recovery.
     """
 
     def __init__(
@@ -64,8 +64,8 @@ class SegmentReplay:
         """Apply the batches between two offsets."""
         segment = self._segment
 
-        # Bound the replay by file position. Batch offsets aren't checksummed, so a flipped bit in one could
-        # end it early.
+        # Bound the replay by file position. Batch offsets aren't checksummed, so a flipped bit in an offset
+        # could end the replay early.
         limit = 0
         with self._reporting_damage():
             limit = yield from position_after(segment, end)

@@ -19,7 +19,7 @@ _VERSION = 1
 _PREFIX = Struct(">hI")  # the version, and a checksum of everything that follows
 _ENTRIES_AT = _PREFIX.size + 4  # entries follow the entry count
 _ENTRY = Struct(">qhiqiqiq")
-"""The on-disk layout of a `ProducerEntry`. Writing one through the generated class takes five times as
+"""The on-disk layout of a `ProducerEntry`. Writing an entry through the generated class takes five times as
 long."""
 _UNENCODED_MAX = 500
 _NO_BATCH = BatchMetadata(NO_SEQUENCE, NO_OFFSET, 0, NO_TIMESTAMP)
@@ -111,8 +111,8 @@ class SnapshotContent:
     def __init__(self) -> None:
         self._encoded: dict[int, bytes] = {}
         self._changed: dict[int, ProducerEntry] = {}
-        """Entries that haven't been encoded yet. Deferring this means that a busy producer is encoded only
-        once for many batches."""
+        """Entries that haven't been encoded yet. Encoding is deferred so that a busy producer's entry is
+        encoded only once for many batches."""
 
     def update(self, entries: Mapping[int, ProducerEntry]) -> None:
         """Add or replace the given producers' entries."""

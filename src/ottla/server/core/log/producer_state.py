@@ -7,7 +7,8 @@ Invariants:
 
 - Changes are staged, and applied only after the write succeeds. Otherwise, the retry of a failed write would
   be acknowledged as a duplicate.
-- A transaction holds back consumers until the high watermark passes its marker, not just until it is written.
+- A transaction holds back consumers until the high watermark passes its marker, not just until the marker is
+  written.
 - Producers expire by the broker's clock, and never during a transaction.
 - A new producer's later batch can't overtake an earlier one that was rejected with a temporary error.
 
@@ -66,7 +67,7 @@ class ProducerState:
         self.partition = partition
         self.producers: dict[int, ProducerEntry] = {}
         self.snapshot = SnapshotContent()
-        """The encoded form of `producers`, kept in step with it."""
+        """The encoded form of `producers`. The two are always updated together."""
         self.ongoing: dict[int, int] = {}
         """Maps each open transaction's first offset to its producer id, in ascending offset order."""
         self.unreplicated = UnreplicatedTransactions(high_watermark)
@@ -147,7 +148,8 @@ class ProducerState:
 
     def stable_offset_after(self, completed: CompletedTransaction) -> int:
         """Return the last stable offset after `completed` is replicated, for the transaction index."""
-        # One append can contain transactions that start after this marker, and those don't count yet.
+        # One append can contain transactions that start after this marker, and those transactions don't count
+        # yet.
         end = completed.last_offset + 1
         others = (start for start in self.ongoing if start != completed.first_offset)
         return min(next(others, end), end)
@@ -174,7 +176,7 @@ class ProducerState:
         self.ongoing = dict(sorted(self.ongoing.items()))
 
     def roll_back_to(self, earlier: "ProducerState") -> None:
-        """Take over `earlier`'s producers and open transactions. It must not be used afterwards."""
+        """Take over the producers and open transactions from `earlier`, which must not be used afterwards."""
         self.producers = earlier.producers
         self.snapshot = earlier.snapshot
         self.ongoing = earlier.ongoing
@@ -224,7 +226,7 @@ class ProducerState:
         self.snapshot.update(entries)
 
     def _reject_overtaking(self, header: BatchHeader) -> None:
-        """Reject an unknown producer's batch if the producer must first retry an earlier one."""
+        """Reject an unknown producer's batch if the producer must first retry an earlier batch."""
         first = self._first_attempts.get(header.producer_id)
         if (
             first is not None

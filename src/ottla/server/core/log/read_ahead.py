@@ -39,7 +39,7 @@ def read_ahead(steps: ReadSteps) -> DiskSteps[None]:
 def _load(ranges: list[FileRange]) -> DiskSteps[None]:
     """Load the ranges into the page cache, rechecking the others after each wait.
 
-    Each range is loaded at most once, because they may not all fit in the cache.
+    Each range is loaded at most once, because the ranges may not all fit in the cache together.
     """
     for index, (file, start, end) in enumerate(ranges):
         try:

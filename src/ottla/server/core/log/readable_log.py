@@ -119,7 +119,7 @@ class ReadableLog(ABC):
         return [(transaction.producer_id, transaction.first_offset) for transaction in aborted]
 
     def end_of_records(self) -> Offset:
-        """Return the offset after the last batch. An empty last segment can put the log end higher."""
+        """Return the offset after the last batch. The log end may be higher if the last segment is empty."""
         ends = (segment.next_offset() for segment in reversed(list(self.segments)) if segment.size)
         return max(Offset(next(ends, 0)), self.log_start_offset)
 

@@ -67,7 +67,8 @@ def _record_errors(
                 )
                 yield index, ErrorCode.INVALID_TIMESTAMP, message
         elif appended_at is not None:
-            # Kafka only partly parses records that stay compressed, and then reports a null's size as -1.
+            # Kafka only partly parses records that stay compressed. For those records, it reports the size of
+            # a null key or value as -1.
             is_partial = header.compression != 0 and config.codec in (None, header.compression)
             least = -1 if is_partial else 0
             record = (

@@ -12,8 +12,8 @@ Invariants:
 - Running recovery a second time changes nothing.
 
 For example, a follower holds offsets 100 and 101 from epoch 3. It truncates both, and appends a new offset
-100 from epoch 4. If only the append reaches the disk, the old 101 can reappear right after it, with a valid
-checksum and the expected offset. Only its lower epoch gives it away.
+100 from epoch 4. If only the append reaches the disk, the old 101 can reappear right after the new 100, with
+a valid checksum and the expected offset. Only its lower epoch shows that it is stale.
 
 Checksums alone would therefore bring back removed records. Checking only the headers fails too, because a
 torn write can leave a plausible header in front of damaged records, which we would then serve.
@@ -75,7 +75,8 @@ def recover_segment(
         if header.last_offset > offset_max:
             break  # truncated before the roll, but the truncation had not reached the disk
 
-        # Keep this after all the checks, so a rejected batch never reaches the indexes or producer state.
+        # Keep this call after all the checks, so that a rejected batch never reaches the indexes or producer
+        # state.
         run = index_run(segment, position, data[:_STEP_BYTES], header, offset_max)
         epoch = header.leader_epoch
         if epoch >= 0:

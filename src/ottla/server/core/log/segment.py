@@ -173,7 +173,10 @@ class Segment:
 
     @property
     def bytes_until_index_entry(self) -> int:
-        """The next index entry goes to the first batch that starts more than this many bytes further on."""
+        """The number of bytes until the next index entry is due.
+
+        The entry is created for the first batch that starts more than this many bytes further on.
+        """
         return self.index_interval - self._bytes_since_index
 
     def update_index_room(self) -> None:
@@ -198,12 +201,15 @@ class Segment:
 
     @property
     def largest_timestamp(self) -> int:
-        """The timestamp used for retention: the largest one, or the last write time if there is none."""
+        """The timestamp for retention: the largest record timestamp, or else the time of the last write."""
         timestamp = self.largest.timestamp
         return timestamp if timestamp >= 0 else self._last_write_ms()
 
     def local_age_ms(self, now_ms: int) -> int:
-        """Return the age for `local.retention.ms`. For a future timestamp, use the last write time."""
+        """Return the segment's age for `local.retention.ms`.
+
+        If the segment's timestamp is in the future, the age is measured from the last write instead.
+        """
         timestamp = self.largest_timestamp
         return now_ms - (timestamp if timestamp <= now_ms else self._last_write_ms())
 
@@ -238,7 +244,7 @@ class Segment:
         return self.first_timestamp, self.largest.timestamp
 
     def waited_ms(self, now_ms: int, timestamp: int) -> int:
-        """Return how long the segment has been active, going by record timestamps if there are any."""
+        """Return how long the segment has been active, based on record timestamps if there are any."""
         first = self._first_timestamp
         if first is None:
             first = self.first_timestamp
@@ -355,7 +361,7 @@ class Segment:
         return None if header is None else BatchAt(position, header)
 
     def batches_from(self, position: int, end: int | None = None) -> Iterator[BatchAt]:
-        """Yield the batches starting at `position`. Small batches' headers are read in blocks."""
+        """Yield the batches from `position` onwards. The headers of small batches are read in blocks."""
         end = self.size if end is None else min(end, self.size)
         block = b""
         start = position

@@ -54,7 +54,7 @@ class Segments:
         assert len(self._bases) == len(self._by_base), "each segment has its own base offset"
 
     def remove(self, segment: Segment) -> None:
-        """Remove a segment, unless another one has replaced it."""
+        """Remove a segment, unless another segment has replaced it."""
         if self._by_base.get(segment.base_offset) is segment:
             self.version += 1
             del self._by_base[segment.base_offset]

@@ -24,7 +24,7 @@ class TimestampOffset(NamedTuple):
 
 
 class TimeIndex:
-    """Maps timestamps to offsets. Entries are in ascending order of both."""
+    """Maps timestamps to offsets. Both the timestamps and the offsets are in ascending order."""
 
     __slots__ = ("_last", "_new", "_written", "base_offset", "file", "max_entries")
 
@@ -63,7 +63,7 @@ class TimeIndex:
         return TimestampOffset(timestamp, self.base_offset + relative)
 
     def append(self, timestamp: int, offset: int) -> None:
-        """Add an entry if the timestamp is larger than the last one."""
+        """Add an entry if `timestamp` is larger than the last entry's timestamp."""
         if timestamp > self.last.timestamp:
             assert offset >= self.last.offset or not len(self), "index entries ascend"
             self._last = TimestampOffset(timestamp, offset)

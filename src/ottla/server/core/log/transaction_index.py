@@ -97,7 +97,10 @@ class TransactionIndex:
 
 
 def find_position(file: File, size: int, offset: int) -> int:
-    """Return where the entries with markers below `offset` end, in an index of `size` bytes."""
+    """Return the file position at which the entries with markers below `offset` end.
+
+    `size` is the size of the index in bytes.
+    """
 
     def marker_offset(slot: int) -> int:
         _, _, _, last_offset, _ = _ENTRY.unpack(_read_exactly(file, ENTRY_SIZE * slot, ENTRY_SIZE))
@@ -131,7 +134,7 @@ def collect_aborted(
 ) -> tuple[list[AbortedTransaction], bool]:
     """Return the entries that overlap `start` to `end`, and whether that list is complete.
 
-    If it isn't, later segments may contain more.
+    If the list is incomplete, later segments may contain more entries.
     """
     overlapping: list[AbortedTransaction] = []
     for entry in entries:

@@ -8,18 +8,18 @@ Invariants:
 
 - The replay runs in steps, into a separate state. The log doesn't change until the last step, which swaps
   that state in and removes the records. A truncation can therefore be abandoned at any time.
-- The replay starts again if segments were replaced or deleted, because it could otherwise see the start of a
-  transaction but miss its marker.
+- The replay starts again if segments were replaced or deleted, because the replay could otherwise see the
+  start of a transaction but miss its marker.
 - Everything that the truncation reads is loaded by a worker first, so a slow disk doesn't block the event
   loop.
 - Bytes that were lent to a socket are never truncated in place.
 
 For example, a segment has lent its first 9,000 bytes to sockets, and must shrink to 6,000. We copy the first
-6,000 bytes to a new file and rename it over the original, which leaves the borrowed pages intact. If it had
-lent only 5,000, we would truncate it in place.
+6,000 bytes to a new file and rename it over the original, which leaves the borrowed pages intact. If the
+segment had lent only 5,000 bytes, we would truncate it in place.
 
 Always truncating in place would be cheaper, but the kernel would write zeros into a response that is still
-being sent. A consumer that doesn't verify checksums would accept them as data.
+being sent. A consumer that doesn't verify checksums would accept the zeros as data.
 """
 
 from collections.abc import Callable
@@ -62,8 +62,8 @@ class Truncation:
     def steps(self, now_ms: int) -> ReadSteps:
         """Replay the producers, and find the new end of the file.
 
-        Raises OSError, or CorruptBatch if corruption just before the offset makes it impossible to find its
-        position.
+        Raises OSError, or CorruptBatch if the offset's position can't be found because the data just before
+        it is corrupt.
         """
         offset = self.offset
         segment = self._segments.floor(offset)
@@ -72,7 +72,7 @@ class Truncation:
 
         position = yield from position_after(segment, offset)
 
-        # A copy from an earlier segment is older than the snapshot at the start of this one.
+        # A copy from an earlier segment would be older than the snapshot at the start of this segment.
         copy = self._current.copies.latest_between(segment.base_offset, offset)
         if not self._has_producers:
             self.producers.end_offset = offset
@@ -84,7 +84,7 @@ class Truncation:
         if self.producers.damage is not None:
             yield from self._repair_producers()
 
-        yield None  # even the shortest truncation writes files, and an election can cause thousands
+        yield None  # even the shortest truncation writes files, and an election can cause thousands of them
         yield from _read_by_truncation(segment, offset)
         segment.cache_position(offset, position)
 
@@ -99,8 +99,8 @@ class Truncation:
                 start = NO_OFFSET if replayed is None else replayed.transaction_start
                 entries[entry.producer_id] = entry._replace(batches=batches, transaction_start=start)
 
-        # Reopen the transactions that are still open, or whose abort is truncated. Missing a transaction
-        # that later commits only lets consumers read it early.
+        # Reopen the transactions that are still open, or whose abort marker is being truncated. If we miss a
+        # transaction that later commits, the only effect is that consumers can read it early.
         later = self._segments.between(offset, self._current.end_offset)
         yield [FileRange.whole(file) for segment in later if (file := segment.transactions.file) is not None]
         starts = {producer_id: start for start, producer_id in current.ongoing.items() if start < offset}
@@ -129,9 +129,9 @@ def _read_by_truncation(segment: Segment, offset: int) -> ReadSteps:
 def file_truncator(segment: Segment) -> Callable[[Disk], None]:
     """Return a function that shortens a segment's files after `Segment.truncate_to`.
 
-    `sendfile` lends page cache pages to a socket, and shortening the file would fill them with zeros. Because
-    not all consumers verify checksums, we replace the file with a shorter copy if any of the removed records
-    were sent that way.
+    `sendfile` lends pages from the page cache to a socket, and shortening the file would fill those pages
+    with zeros. Because not all consumers verify checksums, we replace the file with a shorter copy if any of
+    the removed records were sent that way.
     """
     log_path, *_, aborted_path = segment.paths
     size = segment.size

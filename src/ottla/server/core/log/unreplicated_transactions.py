@@ -1,9 +1,10 @@
 """Transactions that have ended, but whose markers the high watermark hasn't passed yet.
 
-Only the earliest start among them matters, because it limits the last stable offset. A transaction that lies
-entirely within another one can therefore be dropped: the outer one starts earlier and is replicated later.
-For example, of the offset ranges 10-40, 20-30 and 35-50, we keep the first and the last. What remains ascends
-by both offsets, so no operation has to scan the list.
+Only the earliest start offset among these transactions matters, because it limits the last stable offset. A
+transaction that lies entirely within another one can therefore be dropped: the outer one starts earlier and
+is replicated later. For example, of the offset ranges 10-40, 20-30 and 35-50, we keep the first and the last.
+The remaining transactions are in ascending order of both first and last offset, so no operation has to scan
+the list.
 """
 
 from bisect import bisect_left
@@ -21,12 +22,12 @@ class UnreplicatedTransactions:
 
     def __init__(self, high_watermark: int = 0) -> None:
         self.high_watermark = high_watermark
-        """Markers below this offset are replicated. During a replay, it can be ahead of the markers read so
-        far."""
+        """Markers below this offset are replicated. During a replay, this offset can be ahead of the markers
+        read so far."""
         self.transactions: list[CompletedTransaction] = []
 
     def add(self, completed: CompletedTransaction) -> None:
-        """Add the transaction ended by the log's next marker, unless that is already replicated."""
+        """Add the transaction that the log's next marker ends, unless the marker is already replicated."""
         if completed.last_offset < self.high_watermark:
             return
 

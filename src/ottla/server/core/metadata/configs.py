@@ -56,7 +56,7 @@ class ConfigsImage(NamedTuple):
     resources: PersistentMap[ConfigResource, Overrides] = PersistentMap()
 
     def get(self, resource: ConfigResource) -> Overrides:
-        """Return a resource's overrides exactly as clients wrote them. Use `in_effect` to apply them."""
+        """Return a resource's overrides exactly as clients wrote them. To act on them, use `in_effect`."""
         return self.resources.get(resource, NO_OVERRIDES)
 
     def in_effect(self, resource: ConfigResource) -> dict[str, str]:

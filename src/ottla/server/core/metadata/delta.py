@@ -43,7 +43,7 @@ class PartitionChange(NamedTuple):
     """A changed partition. `before` is None if it was created, and `after` is None if it was deleted."""
 
     topic: Topic
-    """The topic in the newer image, or in the older one if it was deleted."""
+    """The topic as it is in the newer image, or in the older image if the topic was deleted."""
     partition_id: int
     before: PartitionRegistration | None
     after: PartitionRegistration | None
@@ -145,7 +145,7 @@ def _exists_after(change: PartitionChange) -> bool:
 
 
 def between(before: MetadataImage, after: MetadataImage) -> MetadataDelta:
-    """Compute the delta between any two images by comparing every key, as needed after a snapshot."""
+    """Compute the delta between any two images by comparing every key. This is used after a snapshot."""
     touched: dict[str, set[Any]] = {
         "features": set(before.features.finalized()) | set(after.features.finalized()),
         "brokers": {key for image in (before, after) for key, _ in image.brokers.brokers.sorted_items()},

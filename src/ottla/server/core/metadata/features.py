@@ -67,7 +67,10 @@ def release_levels(level: int) -> dict[str, int]:
 
 
 def missing_dependency(feature: str, level: int, finalized: dict[str, int]) -> str | None:
-    """Return an error message if `finalized` lacks a level that `feature` needs at `level`, else None."""
+    """Return an error message if `feature` at `level` depends on a level that isn't in `finalized`.
+
+    Return None if no dependency is missing.
+    """
     if level >= 1 and finalized.get(metadata_version.FEATURE, 0) < metadata_version.MINIMUM:
         return (
             f"{feature} could not be set to {level} because it depends on metadata.version="

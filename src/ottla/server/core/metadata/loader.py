@@ -23,7 +23,7 @@ class LoadedMetadata(NamedTuple):
 
     image: MetadataImage
     transaction: OpenTransaction[MetadataImage] | None
-    """The open transaction, if any, along with the image from before it began."""
+    """The open transaction, if any, along with the image from before the transaction began."""
 
 
 class MetadataLoader:
@@ -68,7 +68,7 @@ class MetadataLoader:
         self._replayed = self._replayed._replace(provenance=Provenance(last_offset, epoch, timestamp_ms))
 
     def load_snapshot(self, records: Iterable[Message], provenance: Provenance) -> MetadataDelta:
-        """Replace the metadata with a snapshot. `provenance` is the position of its last record."""
+        """Replace the metadata with a snapshot. `provenance` locates the snapshot's last record."""
         self._replayed = apply_all(EMPTY, records)._replace(provenance=provenance)
         delta = between(self._published, self._replayed)
 

@@ -14,7 +14,7 @@ BLOCK_SIZE: Final = 1000
 
 
 def advance(next_producer_id: int, record: ProducerIdsRecord) -> int:
-    """Return the next unassigned producer id. Raises ReplayError if it does not increase."""
+    """Return the next unassigned producer id. Raises ReplayError if the record doesn't increase it."""
     if next_producer_id != NONE_GIVEN and record.next_producer_id <= next_producer_id:
         raise ReplayError(
             record, f"next producer id {record.next_producer_id} is not greater than {next_producer_id}"

@@ -1,9 +1,9 @@
 """Applies metadata records to an image. No other code changes images.
 
-`RULES` maps each record type to the image field that it changes and the function that applies it. It is keyed
-by class name rather than by class, so that a record class is imported only if a log actually contains that
-record. Records are validated as strictly as in Kafka's controller (see, for example,
-`ReplicationControlManager.replay`).
+`RULES` maps each record type to the image field that the record changes, and to the function that applies the
+record. The mapping is keyed by class name rather than by class, so that a record class is imported only if a
+log actually contains that record. Records are validated as strictly as in Kafka's controller (see, for
+example, `ReplicationControlManager.replay`).
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ def _topic_of_partition(record: Message) -> bytes | None:
 
 
 def apply(image: MetadataImage, record: Message) -> MetadataImage:
-    """Apply `record` to the image and return the result. Raises ReplayError if it is invalid.
+    """Apply `record` to the image and return the result. Raises ReplayError for an invalid record.
 
     This doesn't update the provenance; the caller does that once per batch.
     """

@@ -1,6 +1,6 @@
 """Stored SCRAM credentials (KIP-900).
 
-They can verify a password, but can't themselves be used to authenticate (RFC 5802 §3).
+These credentials can verify a password, but can't themselves be used to authenticate (RFC 5802 §3).
 """
 
 from __future__ import annotations

@@ -92,7 +92,7 @@ def update_partitions(image: TopicsImage, *records: PartitionRecord | PartitionC
 
 
 def clear_elr(image: TopicsImage, record: ClearElrRecord) -> TopicsImage:
-    """Clear the eligible leader replicas for one topic, or for all topics if the record names none."""
+    """Clear the eligible leader replicas for the record's topic, or for all topics if it names none."""
     topics = [image.by_name(record.topic_name)] if record.topic_name else image.sorted_by_name()
     for topic in topics:
         if topic is None:

@@ -1,6 +1,7 @@
 """Metadata transactions, whose records take effect together or not at all (KIP-868).
 
-While a transaction is open, the state from before it began is kept so that an abort can restore it.
+While a transaction is open, the state from before the transaction is kept, so that an abort can restore that
+state.
 """
 
 from typing import Generic, NamedTuple, TypeVar
@@ -12,7 +13,7 @@ State = TypeVar("State")
 
 
 class OpenTransaction(NamedTuple, Generic[State]):
-    """An open transaction, with the offset of its first record and the state from before it began."""
+    """An open transaction: the offset of its first record, and the state before that record."""
 
     offset: int
     before: State

@@ -18,8 +18,8 @@ from ottla.server.core.quotas.rate import Rate, TokenBucket, Windows
 
 Key = TypeVar("Key")
 _REMEMBERED_MAX: Final = 10_000
-"""The maximum number of clients whose quotas and rates are cached, since a client can make up any number of
-client ids."""
+"""The maximum number of clients whose quotas and rates are cached. A limit is needed because a client can
+make up any number of client ids."""
 _CLIENT_ID_LENGTH_MAX: Final = 255
 """Client ids longer than this are stored as hashes, because a single id can take up 128 kB."""
 
@@ -79,7 +79,7 @@ class QuotaManager:
         return quotas
 
     def use(self, key: str, quota: Quota, amount: float, now_ms: int) -> int:
-        """Record a client's usage, and return how long it must be throttled, in milliseconds."""
+        """Record a client's usage, and return the client's throttle time in milliseconds."""
         rate = self._rate(key, quota)
         rate.record(amount, now_ms)
         return rate.throttle_ms(quota.rate, now_ms)

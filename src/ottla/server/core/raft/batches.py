@@ -2,7 +2,8 @@
 
 All records in a batch share one timestamp and have no headers. A data record has no key, and its value is a
 single framed metadata record. A control record's key identifies its type. Batches are uncompressed and have
-no producer id. The leader sets the offset and epoch when it appends a batch; the checksum doesn't cover them.
+no producer id. The leader sets the offset and epoch when it appends a batch; the checksum doesn't cover those
+two fields.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -87,7 +88,7 @@ def data_batch(values: Sequence[bytes], timestamp_ms: int) -> PreparedBatch:
 def data_batches(
     values: Iterable[bytes], timestamp_ms: int, bytes_max: int = BATCH_BYTES_MAX
 ) -> Iterator[PreparedBatch]:
-    """Pack the records into as few batches of up to `bytes_max` as possible. Raises `RecordTooLarge`.
+    """Pack the records into the fewest batches of at most `bytes_max`. Raises `RecordTooLarge`.
 
     Use this for records that don't have to be appended atomically.
     """

@@ -12,7 +12,8 @@ class QuorumConfig(NamedTuple):
     append_linger_ms: int = 25
     """How long the leader collects appends before it syncs them.
 
-    If this is 0, it syncs immediately. Records that are appended during a sync wait for the next one.
+    If this is 0, the leader syncs immediately. Records that are appended during a sync wait for the next
+    sync.
     """
     request_timeout_ms: int = 2_000
     retry_backoff_ms: int = 20
@@ -20,7 +21,7 @@ class QuorumConfig(NamedTuple):
     fetch_snapshot_max_bytes: int = 1 << 20
     fetch_max_wait_ms: int = 500
     auto_join: bool = False
-    """Whether a controller outside the voter set asks to be added to it (`auto.join.enable`, KIP-853)."""
+    """Whether a controller that isn't a voter asks to join the voters (`auto.join.enable`, KIP-853)."""
 
     detects_dead_leader: bool = True
     """Whether to detect peers whose process has exited (`ottla.dead.process.detection.enable`)."""

@@ -74,8 +74,8 @@ class RaftCore:
     ) -> None:
         """Create the core. `log` and `voters` must already be recovered and synced.
 
-        `quorum_state` is the content of the `quorum-state` file, if there is one; `QuorumStateError` is
-        raised if it is corrupt. `committed` is a batch that the quorum's log must contain.
+        `quorum_state` is the content of the `quorum-state` file, if there is one. Raises `QuorumStateError`
+        if that content is corrupt. `committed` is a batch that the quorum's log must contain.
         """
         self._persisted = decode_quorum_state(quorum_state) if quorum_state is not None else ElectionState(0)
         self._deadline: int | None = None
@@ -127,7 +127,7 @@ class RaftCore:
         return effects
 
     def update_committed_batch(self, batch: CommittedBatch | None) -> None:
-        """Replace the batch that the quorum's log must contain with a more recent one."""
+        """Update the batch that the quorum's log must contain, now that a more recent batch is known."""
         self.replica.committed = batch
 
     def next_deadline(self) -> int | None:
@@ -188,8 +188,8 @@ class RaftCore:
             serve_parked_fetches(replica)
             return
 
-        # A leader that was removed from the voters resigns below, so first complete the request that removed
-        # it.
+        # If the leader was removed from the voters, it resigns in the loop below. Complete the removal
+        # request first.
         end_due_voter_change(replica)
         for _ in range(_TRANSITIONS_MAX):
             due = replica.state.act(replica, self._peers)
@@ -235,7 +235,8 @@ def _complete_shutdown_if_due(replica: Replica) -> bool:
     """Complete a requested shutdown if the replica can stop now, and return whether it did.
 
     An observer or a sole voter can stop immediately. Any other voter waits until another replica leads or the
-    timeout has passed. Emits `ShutdownCompleted`, preceded by `LostLeadership` for an announced leader.
+    timeout has passed. Emits `ShutdownCompleted`. If this replica has been announced as the leader,
+    `LostLeadership` is emitted first.
     """
     shutdown = replica.shutdown
     if shutdown is None:

@@ -37,7 +37,8 @@ class ElectionState(NamedTuple):
 def encode_quorum_state(election: ElectionState, kraft_version: int, voter_ids: Sequence[int]) -> bytes:
     """Serialize `quorum-state` the way Kafka does for this kraft.version.
 
-    Version 0 includes `voter_ids`, because its readers require that field even though they don't use it.
+    Version 0 includes `voter_ids`, because readers of that version require the field even though they don't
+    use it.
     """
     voted = election.voted_key or ReplicaKey(_NO_NODE)
     leader_id = election.leader_id if election.leader_id is not None else _NO_NODE

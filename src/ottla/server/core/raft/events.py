@@ -63,8 +63,9 @@ class ResponseReceived(NamedTuple):
 class RequestFailed(NamedTuple):
     """The request from `Send(correlation_id)` failed without a response.
 
-    `error` is BROKER_NOT_AVAILABLE if the connection failed, NETWORK_EXCEPTION if it was closed,
-    REQUEST_TIMED_OUT if the peer did not respond, and UNSUPPORTED_VERSION if it does not support the request.
+    `error` is BROKER_NOT_AVAILABLE if the connection failed, NETWORK_EXCEPTION if the connection was closed,
+    REQUEST_TIMED_OUT if the peer did not respond, and UNSUPPORTED_VERSION if the peer does not support the
+    request.
     """
 
     correlation_id: int

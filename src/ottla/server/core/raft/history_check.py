@@ -2,8 +2,8 @@
 
 If controllers start with empty disks and the same cluster id, their epochs and offsets start from zero again,
 so Raft can't tell their log from the old one. A broker that followed them would give up all its partitions.
-To prevent this, the broker's first fetch asks for a batch that it knows was committed, and compares the
-checksum. A broker that isn't also a controller repeats the check after every failed request.
+To prevent this, the broker's first fetch asks for a batch that the broker knows was committed, and the broker
+compares the checksum. A broker that isn't also a controller repeats the check after every failed request.
 """
 
 from typing import NamedTuple
@@ -12,7 +12,7 @@ from ottla.server.core.raft.batches import BatchView
 
 
 class CommittedBatch(NamedTuple):
-    """Identifies a batch in the metadata log. The checksum also covers its timestamp."""
+    """Identifies a batch in the metadata log. The checksum also covers the batch's timestamp."""
 
     offset: int
     epoch: int
@@ -30,7 +30,7 @@ class CommittedBatch(NamedTuple):
 
 
 class LostMetadata(Exception):
-    """The quorum is missing a committed batch, so the broker must not follow it."""
+    """The broker must not follow this quorum, because the quorum is missing a committed batch."""
 
     def __init__(self, batch: CommittedBatch) -> None:
         super().__init__(

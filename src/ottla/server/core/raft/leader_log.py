@@ -27,7 +27,7 @@ def append_as_leader(replica: Replica, leader: Leader, batch: PreparedBatch) -> 
 
 
 def commit_as_leader(replica: Replica, leader: Leader) -> None:
-    """Advance the high watermark, and notify the controller once it can start writing."""
+    """Advance the high watermark, and notify the controller when it may start writing."""
     if not leader.advance_high_watermark(replica.log.synced_offset):
         return
 

@@ -93,7 +93,7 @@ class LogView:
         return older
 
     def end_of_epoch(self, epoch: int) -> EpochAndOffset:
-        """Return the largest epoch up to `epoch` in this log, and its end offset."""
+        """Return this log's largest epoch that is at most `epoch`, and that epoch's end offset."""
         starts = self.epoch_starts
         if not starts or epoch > starts[-1][0]:
             return self.end
@@ -106,8 +106,8 @@ class LogView:
             end = EpochAndOffset(floor, starts[index][1])
 
         earliest = self.earliest_snapshot
-        # The log has no records from this epoch, so use the snapshot's, which is the last epoch before the
-        # log start.
+        # The log has no records from this epoch, so use the snapshot's epoch, which is the last epoch before
+        # the log start.
         if earliest is not None and end.offset == earliest.offset and end.epoch == epoch:
             return earliest
         return end

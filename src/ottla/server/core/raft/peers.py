@@ -61,8 +61,8 @@ class Peers:
     def find_leader(self, silent: Node | None = None) -> int | None:
         """Look for the leader by fetching from a random bootstrap server.
 
-        This does nothing while a request is in flight. `silent` is a leader that has stopped responding. It
-        is skipped if there are other servers, because asking it again would cost another timeout.
+        This does nothing while a request is in flight. `silent` is a leader that has stopped responding. That
+        leader is skipped if there are other servers, because asking it again would cost another timeout.
         """
         replica = self._replica
         now_ms = replica.now.mono_ms
@@ -112,7 +112,7 @@ class Peers:
     def _send_to_voters(
         self, voters: Iterable[ReplicaKey], request: Callable[[ReplicaKey], Message]
     ) -> int | None:
-        """Send to each voter that is ready and has a known address.
+        """Send a request to each voter that is ready and has a known address.
 
         Return the earliest time at which any of them can be sent another request.
         """

@@ -71,7 +71,7 @@ class Identity(NamedTuple):
     bootstrap_servers: tuple[Node, ...]
     """Nodes that may know the leader: `controller.quorum.bootstrap.servers`, or the static voters."""
     can_become_voter: bool
-    """Whether `process.roles` includes `controller`, in which case the log is synced before every fetch."""
+    """Whether `process.roles` includes `controller`. If so, the log is synced before every fetch."""
 
 
 class ParkedFetch(NamedTuple):
@@ -133,14 +133,15 @@ class Replica:
     parked: list[ParkedFetch] = field(default_factory=list)
     is_syncing: bool = False
     syncing_to: int = 0
-    """The log end offset when the running sync started, lowered if the log has since been truncated."""
+    """The log end offset when the running sync started. A later truncation lowers this value."""
     linger_deadline_ms: int | None = None
     voter_change: VoterChange | None = None
     shutdown: Shutdown | None = None
     committed: CommittedBatch | None = None
     """A batch that this broker knows to be committed."""
     unconfirmed: CommittedBatch | None = None
-    """A batch that a leader must prove it has before this replica will follow it. See `history_check`."""
+    """This replica won't follow a leader until the leader proves that it has this batch. See
+    `history_check`."""
 
     @property
     def node_id(self) -> int:

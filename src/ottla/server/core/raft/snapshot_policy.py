@@ -51,7 +51,7 @@ class SnapshotRetention(NamedTuple):
         log_size: int,
         now_ms: int,
     ) -> EpochAndOffset | None:
-        """Return the second oldest snapshot if retention allows deleting the oldest, else None.
+        """Return the second-oldest snapshot if retention allows deleting the oldest one, or else None.
 
         Call this again after each deletion. At least one snapshot is always kept. `oldest_timestamp_ms` is
         the timestamp of the oldest snapshot's last record.

@@ -20,7 +20,7 @@ class RecoveredSnapshots(NamedTuple):
     kept: tuple[EpochAndOffset, ...]
     """The complete snapshots at or after the log start offset, in order."""
     unneeded: tuple[str, ...]
-    """Files to remove: incomplete and deleted snapshots, and those older than the log."""
+    """Files to remove: incomplete snapshots, deleted snapshots, and snapshots older than the log."""
     restart_at: EpochAndOffset | None
     """The snapshot at which the caller must restart the log, or None.
 

@@ -112,7 +112,7 @@ class SnapshotReader:
         self._has_footer = False
 
     def feed(self, data: bytes) -> Iterator[list[Message]]:
-        """Add a chunk, and yield the metadata records from each batch that it completes."""
+        """Add a chunk, and yield the metadata records from each batch that is now complete."""
         self._rest += data
         consumed = 0
         for batch in read_batches(bytes(self._rest)):

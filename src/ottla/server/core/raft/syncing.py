@@ -1,7 +1,7 @@
 """Schedules the metadata log's fsyncs.
 
 A voter's fetch only acknowledges synced records, and the leader only counts the synced part of its own log.
-One sync runs at a time, and records that are appended during it wait for the next one.
+One sync runs at a time, and records that are appended during a sync wait for the next one.
 """
 
 from ottla.server.core.raft.effects import SyncLog

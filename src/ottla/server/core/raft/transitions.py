@@ -31,7 +31,10 @@ from ottla.server.core.raft.voters import Endpoints, ReplicaKey
 
 
 def become_unattached(replica: Replica, epoch: int, leader_id: int | None = None) -> None:
-    """Enter a newer epoch without a leader, or keep the current epoch and vote after a lost pre-vote."""
+    """Enter a newer epoch without a leader.
+
+    After a lost pre-vote, the replica instead keeps its current epoch and its vote.
+    """
     before = replica.state
     assert epoch > before.epoch or isinstance(before, Prospective), "epochs never decrease"
 
@@ -167,9 +170,9 @@ def add_vote(replica: Replica, candidate: ReplicaKey) -> None:
 def handle_lost_pre_vote(replica: Replica, prospective: Prospective) -> None:
     """Go back to following the known leader, if there is one.
 
-    If the fetch deadline from before the pre-vote hasn't passed yet, the replica keeps it. With a fresh
-    deadline it could never win an election, because Apache Kafka's voters only wait for their fetch timeout
-    and would always start first.
+    If the fetch deadline from before the pre-vote hasn't passed yet, the replica keeps that deadline. With a
+    fresh deadline, the replica could never win an election, because Apache Kafka's voters only wait for their
+    fetch timeout and would always start first.
     """
     if prospective.leader_id is not None and prospective.leader_endpoints:
         become_follower(replica, prospective.epoch, prospective.leader_id, prospective.leader_endpoints)
@@ -193,7 +196,7 @@ def maybe_transition(replica: Replica, leader_id: int | None, epoch: int, endpoi
             become_unattached(replica, epoch)
     elif epoch == state.epoch and reachable and leader_id is not None and leader_id != replica.node_id:
         # This node may have switched listeners when it restarted, and the voter set may not have the leader's
-        # address for the new one.
+        # address for the new listener.
         listener = replica.identity.listener
         known_rank, new_rank = [
             (listener in addresses, len(addresses)) for addresses in (state.leader_endpoints, endpoints)
@@ -237,7 +240,8 @@ def transition_to(replica: Replica, after: State) -> None:
     is_now = describe_state(replica, after)
     replica.emit(LogMessage(f"Completed transition to {is_now} from {was}"))
 
-    # A new leader is only announced once it can write, and the other two roles don't change the known leader.
+    # A new leader is only announced once it can write. Resigned and Prospective don't change the known
+    # leader.
     if not isinstance(after, Leader | Resigned | Prospective):
         replica.emit(LeaderChanged(after.epoch, after.leader_id, dict(after.leader_endpoints)))
 

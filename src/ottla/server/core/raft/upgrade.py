@@ -19,7 +19,10 @@ _DYNAMIC = 1
 
 
 def upgraded_voters(replica: Replica) -> VoterSet | None:
-    """Return the upgraded voter set, or None unless we are the leader and every voter supports it."""
+    """Return the voter set to write for the upgrade.
+
+    Return None if this replica isn't the leader, or if any voter doesn't support the upgrade.
+    """
     leader = replica.state
     if not isinstance(leader, Leader) or replica.voters.kraft_version >= _DYNAMIC:
         return None

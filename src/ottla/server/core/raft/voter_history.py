@@ -38,7 +38,7 @@ class LogHistory(Generic[T]):
         self.entries = [entry for entry in self.entries if entry[0] < offset]
 
     def truncate_before(self, offset: int) -> None:
-        """Remove the values below the new log start `offset`, except the one still in effect there."""
+        """Remove the values below the new log start `offset`, but keep the value in effect at that offset."""
         older = [entry for entry in self.entries if entry[0] <= offset]
         self.entries = older[-1:] + self.entries[len(older) :]
 
@@ -72,7 +72,7 @@ class VoterHistory:
         return self.kraft_versions.at_or_before(offset) or 0
 
     def voters_at(self, offset: int) -> VoterSet | None:
-        """Return the voter set in effect at `offset`, or None if the log has none by then."""
+        """Return the voter set in effect at `offset`, or None if the log has no voter set up to there."""
         return self.voter_sets.at_or_before(offset)
 
     def truncate_from(self, offset: int) -> None:

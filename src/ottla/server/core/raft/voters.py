@@ -122,7 +122,7 @@ class VoterSet:
         return voter is not None and voter.is_replica(updated.key) and voter != updated
 
     def updated(self, voter: Voter, *, ignoring_directory: bool = False) -> "VoterSet | None":
-        """Return a copy with `voter`'s details updated, or None if it isn't in the set."""
+        """Return a copy with `voter`'s details updated, or None if `voter` isn't in the set."""
         known = self.by_id.get(voter.key.node_id)
         if known is None or not (ignoring_directory or known.is_replica(voter.key)):
             return None
@@ -135,7 +135,7 @@ class VoterSet:
         return VoterSet({**self.by_id, voter.key.node_id: voter})
 
     def removed(self, replica: ReplicaKey) -> "VoterSet | None":
-        """Return a copy without `replica`, or None if it isn't a voter or is the only one."""
+        """Return a copy without `replica`, or None if `replica` isn't a voter or is the only voter."""
         voter = self.by_id.get(replica.node_id)
         if voter is None or voter.key != replica or len(self) == 1:
             return None

@@ -84,7 +84,7 @@ class AckWaiters:
         return replies
 
     def _remove_completed(self) -> None:
-        """Purge completed tickets from a heap once they make up more than half of it."""
+        """Purge completed tickets from a heap once they make up more than half of its entries."""
         for heap in (self._by_offset, self._by_deadline):
             if len(heap) > 2 * len(self._waiting):
                 heap[:] = [entry for entry in heap if entry[1] in self._waiting]

@@ -1,6 +1,7 @@
 """Splits a fetch response into appends that are small enough not to block the event loop.
 
-A 10 MiB response can contain ten batches or 150,000, and the cost of appending it depends on that number.
+A 10 MiB response can contain ten batches or 150,000, and the cost of appending the response depends on the
+number of batches.
 """
 
 from collections.abc import Iterator

@@ -4,7 +4,7 @@ A log directory is *short* of space if its free bytes are below its reserve (see
 
 Replicas receive the same records, so their disks fill up together. A leader therefore rejects producers as
 soon as any in-sync replica is short. The exception is when only one broker is short and the cluster can spare
-it: that broker halts when its disk is full, and the others continue.
+that broker. In that case, the broker halts when its disk is full, and the other brokers continue.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -37,12 +37,12 @@ class LowSpace(NamedTuple):
 
     space: DirectorySpace
     reserve_bytes: int
-    """The reserve, which never shrinks while the directory is short, because a log's size drops before its
-    files are removed."""
+    """The size of the reserve. It never shrinks while the directory is short, because a log's size drops
+    before the log's files are removed."""
 
 
 class DiskSpace:
-    """Tracks which log directories are short of space on each broker, as of its last response."""
+    """Tracks which log directories are short of space, according to each broker's last response."""
 
     __slots__ = ("_assigned", "_image", "_scanned", "low_space")
 
@@ -101,6 +101,9 @@ class DiskSpace:
 
 
 def check_interval_s(directories: Sequence[DirectorySpace]) -> float:
-    """Return how long to wait before measuring again, so that no directory can reach its reserve first."""
+    """Return how long to wait before measuring again.
+
+    The interval is chosen so that no directory can reach its reserve between two measurements.
+    """
     spare_bytes = min((space.free_bytes for space in directories), default=0) - RESERVE_BYTES_MAX
     return max(CHECK_INTERVAL_S_MIN, min(_CHECK_INTERVAL_S_MAX, spare_bytes / _FILL_BYTES_PER_S_MAX))

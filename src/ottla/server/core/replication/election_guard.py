@@ -1,9 +1,9 @@
 """Decides whether a broker should withhold a replica from elections at startup.
 
 A log is *shortened* if it ends below its checkpointed recovery point, which means that it has lost records
-that were on disk. If it became the leader, the intact replicas would truncate their logs to match. Its broker
-therefore *withholds* it, by assigning it to LOST_DIRECTORY, until another broker is the leader. Controllers
-never elect such a replica.
+that were on disk. If that replica became the leader, the intact replicas would truncate their logs to match.
+The broker therefore *withholds* the replica, by assigning it to LOST_DIRECTORY, until another broker is the
+leader. Controllers never elect such a replica.
 """
 
 from ottla.protocol.uuid import LOST_DIRECTORY
@@ -25,9 +25,9 @@ def must_withhold(
 ) -> bool:
     """Return whether `broker` must withhold its replica of `partition` during this startup.
 
-    The metadata is the only record that an earlier startup withheld the replica. An operator can release it
-    by restarting the broker cleanly while no other replica is able to lead. A second crash or a rolling
-    restart doesn't release it.
+    If an earlier startup withheld the replica, the only evidence of that is in the metadata. An operator can
+    release the replica by restarting the broker cleanly while no other replica is able to lead. A second
+    crash or a rolling restart doesn't release the replica.
     """
     others = [replica for replica in partition.replicas if replica != broker]
     if not others or has_other_leader(broker, partition):

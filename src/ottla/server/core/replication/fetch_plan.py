@@ -127,8 +127,9 @@ def read_end(
 def awaited_results(results: list[FetchResult], params: FetchParams) -> list[FetchResult]:
     """Select the partition results that determine whether to respond now or wait for records.
 
-    An error normally triggers an immediate response. For consumers, unknown and unauthorized topics are
-    ignored, because the consumer would otherwise retry in a busy loop. Followers back off on their own.
+    An error normally triggers an immediate response. For consumers, errors about unknown and unauthorized
+    topics are ignored, because the consumer would otherwise retry in a busy loop. Followers back off on their
+    own.
     """
     if params.follower is None:
         for result in results:

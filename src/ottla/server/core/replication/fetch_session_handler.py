@@ -59,7 +59,7 @@ class FetchSessionHandler:
 
     Send the result of `next_request`, and then call either `handle_response` or `disconnected`. Idle
     partitions cost nothing, because each request only considers the partitions that have changed since the
-    previous one.
+    previous request.
     """
 
     def __init__(

@@ -1,8 +1,8 @@
 """Incremental fetch sessions (KIP-227): a client lists its partitions once, then only sends changes.
 
-The broker remembers the partitions, reads only the ones that may have something to send, and returns only the
-ones that do. Sessions are kept in a bounded cache. An active session is never evicted for another of the same
-kind, and a follower's session is never evicted for a consumer's.
+The broker remembers the partitions, reads only those that may have something to send, and returns only those
+that actually do. Sessions are kept in a bounded cache. An active session is never evicted to make room for
+another session of the same kind, and a follower's session is never evicted for a consumer's session.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -66,8 +66,8 @@ class FetchResult:
     requested: RequestedPartition
     error: ErrorCode = ErrorCode.NONE
     diverging: tuple[int, int] | None = None
-    """Set if the follower must truncate: the largest epoch that isn't above the follower's last epoch, and
-    its end offset."""
+    """Set if the follower must truncate. Holds the largest epoch that isn't above the follower's last epoch,
+    and the offset at which that epoch ends."""
     preferred_replica: int | None = None
     """A follower in the consumer's rack that the consumer should read from instead."""
     high_watermark: int = UNKNOWN
@@ -179,7 +179,7 @@ class FetchSession:
             sent.sent_log_start = result.log_start_offset
             if result.diverging is not None:
                 assert not result.size, "a follower whose log diverges gets no records"
-                # For now the follower will only truncate, so send the high watermark again afterwards.
+                # This response only makes the follower truncate, so send the high watermark again afterwards.
                 sent.sent_high_watermark = UNKNOWN
             if result.size and (key := sent.key) in self.due:
                 # Move a partition that returned records to the back of the queue, so that the others don't
@@ -188,7 +188,7 @@ class FetchSession:
                 self.due[key] = None
 
     def suspend(self) -> None:
-        """Stop watching the partitions. If the client returns, its next request watches them again.
+        """Stop watching the partitions. If the client returns, its next request resumes the watch.
 
         Without this, a vanished client's session would slow down every commit and keep deleted logs in
         memory. All partitions are marked as due, so that no change is missed.
@@ -273,7 +273,7 @@ class FetchSessions:
         return session
 
     def _evict(self, size: int, privileged: bool, now_ms: int) -> bool:
-        """Evict a session following KIP-227: idle ones first, then unprivileged and smaller ones."""
+        """Evict a session following KIP-227: idle sessions first, then unprivileged and smaller ones."""
         stalest = min(self._sessions.values(), key=lambda session: session.used_ms, default=None)
         if stalest is None:
             return False

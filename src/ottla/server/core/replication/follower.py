@@ -8,20 +8,25 @@ again until the logs agree, which also handles several elections in a row (KIP-2
 Invariants:
 
 - Records are appended only if they were fetched from the current log end, and the leader saw no divergence.
-- The follower's high watermark never passes its own log end, even when the leader's does.
+- The follower's high watermark never passes the follower's log end, even if the leader's high watermark is
+  further ahead.
 - If the logs diverge at or before the leader's log start offset, the follower discards all of its records.
 
 For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader, so the follower truncates to
+100. If the leader has already deleted everything below 100, the follower instead empties its log and restarts
+at 100. The follower's older records can no longer be compared, and might open a transaction whose marker will
+never arrive. That transaction would block `read_committed` consumers once this replica became the leader.
 100. If the leader has already deleted everything below 100, the follower empties its log and restarts there
 instead. Its older records can no longer be compared, and might open a transaction whose marker it will never
 receive. That would block `read_committed` consumers once this replica became the leader.
 
-Truncating to the follower's own high watermark looks simpler, but that value trails the leader's. It would
-discard committed records, and lose them for good if this replica were elected next (KIP-101).
+Truncating to the follower's own high watermark looks simpler, but that value trails the leader's high
+watermark. Such a truncation would discard committed records, and lose them for good if this replica were
+elected next (KIP-101).
 
 A fetch can also be out of range. If the leader's log is shorter, as after an unclean election, the follower
-truncates to its end. If it starts later, the follower restarts from there. Records that exist only in tiered
-storage are skipped rather than copied (KIP-405).
+truncates to the leader's log end. If the leader's log starts later, the follower restarts from the leader's
+log start. Records that exist only in tiered storage are skipped rather than copied (KIP-405).
 """
 
 from enum import IntEnum
@@ -77,7 +82,7 @@ class LeaderResponse(NamedTuple):
     high_watermark: int = -1
     log_start: int = -1
     diverging: tuple[int, int] | None = None
-    """The leader's largest epoch that isn't above the follower's last epoch, and its end offset."""
+    """The leader's largest epoch that isn't above the follower's last epoch, and where that epoch ends."""
 
 
 class Located(NamedTuple):
@@ -241,10 +246,10 @@ class FollowerReplica:
     ) -> list[Effect]:
         """Truncate to the last offset at which the two logs can agree.
 
-        The leader can't compare records that it has deleted. Those may have diverged too, and may open a
-        transaction that no marker will ever end, so the follower removes them all. The exception is a
-        follower that has deleted the same records: it knew that they were committed, so it keeps their
-        producer state.
+        The leader can't compare records that it has deleted. Those records may have diverged too, and may
+        open a transaction that no marker will ever end, so the follower removes them all. The exception is a
+        follower that has already deleted the same records. That follower knew that the records were
+        committed, so it keeps their producer state.
         """
         epoch, end = self._log.end_offset_for_epoch(LeaderEpoch(leader_epoch))
         if epoch == leader_epoch:

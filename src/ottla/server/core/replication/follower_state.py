@@ -46,5 +46,5 @@ class FollowerState:
             self.last_caught_up_ms = max(self.last_caught_up_ms, last_contact_ms)
 
     def is_in_sync(self, leader_end_offset: int, now_ms: int, lag_time_max_ms: int) -> bool:
-        """Return whether the follower is caught up, or was within `replica.lag.time.max.ms`."""
+        """Return whether the follower is caught up, or was caught up within `replica.lag.time.max.ms`."""
         return self.log_end_offset >= leader_end_offset or now_ms - self.last_caught_up_ms <= lag_time_max_ms

@@ -14,7 +14,7 @@ class FsyncProgress:
 
     def __init__(self) -> None:
         self.awaited: dict[TopicPartition, None] = {}
-        """Includes every partition that this broker leads whose acknowledgements are waiting for an fsync."""
+        """Partitions that this broker leads. Every one whose acknowledgements await an fsync is included."""
         self.has_progressed = False
         """Whether any log, leader or follower, has completed an fsync since the last check."""
         self._stalled_checks = 0

@@ -1,24 +1,26 @@
 """A partition's leader for one leader epoch: decides which records are committed, and proposes ISR changes.
 
-The controller may elect any in-sync replica, so all of them must hold every committed record. But the
-controller owns the ISR, and the leader only learns about a change after it has happened. The leader therefore
-waits for the *maximal* ISR: the last confirmed ISR, plus any follower that it has proposed to add or that is
-about to join (KIP-497).
+The controller may elect any in-sync replica, so all in-sync replicas must hold every committed record. But
+the controller owns the ISR, and the leader only learns about a change after it has happened. The leader
+therefore waits for the *maximal* ISR: the last confirmed ISR, plus any follower that the leader has proposed
+to add or that is about to join (KIP-497).
 
 Invariants:
 
 - The high watermark advances to the smallest log end offset in the maximal ISR. It never decreases, and stays
   put while fewer than `min.insync.replicas` replicas are in sync (KIP-966).
-- A follower joins once it has reached both the high watermark and this epoch's first offset. A new leader's
-  high watermark may be out of date, so it isn't enough on its own.
-- A follower that lags for `replica.lag.time.max.ms` is removed, but counts until the controller agrees.
+- A follower joins the ISR once it has reached both the high watermark and this epoch's first offset. Reaching
+  the high watermark alone isn't enough, because a new leader's high watermark may be out of date.
+- A follower that lags for `replica.lag.time.max.ms` is removed from the ISR, but the high watermark still
+  waits for it until the controller agrees.
 - Only one proposal is in flight. It stays in force until a response or the metadata reveals its outcome.
 
 For example, the ISR is {1, 2}, and leader 1 proposes adding broker 3, which is at offset 100. Brokers 1 and 2
 then reach 110, but the high watermark stays at 100 until broker 3 fetches more.
 
 Counting only the confirmed ISR, or forgetting the proposal after a timeout, would commit up to 110. If the
-controller had already added broker 3, it could now elect a leader that lacks ten acknowledged records.
+controller had already added broker 3, the controller could now elect a leader that lacks ten acknowledged
+records.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -190,7 +192,7 @@ class LeaderReplica:
         return follower in self.isr and self._proposal is None
 
     def followers_are_ahead(self, recovery_point: Offset, now: Now) -> bool:
-        """Return whether there are in-sync followers, all actively fetching past `recovery_point`."""
+        """Return whether in-sync followers exist, and all are actively fetching past `recovery_point`."""
         in_sync = [follower for follower in self._followers.values() if follower.broker_id in self.isr]
         return bool(in_sync) and all(
             follower.log_end_offset > recovery_point
@@ -254,13 +256,16 @@ class LeaderReplica:
                 assert_never(event)
 
     def next_deadline(self) -> int | None:
-        """Return the monotonic time of the next check for lagging followers, or None without followers."""
+        """Return the monotonic time of the next check for lagging followers.
+
+        Return None if the partition has no followers.
+        """
         return self._check_ms if self._followers else None
 
     def preferred_read_replica(self, rack: str, offset: int) -> int | None:
         """Return the follower in `rack` that has the most records after `offset` (KIP-392).
 
-        Return None if the leader is in that rack too, or if no follower is.
+        Return None if the leader is in that rack too, or if the rack has no follower.
         """
         brokers = self._brokers()
 
@@ -346,7 +351,10 @@ class LeaderReplica:
         return self._propose(self.isr - lagging) if lagging and self._proposal is None else []
 
     def _is_eligible(self, follower: FollowerState) -> bool:
-        """Return whether the controller would accept the follower: it is eligible and hasn't restarted."""
+        """Return whether the controller would accept the follower into the ISR.
+
+        The follower must be eligible, and must not have restarted.
+        """
         registration = self._brokers().get(follower.broker_id)
         is_current = registration is not None and follower.broker_epoch in (_ANY_EPOCH, registration.epoch)
         return is_current and self._brokers().is_eligible(follower.broker_id, self._state)
@@ -373,7 +381,8 @@ class LeaderReplica:
             self._proposal = None
             return []
         if response.error is not ErrorCode.NONE:
-            return [response.proposal]  # retry, since we don't know whether the controller applied it
+            # Retry, since we don't know whether the controller applied the proposal.
+            return [response.proposal]
         if response.leader_epoch != self.epoch:
             return []
 

@@ -21,7 +21,7 @@ class TopicTraffic:
         """Record bytes sent to consumers. Replication traffic isn't included."""
 
     def plus(self, other: "TopicTraffic") -> "TopicTraffic":
-        """Return a new object whose counters are the sum of this one's and `other`'s."""
+        """Return a new object that holds the sums of the counters in `self` and `other`."""
         total = TopicTraffic()
         for name in self.__slots__:
             setattr(total, name, getattr(self, name) + getattr(other, name))

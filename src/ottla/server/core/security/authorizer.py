@@ -1,7 +1,7 @@
 """Evaluates ACLs like Apache Kafka's `StandardAuthorizer` (KIP-801).
 
-An ACL applies to a resource if it matches the resource's name, a prefix of that name, or the wildcard (`*`)
-for its type. An ACL that denies an operation takes precedence over any that allow it.
+An ACL applies to a resource if it names the resource, a prefix of the resource's name, or the wildcard (`*`)
+for the resource's type. An ACL that denies an operation takes precedence over any ACL that allows it.
 """
 
 from collections import defaultdict
@@ -131,8 +131,8 @@ class StandardAuthorizer:
     def authorize_any(self, session: Session, operation: Operation, type_: ResourceType) -> bool:
         """Return whether the principal may perform `operation` on at least one resource of this type.
 
-        As in Apache Kafka, an ACL for an operation that implies `operation` counts only on the wildcard
-        resource.
+        As in Apache Kafka, an ACL that grants `operation` only by implication counts only if it is on the
+        wildcard resource.
         """
         if self.authorize(session, operation, Resource(type_, ANY_RESOURCE)):
             return True

@@ -24,8 +24,8 @@ _PARAMETER = re.compile(r"\$(\d)")
 class _Rule(NamedTuple):
     """A rule that maps a principal to a user name.
 
-    It applies if the principal has `components` names before the realm, and the expanded `format` matches
-    `condition`.
+    The rule applies if the principal has `components` names before the realm, and the expanded `format`
+    matches `condition`.
     """
 
     text: str

@@ -68,7 +68,8 @@ def dead_letter_batches(
     """Yield the records for the dead-letter queue in batches of at most `size_max` bytes.
 
     Each dead letter carries headers that identify the original record and explain why it wasn't processed.
-    `originals` supplies the keys and values to copy, by offset; any that are too large to fit are omitted.
+    `originals` supplies the keys and values to copy, by offset. Keys and values that are too large to fit are
+    omitted.
     """
     batch: list[Record] = []
     size = HEADER_SIZE

@@ -26,7 +26,7 @@ def contiguous_ranges(log: Sequence[LogBatch]) -> Iterator[tuple[int, int]]:
 
 
 def end_of_batch(log: Sequence[LogBatch], offset: int) -> int:
-    """Return the last offset of the batch that contains `offset`, or `offset` if none does."""
+    """Return the last offset of the batch that contains `offset`, or `offset` if there is no such batch."""
     index = bisect_right(log, offset, key=lambda batch: batch.first) - 1
     return max(offset, log[index].last) if index >= 0 else offset
 

@@ -24,7 +24,8 @@ class Run(NamedTuple):
     """The member that has acquired the records."""
     lock_until_ms: int = 0
     write_id: int = NO_WRITE
-    """The id of the pending state write or dead-letter copy. `state` takes effect once that completes."""
+    """The id of the pending state write or dead-letter copy. `state` takes effect once that operation
+    completes."""
     reason: str = ""
     """Why the records are in the ARCHIVING state, or an empty string if a previous leader put them there."""
 

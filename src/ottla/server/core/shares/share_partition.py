@@ -5,7 +5,7 @@ before the window is finished, and no record after it has been delivered yet.
 
 A member acquires records for a limited time. Its acknowledgement takes effect only once the share coordinator
 has stored the new state, and until then no member can acquire or acknowledge those records. If the state
-can't be stored, the member keeps holding them.
+can't be stored, the member keeps holding the records.
 """
 
 from collections.abc import Iterable, Sequence
@@ -21,7 +21,7 @@ from ottla.server.core.shares.runs import NO_WRITE, Run, Runs
 
 
 class Acknowledgement(NamedTuple):
-    """An acknowledgement for offsets `first` to `last`, with either one type or one per record."""
+    """Acknowledges offsets `first` to `last`, with either one type for all records or one for each."""
 
     first: int
     last: int
@@ -67,7 +67,8 @@ class SharePartition:
         """The state of every record in the window, in offset order."""
         self._last_write = NO_WRITE
         for batch in stored:
-            self._extend(batch.first, RecordState.AVAILABLE)  # gaps were acquired but never acknowledged
+            # Records in gaps were acquired but never acknowledged.
+            self._extend(batch.first, RecordState.AVAILABLE)
             self._extend(batch.last + 1, batch.state, batch.delivery_count)
         self._advance_start()
 
@@ -110,8 +111,7 @@ class SharePartition:
             now_ms: The current monotonic time.
             max_records: How many records the member wants.
             batch_size: How many records the member wants to process at once. Larger ranges are split.
-            is_strict: Whether `max_records` is a hard limit. If it isn't, log batches are never split to meet
-                it.
+            is_strict: Whether `max_records` is a hard limit. Log batches are only split to meet a hard limit.
             skipped: The parts of `log` that must not be delivered, namely aborted transactions and gaps
                 within batches.
         """

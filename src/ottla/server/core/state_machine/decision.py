@@ -70,7 +70,8 @@ class Timer(NamedTuple):
     deadline_ms: int
     event: Any
     awaits_commit: bool = False
-    """Whether the event must also wait until every append before the one that set the timer is committed."""
+    """Whether the event must also wait for a commit: all appends that precede the one that set the timer must
+    be committed first."""
 
 
 class Context(Generic[Record, SoftState]):

@@ -17,10 +17,10 @@ class Deferred(Generic[T]):
     """A result that will be available later. It is settled once, and read by a single callback.
 
     The code that creates a Deferred is responsible for timing it out. The callback must do no more than
-    record the result, because it runs in the middle of the step that settles it.
+    record the result, because the callback runs in the middle of the step that settles the Deferred.
 
-    If a transformation raises an exception, it is passed to the reader. The code that settles the result,
-    such as a commit that completes many clients' requests, never sees it.
+    If a transformation raises an exception, the exception is passed to the reader. The code that settles the
+    result (such as a commit that completes many clients' requests) never sees the exception.
     """
 
     __slots__ = ("_callback", "_fault", "_on_fault", "_settled", "_transformations", "_value")
@@ -75,8 +75,8 @@ class Deferred(Generic[T]):
     def then(self, transform: "Callable[[T], U]") -> "Deferred[U]":
         """Transform the result when it arrives.
 
-        Transformations run in the order in which they were added. Because each request has several, this
-        returns self instead of allocating a new object.
+        Transformations run in the order in which they were added. Because each request has several
+        transformations, this method returns `self` instead of allocating a new object.
         """
         assert self._callback is None, "a result is read once"
         if self._settled:
@@ -92,15 +92,16 @@ class Deferred(Generic[T]):
         return last
 
     def recover(self, replace: Callable[[Exception], T]) -> "Deferred[T]":
-        """Return a Deferred for the result that turns an exception into a value by calling `replace`."""
+        """Return a Deferred for the same result, in which `replace` turns any exception into a value."""
         recovered: Deferred[T] = Deferred()
         self.on_result(recovered.settle, lambda fault: recovered.settle(replace(fault)))
         return recovered
 
     def _notify(self) -> None:
         if self._callback is not None:
-            # Break the reference cycle from the callback, through its request, back to this object. Both are
-            # then freed immediately, without a garbage collection that would delay the event loop.
+            # Break the reference cycle from the callback, through its request, back to this object. The
+            # request and this object are then freed immediately, without a garbage collection that would
+            # delay the event loop.
             callback = self._callback
             self._callback = _delivered
             callback(self._value)

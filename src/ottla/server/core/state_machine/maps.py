@@ -73,7 +73,10 @@ class PersistentMap(Generic[K, V]):
         return sorted(self._map.items(), key=order if order is not None else _by_key)
 
     def sorted_keys_where(self, condition: Callable[[V], bool]) -> list[K]:
-        """Return the sorted keys whose values meet `condition`, faster than filtering `sorted_items`."""
+        """Return the sorted keys whose values meet `condition`.
+
+        This is faster than filtering `sorted_items`.
+        """
         keys: list[Any] = [key for key, value in self._map.items() if condition(value)]
         return sorted(keys)
 

@@ -1,4 +1,4 @@
-"""A queue of records to replay, which skips any that a later record overwrites.
+"""A queue of records to replay, which skips any record that a later record overwrites.
 
 Until a log is compacted, most of its records are outdated offsets for the same few partitions. Extracting a
 record's key is much cheaper than decoding and applying the record.
@@ -20,7 +20,7 @@ _COMMIT_KEY: Final = b"\0\0\0\1"
 
 @final
 class LogReplayQueue:
-    """Queues records in log order, dropping only those that compaction could have removed."""
+    """Queues records in log order, dropping only the records that compaction could have removed."""
 
     def __init__(self, overwriting_types: frozenset[int], committed_end: int) -> None:
         """Create an empty queue.
@@ -33,11 +33,11 @@ class LogReplayQueue:
         self._records: dict[int, Queued] = {}
         """The queued records, keyed by offset."""
         self._latest: dict[bytes, int] = {}
-        """For each key, the offset of the latest queued record that has taken effect and may be
-        overwritten."""
+        """For each key, the offset of the latest queued record that has taken effect. A later record with the
+        same key may overwrite it."""
         self._pending: dict[int, list[tuple[bytes, int]]] = {}
-        """For each producer id, the keys and offsets that will overwrite others if its open transaction
-        commits."""
+        """The keys and offsets in each producer's open transaction, by producer id. These records overwrite
+        earlier ones if the transaction commits."""
         self._bytes = 0
 
     @property

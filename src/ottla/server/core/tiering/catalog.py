@@ -35,8 +35,8 @@ class Catalog:
         self.next_offset = 0
         """The offset of the next record to apply."""
         self.interrupted: dict[RemoteSegmentMetadata, int] = {}
-        """Remote segments whose deletion started before their upload finished, and when it started (in ms
-        since 1970). The caller may remove entries."""
+        """Remote segments whose deletion started before their upload finished, mapped to the time when the
+        deletion started (in ms since 1970). The caller may remove entries."""
         self._lists = defaultdict[PartitionId, CopyList](CopyList)
 
     @property

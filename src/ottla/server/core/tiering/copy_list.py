@@ -21,7 +21,7 @@ class CopyList:
         self.expired_until = 0
         """The highest end offset of any finished segment that a leader has deleted."""
         self.revision = 0
-        """Incremented whenever `finished` changes out of end offset order."""
+        """Incremented whenever a change to `finished` doesn't follow the order of the end offsets."""
         for copy in copies:
             self.put(copy)
 

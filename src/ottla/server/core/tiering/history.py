@@ -2,7 +2,7 @@
 
 Remote segments can overlap, because each replica rolls its segments at different offsets. After an unclean
 election, a remote segment can also contain records that are no longer in the log. Leader epochs reveal where
-the two diverge.
+the remote segment and the log diverge.
 """
 
 from bisect import bisect_left
@@ -17,7 +17,7 @@ from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.core.tiering.spans import Span, Spans, count_until
 
 _COPIES_PER_STEP: Final = 1_000
-"""This many copies take about ten milliseconds to process."""
+"""How many copies to process in one step, which takes about ten milliseconds."""
 
 
 class History:
@@ -32,8 +32,8 @@ class History:
         self.local_spans: list[Span] = []
         """The spans whose records are also still on local disk."""
         self.copied_end: int = log.local_start_offset
-        """All local records below this offset have been uploaded, in remote segments that match the log in
-        their entirety."""
+        """All local records below this offset have been uploaded, and the remote segments that hold them
+        match the log completely."""
         self._log = log
         self._settled_end = 0
         """Remote segments that end at or before this offset are already in `spans`, and appends can't change

@@ -2,8 +2,8 @@
 
 `.log` stores the segment in chunks, `.indexes` stores its indexes, and `.rsm-manifest` records where each
 part is. If encryption is enabled, each chunk and index is encrypted separately. Ottla appends checksums to
-`.indexes`, which the plug-in ignores: a CRC-32C for each stored chunk, followed by a CRC-32C of all the
-preceding bytes in that object.
+`.indexes`: a CRC-32C for each stored chunk, followed by a CRC-32C of all the preceding bytes in that object.
+The plug-in ignores these checksums.
 """
 
 from collections.abc import Mapping, Sequence
@@ -34,7 +34,7 @@ class CorruptRemoteSegment(CorruptBatch):
 
 
 class UndecryptableCopy(CorruptRemoteSegment):
-    """The reader doesn't have the key pair for a remote segment, which may well be intact."""
+    """The reader doesn't have the key pair to decrypt a remote segment. The segment may be intact."""
 
 
 class Indexes(NamedTuple):
@@ -69,7 +69,7 @@ class _IndexRanges(msgspec.Struct, rename="camel"):
 
 
 class WrappedKey(msgspec.Struct, rename="camel"):
-    """A remote segment's data key, as `KEY_PAIR_ID:BASE64`, and its ciphertexts' associated data."""
+    """A remote segment's data key (`KEY_PAIR_ID:BASE64`), and the associated data for its ciphertexts."""
 
     data_key: str
     aad: bytes
@@ -121,8 +121,8 @@ def new_manifest(
 ) -> Manifest:
     """Build the manifest for a remote segment.
 
-    `stored` holds its indexes in their stored form, and `overhead` is the number of bytes that encryption
-    adds to each chunk.
+    `stored` holds the segment's indexes in their stored form, and `overhead` is the number of bytes that
+    encryption adds to each chunk.
     """
     ranges = [_Range(sum(map(len, stored[:count])), len(index)) for count, index in enumerate(stored)]
     offset, timestamp, snapshot, epochs, aborts = ranges
@@ -150,7 +150,8 @@ def new_manifest(
 def decode_manifest(content: bytes, copy: RemoteSegmentMetadata) -> Manifest:
     """Parse a remote segment's manifest.
 
-    Raises ValueError if it is corrupt, belongs to a different segment, or describes compressed chunks.
+    Raises ValueError if the manifest is corrupt, belongs to a different segment, or describes compressed
+    chunks.
     """
     try:
         manifest = msgspec.json.decode(content, type=Manifest)

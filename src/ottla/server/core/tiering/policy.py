@@ -71,7 +71,7 @@ def start_after_retention(log: PartitionLog, history: History, high_watermark: i
 
 
 def start_after_deletions(log: PartitionLog, history: History) -> int:
-    """Return the correct log start offset for a replica that missed an earlier leader advancing it.
+    """Return the correct log start offset, in case this replica missed an earlier leader's deletions.
 
     Offsets that are missing for any other reason stay in the log, so that readers get an error rather than
     silently skipping them.
@@ -86,8 +86,9 @@ def start_after_deletions(log: PartitionLog, history: History) -> int:
 def deletable_remote_segments(history: History, log_start: int) -> list[RemoteSegmentMetadata]:
     """Return the remote segments that should be deleted.
 
-    An unfinished segment is kept until other segments cover its records. An earlier leader may still finish
-    it, and replicas could then delete their local segments before its deletion is recorded.
+    An unfinished segment is kept until other segments cover its records. This is because an earlier leader
+    may still finish the upload, and replicas could then delete their local segments before the remote
+    segment's deletion is recorded.
     """
     copies = history.copies
     unfinished = [
@@ -106,7 +107,7 @@ class _Part(NamedTuple):
 
 
 def _parts(log: PartitionLog, spans: Sequence[Span]) -> Iterator[_Part]:
-    """Yield the log's remote and then local parts, without overlaps, ending with the active segment."""
+    """Yield the log's remote parts and then its local parts, without overlaps. The active segment is last."""
     position: int = log.log_start_offset
     for span in spans:
         if span.start > max(position, log.local_start_offset):

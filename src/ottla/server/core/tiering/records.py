@@ -33,7 +33,7 @@ class PartitionId(NamedTuple):
         return f"{self.topic}-{self.partition}"
 
     def metadata_partition(self, partition_count: int) -> int:
-        """Return its `__remote_log_metadata` partition number (`RemoteLogMetadataTopicPartitioner`)."""
+        """Return this partition's `__remote_log_metadata` partition (`RemoteLogMetadataTopicPartitioner`)."""
         first, second, third, fourth = _HALVES.unpack(self.topic_id)
         java_hash = 1
         for part in (third ^ fourth, first ^ second, self.partition):
@@ -48,7 +48,7 @@ class RemoteSegmentMetadata(NamedTuple):
     id: bytes
     base_offset: int
     end_offset: int
-    """The exclusive end offset. Kafka's records store the inclusive one, which is 1 lower."""
+    """The exclusive end offset. Kafka's records store the inclusive end offset, which is 1 lower."""
     size: int
     max_timestamp: int
     epochs: tuple[EpochStart, ...]

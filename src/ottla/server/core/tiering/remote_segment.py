@@ -1,8 +1,8 @@
 """Presents a remote segment as a `Segment`, so that it can be read like a local one.
 
-Its files raise `RemoteRead` until their bytes have been downloaded. Each read creates its own
+The segment's files raise `RemoteRead` until their bytes have been downloaded. Each read creates its own
 `RemoteSegment`, which holds on to the bytes that it has used, so a `Slice` stays readable even if the cache
-evicts them.
+evicts those bytes.
 """
 
 from bisect import bisect_right
@@ -35,7 +35,10 @@ class CopySource(Protocol):
     def open(self, copy: RemoteSegmentMetadata) -> OpenCopy: ...
 
     def block(self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]) -> bytes:
-        """Return a block. If the reader has to wait for it, it will need the `used` blocks again."""
+        """Return a block.
+
+        `used` lists the blocks that the reader will need again if it has to wait for this one.
+        """
 
 
 class RemoteSegment(Segment):
@@ -91,7 +94,7 @@ class MissingSegment(Segment):
 
 
 class _StoredOffsetIndex(OffsetIndex):
-    """An index that is searched in its raw form, since decoding it all isn't worthwhile for one read."""
+    """An index that is searched in its raw form, because a single read doesn't justify decoding it."""
 
     def lookup(self, offset: int) -> int:
         return self._position_up_to(0, offset - self.base_offset)

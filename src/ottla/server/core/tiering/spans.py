@@ -22,7 +22,7 @@ class Span(NamedTuple):
 
     @property
     def size(self) -> int:
-        """These offsets' share of the remote segment's bytes, so that overlaps are only counted once."""
+        """This span's share of the remote segment's bytes, so that overlaps are only counted once."""
         copy = self.copy
         return (
             0
@@ -76,7 +76,7 @@ class Spans:
                 spans[0] = spans[0]._replace(start=offset)
         self.size += self.all[0].size if self.all else 0
 
-        # A peak that was just removed may have been hiding lower ones, up to the next peak.
+        # A peak that was just removed may have been hiding lower peaks between it and the next peak.
         next_peak = self.peaks[0].start if self.peaks else inf
         self.peaks[:0] = _peaks(takewhile(lambda span: span.start < next_peak, self.all), above=-1)
 

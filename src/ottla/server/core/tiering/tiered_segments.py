@@ -70,7 +70,7 @@ class TieredSegments:
         return next((span.end - 1 for span in reversed(self._history().spans.all) if span.copy), -1)
 
     def _skip_older(self, timestamp: int, start: int) -> int:
-        """Return the first offset at or after `start` whose span may contain `timestamp` or later."""
+        """Return the first offset from `start` whose span may contain `timestamp` or a later time."""
         local_base = self.first.base_offset
         if start >= local_base:
             return start

@@ -24,8 +24,8 @@ class AddPartitions(NamedTuple):
         transaction = _find(context, self.transactional_id, self.producer)
         if transaction.is_prepared:
             if self.client_transaction_version >= TV_2:
-                # Don't wait: a broker sent this over a connection that it shares with other producers and
-                # markers.
+                # Don't wait for the markers: a broker sent this request over a connection that also carries
+                # other producers' requests and markers.
                 raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
             wait_for_markers(context, self.transactional_id, self)
             return None
@@ -51,7 +51,7 @@ class AddPartitions(NamedTuple):
 
 
 class VerifyPartitions(NamedTuple):
-    """Check, on behalf of their leader, whether `partitions` are in the producer's transaction."""
+    """Check whether `partitions` are in the producer's transaction. Their leader sends this request."""
 
     transactional_id: str
     producer: ProducerIdAndEpoch
@@ -75,7 +75,7 @@ class VerifyPartitions(NamedTuple):
 def _find(
     context: TransactionsContext, transactional_id: str, producer: ProducerIdAndEpoch
 ) -> TransactionMetadata:
-    """Return a transactional id's state. Raises ApiError if `producer` doesn't own it."""
+    """Return a transactional id's state. Raises ApiError if `producer` doesn't own the id."""
     transaction = context.find(transactional_id)
     if producer == transaction.next_producer:  # a new id is issued before the markers are written
         return transaction

@@ -7,7 +7,7 @@ each partition. The transaction is complete when all markers are written.
 Invariants:
 
 - The decision is replicated before the client gets a response, and before any marker is sent.
-- A prepared outcome never changes. A new coordinator finishes it by sending the markers again.
+- A prepared outcome never changes. A new coordinator completes the transaction by sending the markers again.
 - From transaction version 2, ending a transaction bumps the producer epoch, so that a delayed request can't
   become part of the next transaction (KIP-890).
 
@@ -58,7 +58,7 @@ class EndTransaction(NamedTuple):
         # This must precede `_check_producer`, which would fence the new epoch while markers are pending.
         if transaction.is_prepared and self.producer == transaction.next_producer:
             # The client already has the response for the prepared transaction, and is now ending the next
-            # one.
+            # transaction.
             raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
 
         is_retry = self._check_producer(transaction)
@@ -89,8 +89,8 @@ class EndTransaction(NamedTuple):
                 raise ApiError(ErrorCode.PRODUCER_FENCED)
             return True
 
-        # Ending a transaction bumps the epoch, and also changes the id once its epochs are exhausted. A
-        # client that missed the response will resend the old id and epoch.
+        # Ending a transaction bumps the epoch, and also changes the producer id if that id has run out of
+        # epochs. A client that missed the response will resend the old id and epoch.
         has_new_epoch = current.epoch == self.producer.epoch + 1
         has_new_id = (
             transaction.previous_producer_id == self.producer.id

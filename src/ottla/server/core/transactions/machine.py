@@ -40,7 +40,10 @@ class TransactionMachine(NamedTuple):
 
     @property
     def overwriting_types(self) -> frozenset[int]:
-        """The record types for which only the last record per key matters, as each holds the full state."""
+        """The record types for which only the last record per key matters.
+
+        Each record holds the full state.
+        """
         return frozenset({TransactionLogKey.KEY})
 
     def initial_state(self, offset: int) -> TransactionsState:
@@ -122,7 +125,7 @@ class TransactionMachine(NamedTuple):
     def _follow_up(
         self, context: TransactionsContext, transactional_id: str, transaction: TransactionMetadata | None
     ) -> None:
-        """Reset a changed transactional id's timer, and write the markers if its outcome is decided."""
+        """Reset the timer for a changed transactional id, and write the markers if the outcome is decided."""
         timeout_ms = (
             None if transaction is None else timeout_at_ms(transaction, self.config, context.now.wall_ms)
         )

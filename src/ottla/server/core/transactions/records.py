@@ -19,7 +19,7 @@ _FAMILY: Final = "transaction"
 
 
 class TransactionRecord(NamedTuple):
-    """A record that stores a transactional id's new state, or None if the id has expired."""
+    """A record that stores a transactional id's new state. The state is None if the id has expired."""
 
     transactional_id: str
     transaction: TransactionMetadata | None

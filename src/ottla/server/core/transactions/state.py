@@ -28,7 +28,7 @@ class SoftState(NamedTuple):
     """In-memory state that, as in Kafka, is lost when the coordinator moves."""
 
     last_epochs: PersistentMap[str, int] = PersistentMap()
-    """Each transactional id's previous epoch, if it was the client that requested the last bump (KIP-360).
+    """Each transactional id's previous epoch, if the client itself requested the last bump (KIP-360).
 
     A client that missed the response will resend its old epoch, and must receive the same new epoch.
     """

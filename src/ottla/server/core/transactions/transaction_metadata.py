@@ -8,7 +8,7 @@ from ottla.protocol.records.batch import NO_PRODUCER_ID
 from ottla.protocol.transaction_version import TV_0
 
 LAST_EPOCH: Final = 2**15 - 2
-"""The highest epoch that is issued to clients. The one above it is reserved for fencing the producer."""
+"""The highest epoch that is issued to clients. The next epoch is reserved for fencing the producer."""
 NOT_STARTED: Final = -1
 """The placeholder start time that is used when there is no transaction."""
 

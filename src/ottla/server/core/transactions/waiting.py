@@ -1,4 +1,4 @@
-"""Holds requests that start a transaction before the previous one's markers are all written.
+"""Holds requests that start a transaction while the previous transaction's markers are pending.
 
 Kafka rejects these requests with CONCURRENT_TRANSACTIONS, and clients retry after 20 ms. Writing the markers
 usually takes less time than that, so Ottla makes the request wait for them instead.

@@ -157,7 +157,7 @@ class JoinGroup(NamedTuple):
 
         group = wait_for_join(context, group.with_member(member), member_id, context.ticket)
         # A new member doesn't send heartbeats until it has its JoinGroup response, so it needs a separate
-        # timeout. If the client is still alive when that expires, it will simply rejoin.
+        # timeout. If the client is still alive when the timeout expires, it will simply rejoin.
         start_session(context, group.id, member_id, context.config.new_member_join_timeout_ms)
 
         reason = (

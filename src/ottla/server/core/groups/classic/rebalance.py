@@ -36,7 +36,7 @@ def sync_timer(group_id: str) -> tuple[str, str]:
 
 
 def renew_session(context: GroupsContext, group_id: str, member: Member) -> None:
-    """Restart a member's session timer after receiving a request from it."""
+    """Restart a member's session timer after the member has sent a request."""
     start_session(context, group_id, member.id, member.session_timeout_ms)
 
 
@@ -95,7 +95,7 @@ class InitialDelayOver(NamedTuple):
     remaining_ms: int
 
     def decide(self, context: GroupsContext) -> None:
-        """Extend the delay if more members have joined, but never beyond their rebalance timeout."""
+        """Extend the delay if more members have joined, but never beyond the rebalance timeout."""
         group = _find_rebalancing(context, self.group_id, self.generation)
         if group is None:
             return
@@ -223,7 +223,7 @@ def _complete_join_if_last_missing(context: GroupsContext, group: ClassicGroup) 
 
 
 def complete_join(context: GroupsContext, group: ClassicGroup) -> ClassicGroup:
-    """Start the next generation with the members that have joined and all static members."""
+    """Start the next generation, which includes all static members and the members that have joined."""
     assert group.is_in(_S.PREPARING_REBALANCE), "a generation starts after a rebalance"
     context.cancel_timer(join_timer(group.id))
     group = _without_absent(context, group)
@@ -252,7 +252,7 @@ def _without_absent(context: GroupsContext, group: ClassicGroup) -> ClassicGroup
 
 
 def _with_joined_leader(context: GroupsContext, group: ClassicGroup) -> tuple[ClassicGroup, bool]:
-    """Make sure that the leader is a member that has rejoined. The flag is False if none has."""
+    """Make sure that the leader is a member that has rejoined. The flag is False if no member has."""
     assert group.leader is not None, "a group with members has a leader"
     if group.leader in group.joining:
         return group, True
@@ -318,7 +318,7 @@ def members_for_leader(group: ClassicGroup) -> tuple[JoinedMember, ...]:
 
 
 def _without_assignments(context: GroupsContext, group: ClassicGroup) -> ClassicGroup:
-    """Discard this generation's assignments, and tell any members waiting for one to rejoin."""
+    """Discard this generation's assignments, and tell members that are waiting in SyncGroup to rejoin."""
     for member in group.all_members():
         if member.id in group.syncing:
             group = respond_to_sync(context, group, member.id, Synced(ErrorCode.REBALANCE_IN_PROGRESS))

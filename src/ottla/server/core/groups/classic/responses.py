@@ -42,7 +42,7 @@ class Synced(NamedTuple):
 def wait_for_join(
     context: GroupsContext, group: ClassicGroup, member_id: str, ticket: Ticket
 ) -> ClassicGroup:
-    """Defer a JoinGroup until the next generation starts, rejecting the member's previous one."""
+    """Defer a JoinGroup until the next generation starts, and reject the member's previous JoinGroup."""
     response = Joined(ErrorCode.REBALANCE_IN_PROGRESS, member_id=member_id)
     group = respond_to_join(context, group, member_id, response)
     return group._replace(joining=group.joining.set(member_id, ticket))
@@ -51,7 +51,7 @@ def wait_for_join(
 def wait_for_sync(
     context: GroupsContext, group: ClassicGroup, member_id: str, ticket: Ticket
 ) -> ClassicGroup:
-    """Defer a SyncGroup until the assignments arrive, rejecting the member's previous one."""
+    """Defer a SyncGroup until the assignments arrive, and reject the member's previous SyncGroup."""
     group = respond_to_sync(context, group, member_id, Synced(ErrorCode.REBALANCE_IN_PROGRESS))
     return group._replace(syncing=group.syncing.set(member_id, ticket))
 

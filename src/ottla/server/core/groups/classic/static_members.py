@@ -79,8 +79,9 @@ def _keep_generation(
 ) -> ClassicGroup:
     """Persist the new member id without starting a rebalance.
 
-    The leader must not recompute the assignments, and KIP-814 added a response flag to tell it so. Older
-    clients are instead sent the previous member id as the leader id, which makes them act as followers.
+    The leader must not recompute the assignments, and KIP-814 added a response flag that tells it not to.
+    Older clients don't support the flag, so the response gives them the previous member id as the leader id,
+    which makes them act as followers.
     """
     context.log(
         "Static member which joins during Stable stage and doesn't affect the selected protocol will not "

@@ -1,4 +1,4 @@
-"""SyncGroup: the leader submits the group's assignments, and each member receives its own."""
+"""SyncGroup: the leader submits the group's assignments, and each member receives its assignment."""
 
 from typing import NamedTuple
 
@@ -13,7 +13,7 @@ _S = ClassicGroupState
 
 
 class SyncGroup(NamedTuple):
-    """Return the member's assignment, waiting for the leader to send it if necessary."""
+    """Return the member's assignment, first waiting for the leader to submit the assignments if necessary."""
 
     group_id: str
     generation: int

@@ -39,7 +39,7 @@ from ottla.server.core.groups.types.consumer import ClassicMetadata, ConsumerGro
 
 
 def join(context: GroupsContext, group: ConsumerGroup, command: JoinGroup) -> Joined:
-    """Handle a JoinGroup from a new or existing member. Raises ApiError if it is rejected."""
+    """Handle a JoinGroup from a new or existing member. Raises ApiError if the request is rejected."""
     _check_protocols(context, group, command)
     if not command.member_id and command.instance_id is None and command.requires_known_member_id:
         return Joined(ErrorCode.MEMBER_ID_REQUIRED, member_id=command.new_member_id)

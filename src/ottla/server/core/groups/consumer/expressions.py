@@ -1,7 +1,7 @@
 """Resolves consumers' regex subscriptions to topic names (`SubscribedTopicRegex`).
 
-Each heartbeat resolves at most one expression, in bounded time, so other clients can't be delayed for long by
-a large number of expressions or by a pathological one.
+Each heartbeat resolves at most one expression, in bounded time. A large number of expressions, or a single
+pathological one, therefore can't delay other clients for long.
 """
 
 from typing import Final
@@ -23,7 +23,10 @@ Without this limit, creating many topics in a row would cause a lookup for each 
 
 
 def refresh(editor: Editor, expression: str, authorize: PermissionCheck) -> bool:
-    """Resolve a regular expression if its matches are missing or stale. Return whether they changed."""
+    """Resolve a regular expression if its matches are missing or stale.
+
+    Return whether the matching topics have changed.
+    """
     context = editor.context
     previous = editor.group.expressions.get(expression)
     if previous is not None and not _is_outdated(context, previous):

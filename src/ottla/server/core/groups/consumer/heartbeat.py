@@ -117,7 +117,10 @@ class ConsumerHeartbeat(NamedTuple):
         )
 
     def _keeps_partitions(self, group: ConsumerGroup, context: GroupsContext) -> bool:
-        """Return whether nothing changes for the member except perhaps its epoch, which is the usual case."""
+        """Return whether the heartbeat changes nothing for the member, except perhaps its epoch.
+
+        This is the usual case.
+        """
         member = group.members.get(self.member_id)
         assignment = group.assignment(self.member_id)
         return (

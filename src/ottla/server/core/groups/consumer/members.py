@@ -68,7 +68,7 @@ def start_session(context: GroupsContext, group_id: str, member_id: str, group: 
 def start_revocation_timer(
     context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup
 ) -> None:
-    """Schedule a member's removal unless it revokes its partitions within its rebalance timeout."""
+    """Start the timer that removes a member unless it revokes partitions within its rebalance timeout."""
     timeout_ms = group.members[member_id].rebalance_timeout_ms
     epoch = group.assignment(member_id).epoch
     context.set_timer(

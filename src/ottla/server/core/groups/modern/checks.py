@@ -7,9 +7,9 @@ from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.state_machine.maps import PersistentMap
 
 _EXTRA_TOPICS_MAX: Final = 5_000
-"""How far a group's number of subscribed topic names may exceed the number of topics in the cluster.
+"""How many more topic names a group may subscribe to than there are topics in the cluster.
 
-The limit is needed because every change to the group scans all the subscribed names.
+The limit is needed because every change to the group requires a scan of all the subscribed names.
 """
 
 
@@ -55,7 +55,8 @@ def check_epoch(group_type: str, member_epoch: int, assignment: _Assignment, *, 
     """Check the member epoch that was sent in a heartbeat.
 
     The previous epoch is also accepted if the member may simply have missed the response that carried the
-    current one. That is possible only if it owns nothing beyond its current assignment (`owns_assigned`).
+    current epoch. That is possible only if the member owns nothing beyond its current assignment
+    (`owns_assigned`).
     """
     has_missed_response = member_epoch == assignment.previous_epoch and owns_assigned
     is_greater = member_epoch > assignment.epoch

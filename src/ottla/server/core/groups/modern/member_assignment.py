@@ -50,6 +50,6 @@ NOT_ASSIGNED: Final = MemberAssignment()
 
 
 def by_topic(partitions: Iterable[TopicIdPartition]) -> list[tuple[bytes, list[int]]]:
-    """Group the partition indexes by topic id, with both in sorted order."""
+    """Group the partition indexes by topic id. Both the topic ids and the indexes are sorted."""
     topics = groupby(sorted(partitions), key=itemgetter(0))
     return [(topic_id, [partition for _, partition in of_topic]) for topic_id, of_topic in topics]

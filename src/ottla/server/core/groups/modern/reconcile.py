@@ -83,7 +83,10 @@ def _follow(
     heartbeat: Heartbeat,
     is_taken: Callable[[TopicIdPartition], bool],
 ) -> MemberAssignment:
-    """Revoke any partitions outside the target or, failing that, add the target's free partitions."""
+    """Revoke any partitions that are outside the member's target.
+
+    If there are none, assign the target's partitions that no other member owns.
+    """
     wanted = {partition for partition in target.partitions if partition.topic_id in heartbeat.topic_ids}
     kept = {partition: epoch for partition, epoch in current.assigned.items() if partition in wanted}
     revoking = {partition: epoch for partition, epoch in current.assigned.items() if partition not in wanted}

@@ -34,7 +34,10 @@ def _partitions(topic_ids: Iterable[bytes], counts: Mapping[bytes, int]) -> list
 def _assign_same_topics(
     subscribers: Sequence[Subscriber], counts: Mapping[bytes, int]
 ) -> dict[str, list[TopicIdPartition]]:
-    """Balance members that share a subscription, to within one partition. Runs in linear time."""
+    """Assign partitions to members that all have the same subscription, in linear time.
+
+    The members' partition counts differ by at most one.
+    """
     partitions = _partitions(subscribers[0].topic_ids, counts)
     quota, remainder = divmod(len(partitions), len(subscribers))
     free = set(partitions)

@@ -12,7 +12,7 @@ from ottla.server.core.metadata.delta import MetadataDelta
 
 
 class DeletedTopic(NamedTuple):
-    """A topic that was deleted. A new one with the same name may already exist."""
+    """A topic that was deleted. A new topic with the same name may already exist."""
 
     id: bytes
     name: str

@@ -12,7 +12,7 @@ _TIMER: Final = ("expire offsets",)
 
 
 class ExpireOffsets(NamedTuple):
-    """Delete expired offsets, and empty groups that have no offsets left."""
+    """Delete expired offsets, and delete any empty group that has no offsets left."""
 
     remaining: tuple[str, ...] | None = None
     """The ids of the groups that the sweep hasn't visited yet, or None on the first step."""

@@ -31,7 +31,7 @@ class FetchedOffset(NamedTuple):
 
 
 class FetchOffsets(NamedTuple):
-    """Return the requested offsets in request order, or all offsets sorted by topic and partition."""
+    """Return the requested offsets in request order, or else all offsets, sorted by topic and partition."""
 
     group_id: str
     member_id: str | None

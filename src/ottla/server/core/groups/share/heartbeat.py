@@ -103,7 +103,7 @@ class ShareHeartbeat(NamedTuple):
             check_size("share", len(editor.group.members), editor.context.config.group_share.max_size)
 
     def _check_member(self, editor: ShareEditor) -> None:
-        """Check the member's epoch, accepting the previous one in case the member missed a response."""
+        """Check the member's epoch. The previous epoch is accepted too, in case a response was lost."""
         if self.member_epoch == JOINING:
             editor.log(f"Member {self.member_id} joins the share group using the share protocol.")
             return

@@ -17,7 +17,7 @@ _BY_POLICY: Final = -1
 
 
 class UninitializedPartition(NamedTuple):
-    """A partition with no state in the share coordinator yet, and the state it should start with."""
+    """A partition that has no state in the share coordinator yet, together with its initial state."""
 
     partition: TopicIdPartition
     state_epoch: int

@@ -1,7 +1,7 @@
 """Lets administrators change or delete an empty share group's offsets (KIP-932).
 
-The offsets themselves are stored by the share coordinator. The caller updates them there once the group
-coordinator has approved the change.
+The offsets themselves are stored by the share coordinator. Once the group coordinator has approved the
+change, the caller updates the offsets in the share coordinator.
 """
 
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ from ottla.server.core.state_machine.maps import PersistentMap
 
 
 class PrepareOffsetChange(NamedTuple):
-    """Return a new state epoch for the offset change, which fences writes from earlier epochs."""
+    """Return a new state epoch for the offset change. The new epoch fences writes from earlier epochs."""
 
     group_id: str
 

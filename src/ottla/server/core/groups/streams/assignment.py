@@ -13,7 +13,10 @@ from ottla.server.core.groups.types.streams_records import (
 
 
 def update_assignment(editor: Editor, member_id: str, owned: Tasks | None) -> TaskAssignment:
-    """Store and return a member's next assignment. `owned` is the set of tasks it reports running."""
+    """Store and return a member's next assignment.
+
+    `owned` is the set of tasks that the member reports as running.
+    """
     group = editor.group
     before = group.assignment(member_id)
     after = _next_assignment(editor, member_id, owned)
@@ -48,7 +51,7 @@ def _next_assignment(editor: Editor, member_id: str, owned: Tasks | None) -> Tas
     target = refine_target(editor, member_id)
     after = reconcile(group.assignment(member_id), group.target_epoch, target, owned, is_taken)
     if after.state is MemberState.STABLE and target != group.target(member_id):
-        # Use the state in which an Apache Kafka coordinator would also continue towards the final target.
+        # Use this state so that an Apache Kafka coordinator would also continue towards the final target.
         return after._replace(state=MemberState.UNRELEASED_TASKS)
     return after
 

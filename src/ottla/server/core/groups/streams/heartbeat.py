@@ -72,7 +72,7 @@ class StreamsHeartbeat(NamedTuple):
     end_offsets: Mapping[TaskId, int] | None
     stops_application: bool
     can_describe: bool
-    """Whether the member supports being asked for its topology description."""
+    """Whether the member can send its topology description on request."""
     client_id: str
     client_host: str
 
@@ -270,7 +270,7 @@ class StreamsHeartbeat(NamedTuple):
         editor.progress = progress
 
     def _update_endpoint_epoch(self, editor: Editor, before: StreamsGroup, *, has_new_tasks: bool) -> None:
-        """Bump the endpoint epoch if the others need to learn about this member's new address or tasks."""
+        """Bump the endpoint epoch if other members need to learn this member's new address or tasks."""
         old = before.members.get(self.member_id, StreamsMember()).endpoint
         new = editor.group.members[self.member_id].endpoint
         if before.topology is not None and (new != old or (has_new_tasks and new is not None)):

@@ -67,7 +67,7 @@ def start_session(context: GroupsContext, group_id: str, member_id: str) -> None
 def start_revocation_timer(
     context: GroupsContext, group_id: str, member_id: str, group: StreamsGroup
 ) -> None:
-    """Schedule a member's removal unless it stops its revoked tasks within its rebalance timeout."""
+    """Start the timer that removes a member unless it stops revoked tasks within its rebalance timeout."""
     timeout_ms = group.members[member_id].rebalance_timeout_ms
     epoch = group.assignment(member_id).epoch
     context.set_timer(

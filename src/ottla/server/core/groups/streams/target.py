@@ -15,7 +15,10 @@ _DELAYED: Final = "Assignment delayed due to the configured "
 
 
 def delay_first_target(editor: Editor) -> None:
-    """Delay a new group's first assignment to let more members join, so that fewer tasks have to move."""
+    """Delay a new group's first assignment, so that more members can join.
+
+    This reduces the number of tasks that have to move later.
+    """
     delay_ms = editor.context.setting(
         editor.id, editor.context.config.group_streams.initial_rebalance_delay_ms
     )

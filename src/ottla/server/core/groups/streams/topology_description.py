@@ -27,7 +27,7 @@ _BYTES_MAX: Final = 1024 * 1024
 def request_description(editor: Editor) -> bool:
     """Return whether this heartbeat's response should ask for the topology description.
 
-    Only one member is asked at a time, and the interval between requests doubles until one of them responds.
+    Only one member is asked at a time, and the interval between requests doubles until a member responds.
     """
     context = editor.context
     topology = editor.group.topology

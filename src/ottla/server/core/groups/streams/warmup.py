@@ -1,7 +1,7 @@
 """Moves stateful tasks between members without pausing them (KIP-1071).
 
-A task's successor is the member whose target assignment lists it as active. The current owner keeps running
-the task while the successor restores its state as a warm-up task.
+A task's successor is the member whose target assignment lists the task as active. The current owner keeps
+running the task while the successor restores the task's state as a warm-up task.
 
 Only the final targets are stored in the log. Each heartbeat derives the next step from them, so any
 coordinator can continue a move, with or without a warm-up.
@@ -56,7 +56,8 @@ def _needs_warmup(editor: Editor, task: TaskId) -> bool:
 
     acceptable_lag = context.setting(editor.id, context.config.group_streams.acceptable_recovery_lag)
     size = reports.get(owner, NO_REPORT).end(task)
-    # The topology doesn't reveal state that is restored from an input topic, so trust a reported size.
+    # The topology doesn't show state that is restored from an input topic. If the owner has reported a size,
+    # treat the task as stateful anyway.
     if size is None and task.subtopology not in group.topology.stateful:
         return False
     if size is not None and size <= acceptable_lag:
@@ -72,7 +73,7 @@ def _expects_lag(editor: Editor, member_id: str) -> bool:
     config = editor.context.config.group_streams
     report = editor.progress.offsets.get(member_id)
     if report is None:
-        return True  # it hasn't sent this coordinator a heartbeat yet
+        return True  # the member hasn't sent this coordinator a heartbeat yet
     if report.restored is None or report.ends is None:
         return False  # Kafka Streams before 4.4 doesn't report offsets
     if report.unknown_since_ms is None:

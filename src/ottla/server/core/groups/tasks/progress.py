@@ -9,7 +9,7 @@ from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.state_machine.maps import PersistentMap
 
 _UNKNOWN: Final = 2**63 - 1
-"""The offset that Kafka Streams reports when it doesn't know the real one."""
+"""The offset that Kafka Streams reports when the real offset is unknown."""
 
 
 class TaskOffsets(NamedTuple):
@@ -19,9 +19,9 @@ class TaskOffsets(NamedTuple):
     ends: Mapping[TaskId, int] | None = None
     """The changelog end offsets. Like `restored`, this is None until the member reports them."""
     unknown_since_ms: int | None = None
-    """The monotonic time at which the member started having warm-up tasks with no known lag.
+    """The monotonic time since which the member has had warm-up tasks without a known lag.
 
-    None if it has no warm-up tasks, or if the lag is known for at least one of them.
+    None if the member has no warm-up tasks, or if the lag is known for at least one of them.
     """
 
     def end(self, task: TaskId) -> int | None:

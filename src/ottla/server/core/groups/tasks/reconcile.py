@@ -59,7 +59,7 @@ def _next_assignment(
     owned: Tasks | None,
     is_taken: Callable[[TaskId, bool], bool],
 ) -> TaskAssignment:
-    """Revoke the tasks outside `target`, and assign new ones once the member has stopped them."""
+    """Revoke the tasks outside `target`, and assign new tasks once the revoked ones have stopped."""
     before = current.assigned
     missing = Tasks(*(wanted - has for wanted, has in zip(target, before, strict=True)))
     free = Tasks(

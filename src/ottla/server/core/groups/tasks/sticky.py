@@ -1,4 +1,4 @@
-"""The `sticky` assignor, which spreads tasks evenly but favours members that hold their state."""
+"""The `sticky` assignor, which spreads tasks evenly but favours members that hold a task's state."""
 
 import heapq
 from collections import defaultdict
@@ -60,7 +60,7 @@ class _Quota:
         return load < self._per_member or (load == self._per_member and self._with_one_more > 0)
 
     def count_task(self, load: int) -> None:
-        """Record that a member that had `load` tasks has been given another."""
+        """Record that a member has been given one more task. `load` is its previous task count."""
         self._with_one_more -= load == self._per_member
 
 
@@ -86,7 +86,11 @@ class _Assignment:
         return Tasks(frozenset(self._active[member_id]), frozenset(self._standby[member_id]))
 
     def add_active(self, tasks: Sequence[TaskId]) -> None:
-        """Assign active tasks, preferring the current owner, then a member with the state, then by load."""
+        """Assign the active tasks.
+
+        Each task preferably goes to its current owner, then to a member that holds its state, and otherwise
+        to the least loaded member.
+        """
         quota = _Quota(len(tasks), len(self._active))
         unassigned = [
             task for task in tasks if not self._give([self._last_active.get(task)], task, self._active, quota)
@@ -97,7 +101,7 @@ class _Assignment:
         self._give_to_least_loaded(unassigned, self._active)
 
     def add_standby(self, tasks: Sequence[TaskId], replicas: int) -> None:
-        """Assign standby tasks to processes that don't hold the task yet, as long as there are enough."""
+        """Assign standby tasks to processes that don't hold the task yet, while such processes remain."""
         unassigned = []
         total = sum(map(len, self._active.values())) + len(tasks) * replicas
         quota = _Quota(total, len(self._active))
@@ -132,7 +136,10 @@ class _Assignment:
         return bool(free)
 
     def _give_to_least_loaded(self, tasks: Iterable[TaskId], role: Mapping[str, set[TaskId]]) -> None:
-        """Assign each task to the process with the fewest tasks per member, skipping those that hold it."""
+        """Assign each task to the process with the fewest tasks per member.
+
+        Processes that already hold the task are skipped.
+        """
         processes = [(self._process_load(process_id), process_id) for process_id in self._members_of]
         heapq.heapify(processes)
 

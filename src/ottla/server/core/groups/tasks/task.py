@@ -52,7 +52,7 @@ class MemberState(IntEnum):
     UNREVOKED_TASKS = 2
     """The member must stop tasks before it moves to the next epoch."""
     UNRELEASED_TASKS = 3
-    """The member is waiting for other members to release its tasks, or for a warm-up to finish."""
+    """The member is waiting for other members to release tasks, or for a warm-up to finish."""
     UNKNOWN = 127
     """An unrecognized state, from a record that was written by a newer version."""
 
@@ -82,6 +82,6 @@ NOT_ASSIGNED: Final = TaskAssignment()
 
 
 def by_subtopology(tasks: Iterable[TaskId]) -> list[tuple[str, list[int]]]:
-    """Group the partitions by subtopology id, with both in sorted order."""
+    """Group the partitions by subtopology id. Both the ids and the partitions are sorted."""
     subtopologies = groupby(sorted(tasks), key=itemgetter(0))
     return [(name, [partition for _, partition in its_tasks]) for name, its_tasks in subtopologies]

@@ -27,7 +27,7 @@ Tickets = PersistentMap[str, Ticket]
 
 
 class Protocol(NamedTuple):
-    """An assignor that a member supports, and the member's metadata for it, such as its subscription."""
+    """An assignor that a member supports, with the member's metadata (such as its subscription)."""
 
     name: str
     metadata: bytes
@@ -268,7 +268,7 @@ class ClassicGroup(NamedTuple):
 
     @property
     def has_expiring_offsets(self) -> bool:
-        """Whether offsets may expire. A group with members must be stable, and its topics must be known."""
+        """Whether offsets may expire. If the group has members, it must be stable and have known topics."""
         if self.protocol_type is None or self.is_empty:
             return True
         return (
@@ -287,7 +287,10 @@ class ClassicGroup(NamedTuple):
         return self.state_since_ms if self.is_empty and self.protocol_type is not None else None
 
     def is_subscribed_to(self, topic: str) -> bool:
-        """Return whether the group reads `topic`, assuming so if the consumers' topics are unknown."""
+        """Return whether the group reads `topic`.
+
+        If the consumers' subscriptions are unknown, assume that it does.
+        """
         if self.subscribed_topics is None:
             return self.uses_consumer_protocol
         return topic in self.subscribed_topics
@@ -334,7 +337,7 @@ class ClassicGroup(NamedTuple):
     # Changes
 
     def with_member(self, member: Member) -> "ClassicGroup":
-        """Add a new member. The first one becomes the leader."""
+        """Add a new member. The first member becomes the leader."""
         assert member.id not in self.members, "a member joins once"
         static = self.static_members
         if member.instance_id is not None:
@@ -358,7 +361,10 @@ class ClassicGroup(NamedTuple):
         return self._replace(members=self.members.set(member.id, member), supporters=supporters)
 
     def without(self, member_id: str) -> "ClassicGroup":
-        """Remove a member, or an id that is still waiting to join. It must have no pending requests."""
+        """Remove a member, or a member id whose client has yet to join.
+
+        The member must not have any pending requests.
+        """
         assert member_id not in self.joining, "a removed member has no pending requests"
         assert member_id not in self.syncing, "a removed member has no pending requests"
 
@@ -410,7 +416,8 @@ class ClassicGroup(NamedTuple):
     def without_tickets(self, tickets: frozenset[Ticket]) -> "ClassicGroup":
         """Return the group without the pending JoinGroup and SyncGroup requests in `tickets`.
 
-        Those requests have already received an error response. If none of them matches, `self` is returned.
+        Those requests have already received an error response. If none of the tickets matches, `self` is
+        returned.
         """
         joining = _remove_tickets(self.joining, tickets)
         syncing = _remove_tickets(self.syncing, tickets)

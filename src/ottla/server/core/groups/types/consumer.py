@@ -75,11 +75,12 @@ class ConsumerGroup(ModernGroup[Consumer]):
 
     expressions: PersistentMap[str, ResolvedExpression] = _EMPTY
     has_old_metadata: bool = False
-    """Whether the log contains an obsolete record from Kafka before 4.1, which the next change deletes."""
+    """Whether the log contains an obsolete record that Kafka wrote before 4.1. The next change to the group
+    deletes the record."""
     static_members: PersistentMap[str, str] = _EMPTY
     """Member ids by instance id."""
     owners: PersistentMap[TopicIdPartition, str] = _EMPTY
-    """The member that owns each partition, including partitions that it hasn't released yet."""
+    """The member that owns each partition. A member owns a revoked partition until it releases it."""
     subscribers: PersistentMap[str, int] = _EMPTY
     """The number of members that subscribe to each topic by name."""
     expression_users: PersistentMap[str, int] = _EMPTY
@@ -237,7 +238,7 @@ class ConsumerGroup(ModernGroup[Consumer]):
             raise ApiError(ErrorCode.NON_EMPTY_GROUP)
 
     def tombstones(self, group_id: str) -> list[GroupRecord]:
-        """Return the group's tombstones, in the order that Kafka needs to replay them."""
+        """Return the group's tombstones, in the order in which Kafka needs to replay them."""
         members = [member_id for member_id, _ in self.members.sorted_items()]
         return [
             *[

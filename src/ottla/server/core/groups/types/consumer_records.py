@@ -150,7 +150,7 @@ def apply_record(group: ConsumerGroup, record: GroupRecord) -> ConsumerGroup:
 
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
-    """Apply a record to the map of groups. Raises IllegalReplay if its group is of another type."""
+    """Apply a record to the map of groups. Raises IllegalReplay if the group is not a consumer group."""
     return replay_as(
         ConsumerGroup, groups, record, apply_record=apply_record, metadata_key=ConsumerGroupMetadataKey.KEY
     )
@@ -186,7 +186,10 @@ def _expression(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
 
 
 def _decode(topics: Iterable[TopicPartitions], member_epoch: int) -> PartitionEpochs:
-    """Return the partitions with their epochs, using the member epoch for old records that lack them."""
+    """Return the partitions with their assignment epochs.
+
+    Old records don't store these epochs, so the member epoch is used instead.
+    """
     partitions = {}
     for topic in topics:
         epochs = topic.assignment_epochs

@@ -28,7 +28,7 @@ def replay_as(
     apply_record: Callable[[Group, GroupRecord], Group],
     metadata_key: int,
 ) -> PersistentMap[str, Any]:
-    """Apply a record to a group of type `kind`. Raises IllegalReplay if it is of another type.
+    """Apply a record to a group of type `kind`. Raises IllegalReplay if the group has another type.
 
     A tombstone whose record type is `metadata_key` deletes the group.
     """

@@ -39,7 +39,7 @@ class ShareMember(NamedTuple):
 
 
 class InitializedTopic(NamedTuple):
-    """A topic's partitions whose state the share coordinator has initialized."""
+    """The partitions of one topic for which the share coordinator has initialized state."""
 
     name: str
     partitions: frozenset[int]
@@ -120,14 +120,14 @@ class ShareGroup(ModernGroup[ShareMember]):
         raise _not_a_consumer_group(group_id)
 
     def check_delete(self) -> None:
-        """Reject the deletion while the group has members or the share coordinator holds state for it."""
+        """Reject the deletion while the group has members, or has state in the share coordinator."""
         if not self.is_empty:
             raise ApiError(ErrorCode.NON_EMPTY_GROUP)
         if len(self.initialized):
             raise ApiError(ErrorCode.INVALID_REQUEST)
 
     def tombstones(self, group_id: str) -> list[GroupRecord]:
-        """Return the group's tombstones, in the order that Kafka needs to replay them."""
+        """Return the group's tombstones, in the order in which Kafka needs to replay them."""
         members = [member_id for member_id, _ in self.members.sorted_items()]
         return [
             *[

@@ -125,7 +125,7 @@ def apply_record(group: ShareGroup, record: GroupRecord) -> ShareGroup:
 
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
-    """Apply a record to the map of groups. Raises IllegalReplay if its group is of another type."""
+    """Apply a record to the map of groups. Raises IllegalReplay if the group is not a share group."""
     return replay_as(
         ShareGroup, groups, record, apply_record=apply_record, metadata_key=ShareGroupMetadataKey.KEY
     )

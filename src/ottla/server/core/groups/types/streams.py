@@ -82,9 +82,9 @@ class StreamsGroup:
     static_members: PersistentMap[str, str] = _EMPTY
     """Member ids by instance id."""
     holders: PersistentMap[TaskId, frozenset[str]] = _EMPTY
-    """The members that hold each task in any role, including those that haven't released it yet."""
+    """The members that hold each task in any role, including members that have yet to release the task."""
     target_owners: PersistentMap[TaskId, str] = _EMPTY
-    """For each task, the member whose target assignment lists it as active."""
+    """For each task, the member whose target assignment lists the task as active."""
     warming_members: frozenset[str] = frozenset()
     """The ids of the members that have warm-up tasks."""
 
@@ -288,7 +288,7 @@ class StreamsGroup:
             raise ApiError(ErrorCode.NON_EMPTY_GROUP)
 
     def tombstones(self, group_id: str) -> list[GroupRecord]:
-        """Return the group's tombstones, in the order that Kafka needs to replay them."""
+        """Return the group's tombstones, in the order in which Kafka needs to replay them."""
         members = [member_id for member_id, _ in self.members.sorted_items()]
         return [
             *[

@@ -189,7 +189,7 @@ def apply_record(group: StreamsGroup, record: GroupRecord) -> StreamsGroup:
 
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
-    """Apply a record to the map of groups. Raises IllegalReplay if its group is of another type."""
+    """Apply a record to the map of groups. Raises IllegalReplay if the group is not a streams group."""
     return replay_as(
         StreamsGroup, groups, record, apply_record=apply_record, metadata_key=StreamsGroupMetadataKey.KEY
     )
@@ -252,7 +252,10 @@ def _assignment(group: StreamsGroup, key: Any, value: Any) -> StreamsGroup:
 
 
 def _epochs(tasks: CurrentTaskIds, member_epoch: int) -> list[int]:
-    """Return the tasks' assignment epochs, using the member epoch for old records that lack them."""
+    """Return the tasks' assignment epochs.
+
+    Old records don't store these epochs, so the member epoch is used instead.
+    """
     epochs = tasks.assignment_epochs
     is_complete = epochs is not None and len(epochs) == len(tasks.partitions)
     return (epochs or []) if is_complete else [max(member_epoch, 0)] * len(tasks.partitions)

@@ -45,7 +45,7 @@ class Candidate:
         """Request votes until the election is decided or times out."""
         deadline: int | None = self.election_deadline_ms
         if replica.shutdown is not None:
-            deadline = None  # if it wins anyway, it will resign gracefully
+            deadline = None  # if the candidate wins anyway, it will resign gracefully
         elif self.election_deadline_ms <= replica.now.mono_ms:
             return NextRole.PROSPECTIVE if replica.is_voter else NextRole.UNATTACHED
         if self.election.is_lost:

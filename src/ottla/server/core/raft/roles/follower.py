@@ -69,7 +69,7 @@ class Follower:
         return pre_vote and is_up_to_date and not self.has_fetched_from_leader
 
     def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
-        """Fetch from the leader. If it doesn't respond in time, a voter starts a pre-vote."""
+        """Fetch from the leader. If the leader doesn't respond in time, a voter starts a pre-vote."""
         address = self.leader_endpoints.get(replica.identity.listener)
         if address is None:
             return peers.find_leader()
@@ -123,7 +123,7 @@ class Follower:
         return peers.update_this_voter(leader) if must_update else self._fetch(replica, peers, leader)
 
     def _fetch(self, replica: "Replica", peers: "Peers", leader: Node) -> int | None:
-        """Fetch from the leader. While it is unresponsive, ask other nodes whether there is a new one."""
+        """Fetch from the leader. While the leader is unresponsive, ask other nodes about a new leader."""
         now_ms = replica.now.mono_ms
         connections = replica.connections
         if connections.has_timed_out(leader.node_id, now_ms):

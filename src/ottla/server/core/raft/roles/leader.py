@@ -1,22 +1,24 @@
 """The Raft leader: tracks each replica's progress, and decides which records are committed.
 
 A record may only be committed once every possible future leader is certain to have it. Followers pull
-records, so their fetches are the leader's only evidence of their progress and of its own authority.
+records, so their fetches are the leader's only evidence of how far they have got, and that they still accept
+it as leader.
 
 Invariants:
 
 - The high watermark is an offset that a majority of voters have synced, and it never decreases. Observers
   don't count, and neither do the leader's own unsynced records.
 - The high watermark is unknown until that majority has a record from the current epoch (Raft §5.4.2).
-- The leader resigns if a majority stops fetching, because the others may have elected a successor.
+- The leader resigns if a majority stops fetching, because the other voters may have elected a successor.
 
 For example, epoch 5 starts at offset 100, and the three voters match the leader's log up to 105, 100 and 90.
 A majority has reached 100, but we don't commit anything yet. When the second voter reaches 101, so does the
 high watermark.
 
 Just counting copies would commit too early. Suppose that the records from 90 to 99 date from epoch 3, and the
-third voter returns with different ones from epoch 4. Elections compare the last epoch first, so it could win
-the second voter's vote and overwrite them. Once a majority has a record from epoch 5, it can't win.
+third voter returns with different records from epoch 4. Elections compare the last epoch first, so the third
+voter could win the second voter's vote and overwrite the epoch 3 records. Once a majority has a record from
+epoch 5, the third voter can't win.
 """
 
 from dataclasses import dataclass, field
@@ -57,8 +59,8 @@ class ReplicaProgress:
     def fetched(self, offset: int, leader_end: int, now: Now) -> None:
         """Record a fetch, which confirms that the replica has all records below `offset`.
 
-        If it now has everything that the leader had at its previous fetch, it counts as caught up as of that
-        fetch (KIP-595).
+        If the replica now has everything that the leader had at the time of the previous fetch, the replica
+        counts as caught up as of that fetch (KIP-595).
         """
         if offset >= leader_end:
             self.last_caught_up_wall_ms = max(self.last_caught_up_wall_ms, now.wall_ms)
@@ -88,7 +90,7 @@ class Leader:
     high_watermark: int | None = None
     """The high watermark, or None until a record from this epoch is committed.
 
-    A value computed before that could be lower than the previous leader's high watermark.
+    A value computed any earlier could be lower than the previous leader's high watermark.
     """
     has_announced: bool = False
     """Whether the controller has been told that this replica is the leader."""
@@ -117,7 +119,7 @@ class Leader:
         return False
 
     def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
-        """Announce this leader to voters that aren't fetching, or resign if a majority isn't."""
+        """Announce this leader to voters that aren't fetching, or resign if a majority stops fetching."""
         now_ms = replica.now.mono_ms
         is_alone = len(self.voters) <= 1
         check_quorum_ms = None if is_alone else self.check_quorum_deadline_ms
@@ -137,7 +139,10 @@ class Leader:
         return earliest_deadline(check_quorum_ms, None if is_alone else self.begin_quorum_epoch_deadline_ms)
 
     def _is_removed(self, replica: "Replica") -> bool:
-        """Return whether this replica's removal is committed. It stays leader until then (KIP-853)."""
+        """Return whether this replica's removal from the voters is committed.
+
+        The replica stays leader until then (KIP-853).
+        """
         if replica.is_voter:
             return False
         offset = replica.voters.last_offset
@@ -172,8 +177,8 @@ class Leader:
     def advance_high_watermark(self, own_end_offset: int) -> bool:
         """Recompute the high watermark, counting the leader's own log up to `own_end_offset`.
 
-        Return whether it advanced. Records from older epochs are only committed along with a later record
-        from this epoch (Raft §5.4.2).
+        Return whether the high watermark advanced. Records from older epochs are only committed along with a
+        later record from this epoch (Raft §5.4.2).
         """
         if self.local.key.node_id in self.voters:
             self.voters[self.local.key.node_id].end_offset = own_end_offset

@@ -1,4 +1,4 @@
-"""The prospective role: checks that it could win before it starts a new epoch (pre-vote, KIP-996)."""
+"""The prospective role: the replica checks that it could win before starting an epoch (KIP-996)."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 class Prospective:
     """A replica that is running a pre-vote.
 
-    It remembers the epoch's vote and leader, so that it can follow that leader again if it loses.
+    The replica remembers the epoch's vote and leader, so that it can follow that leader again if the pre-vote
+    fails.
     """
 
     epoch: int

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 class Resigned:
     """Announces the resignation until all voters have acknowledged it or another epoch starts.
 
-    A leader must not resume its old epoch after a restart, because it may have lost records that others have,
-    and would write different records at their offsets. It must not vote in that epoch either.
+    A leader must not resume its old epoch after a restart. It may have lost records that other replicas have,
+    and would then write different records at the same offsets. It must not vote in that epoch either.
     """
 
     epoch: int
@@ -50,7 +50,7 @@ class Resigned:
         if replica.shutdown is not None:
             return ready
         if self.election_deadline_ms <= replica.now.mono_ms:
-            # The other replicas still think that this one is the leader, and only a new epoch can change
+            # The other replicas still think that this replica is the leader, and only a new epoch can change
             # that.
             return NextRole.UNATTACHED
         return earliest_deadline(ready, self.election_deadline_ms)

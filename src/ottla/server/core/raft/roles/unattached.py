@@ -36,7 +36,7 @@ class Unattached:
         )
 
     def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
-        """Search for the leader. A voter that doesn't find one in time starts a pre-vote."""
+        """Search for the leader. A voter that doesn't find the leader in time starts a pre-vote."""
         if not replica.is_voter:
             return peers.find_leader()
         if replica.shutdown is not None:

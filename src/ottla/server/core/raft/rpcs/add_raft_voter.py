@@ -1,7 +1,7 @@
 """AddRaftVoter (80), versions 0-1: adds a controller to the voters (KIP-853).
 
-The new voter must be nearly caught up, and the leader sends it an ApiVersions request to learn which
-kraft.versions it supports. Since version 1, the response can be sent before the change is committed.
+The new voter must be nearly caught up. The leader sends an ApiVersions request to learn which kraft.versions
+the new voter supports. Since version 1, the response can be sent before the change is committed.
 """
 
 from ottla import __version__
@@ -29,7 +29,7 @@ from ottla.server.core.raft.rpcs.voter_change import (
 from ottla.server.core.raft.voters import Endpoints, ReplicaKey, VersionRange, Voter
 
 _CAUGHT_UP_MS = 3_600_000
-"""A replica can only become a voter if it has been caught up this recently."""
+"""A replica can only become a voter if it was caught up at some point within this period."""
 _KRAFT_VERSION = "kraft.version"
 
 

@@ -94,7 +94,7 @@ def _repeat_history_check(replica: Replica) -> None:
     """Make a broker check the quorum again, in case the controllers come back without their data."""
     if replica.committed and not replica.unconfirmed and not replica.identity.can_become_voter:
         replica.unconfirmed = replica.committed
-        replica.connections.abandon_requests()  # they were fetching from other offsets
+        replica.connections.abandon_requests()  # those requests were fetching from other offsets
 
 
 def _handle_leader_failure(replica: Replica, follower: Follower, error: ErrorCode) -> None:

@@ -64,7 +64,7 @@ def named_endpoints(listeners: Iterable[NamedAddress]) -> Endpoints:
 def only_partition(
     topics: Sequence[Any], *, topic_name: str = "topic_name", index: str = "partition_index"
 ) -> Any:
-    """Return the metadata partition's entry in a message, or None unless it is the only partition."""
+    """Return a message's entry for the metadata partition, or None if that isn't its only partition."""
     if len(topics) != 1 or getattr(topics[0], topic_name) != METADATA_TOPIC or len(topics[0].partitions) != 1:
         return None
     partition = topics[0].partitions[0]
@@ -125,7 +125,7 @@ def validate_leader_only_request(replica: Replica, epoch: int) -> ErrorCode | No
 def leadership_in(
     replica: Replica, leader_id: int, epoch: int, nodes: Iterable[NodeAddress]
 ) -> LeaderAndEpoch:
-    """Return the leader named in a response, with its address from `nodes` or else the voter set."""
+    """Return the leader named in a response. Its address comes from `nodes`, or else the voter set."""
     if leader_id < 0:
         return LeaderAndEpoch(None, epoch, {})
     listener = replica.identity.listener

@@ -1,7 +1,8 @@
 """The leader's side of Fetch (1) for the metadata topic, versions 13-18 (KIP-595, 630, 853, 1166).
 
 A fetch at a given offset acknowledges that all earlier records are synced, and the high watermark is computed
-solely from these offsets. If there are no new records, the fetch is parked until some arrive or it times out.
+solely from these offsets. If there are no new records, the fetch is parked until records arrive or the fetch
+times out.
 """
 
 from ottla.protocol.errors import ErrorCode

@@ -52,7 +52,8 @@ def build_request(replica: Replica) -> fetch_request.FetchRequest:
     """Build a fetch for the records after our log end, which also acknowledges all earlier ones."""
     assert not replica.must_sync or not replica.has_unsynced(), "a fetch acknowledges only synced records"
     end = replica.unconfirmed or replica.log.end
-    # Omit our replica id, or the leader would mistake the earlier offset for lost records.
+    # Omit our replica id. Otherwise the leader would see the earlier offset and conclude that we have lost
+    # records.
     replica_id = -1 if replica.unconfirmed else replica.node_id
 
     partition = fetch_request.FetchPartition(
@@ -139,7 +140,7 @@ def _confirm_history(
 
 
 def _truncate(replica: Replica, diverging: EpochAndOffset) -> None:
-    """Truncate to the end of the diverging epoch, in whichever log it ends first (KIP-101)."""
+    """Truncate to the lower of the two offsets at which the logs end the diverging epoch (KIP-101)."""
     # No record has epoch 0, so a diverging epoch of 0 means that the logs have no epoch in common.
     own = replica.log.end_of_epoch(diverging.epoch) if diverging.epoch else replica.log.end
     agree = own.epoch == diverging.epoch or not diverging.epoch

@@ -1,7 +1,7 @@
 """UpdateRaftVoter (82), version 0: updates a voter's directory, endpoints and versions (KIP-853).
 
-Under kraft.version 0, the leader keeps these details in memory, ready for an upgrade to version 1. After
-that, they are written to the log.
+Under kraft.version 0, the leader keeps these details in memory, ready for an upgrade to version 1. After the
+upgrade, the details are written to the log.
 """
 
 from ottla.protocol.errors import ErrorCode

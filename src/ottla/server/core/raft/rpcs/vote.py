@@ -11,11 +11,11 @@ Invariants:
 - A pre-vote only asks whether the candidate could win. It isn't stored, and doesn't use up the real vote.
 
 For example, A and B have committed up to offset 100 in epoch 4, while C is at 90. When A fails, B rejects C
-but C accepts B, so the ten records survive. B would also reject a log that ends at 120 in epoch 3: it is
-longer, but lacks everything that was committed in epoch 4.
+but C accepts B, so the ten records survive. B would also reject a log that ends at 120 in epoch 3: that log
+is longer, but lacks everything that was committed in epoch 4.
 
-Keeping the vote only in memory isn't enough. B could vote for A, restart, and vote for C in the same epoch.
-Both would then have a majority, and write different records under the same epoch and offsets.
+Keeping the vote only in memory isn't enough. B could vote for A, restart, and vote for C in the same epoch. A
+and C would then each have a majority, and write different records under the same epoch and offsets.
 """
 
 from ottla.protocol.errors import ErrorCode
@@ -139,7 +139,8 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
 def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) -> tuple[ErrorCode, bool]:
     """Return the error code and whether the vote is granted, checking in the same order as Kafka.
 
-    A request with a newer epoch advances this replica's epoch, even if it was meant for another replica.
+    A request with a newer epoch advances this replica's epoch, even if the request was meant for another
+    replica.
     """
     in_bounds = request.last_offset_epoch <= request.replica_epoch - (0 if request.pre_vote else 1)
     if request.last_offset < 0 or request.last_offset_epoch < 0 or not in_bounds:
@@ -194,7 +195,7 @@ def _act_on_result(replica: Replica) -> None:
         # If the pre-vote was won, `Prospective.act` starts the election.
         if state.election.is_lost:
             handle_lost_pre_vote(replica, state)
-    # A candidate that has lost waits for its deadline, to give another one a chance to win.
+    # A candidate that has lost waits for its deadline, to give another candidate a chance to win.
     elif isinstance(state, Candidate) and state.election.is_won:
         become_leader(replica)
 

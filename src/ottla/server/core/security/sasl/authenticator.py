@@ -33,7 +33,7 @@ class SaslServerAuthenticator:
         self.is_open = False
         """Whether the client may send any request, rather than only authentication requests."""
         self.identity: Identity | None = None
-        """The authenticated user, or None before the first authentication. It stays set during
+        """The authenticated user, or None before the first authentication. The value stays set during
         re-authentication."""
         self.mechanism = ""
         """The mechanism requested in the latest SaslHandshake."""
@@ -42,8 +42,8 @@ class SaslServerAuthenticator:
         self.early_requests = 0
         """The number of requests received before the first authentication."""
         self.is_refused = False
-        """Whether the client has been sent a failure token to acknowledge. If so, the failure has already
-        been logged."""
+        """Whether the client has been sent a failure token that it must acknowledge. If so, the failure has
+        already been logged."""
         self._server: SaslServer | None = None
         self._first_mechanism = ""
         self._is_limited = False

@@ -14,16 +14,16 @@ class TicketCheck(Protocol):
     """The client's principal, such as `ana@HOSPITAL.ORG`, or None until the ticket has been verified."""
 
     def accept(self, message: bytes) -> bytes:
-        """Process a client message and return the response. Raises ValueError if it is invalid."""
+        """Process a client message and return the response. Raises ValueError for an invalid message."""
 
     def sign(self, message: bytes) -> bytes: ...
 
     def verify(self, message: bytes) -> bytes:
-        """Verify a signed message and return its payload. Raises ValueError if it is invalid."""
+        """Verify a signed message and return its payload. Raises ValueError for an invalid message."""
 
 
 class GssapiServer:
-    """Verifies the client's ticket, then negotiates to use no SASL security layer."""
+    """Verifies the client's ticket, then agrees with the client not to use a SASL security layer."""
 
     def __init__(self, ticket: TicketCheck, user_of: Callable[[str], str]) -> None:
         """Create the server. `user_of` maps a principal to a user name, or raises AuthenticationError."""

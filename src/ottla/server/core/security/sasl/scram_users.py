@@ -32,14 +32,14 @@ class ScramUsers:
             mechanism: The SASL mechanism name, such as `SCRAM-SHA-256`.
             image: Returns the current metadata image.
             secret: A string that all nodes share and that unauthenticated clients can't know. The salts for
-                unknown users are derived from it, so they are the same on every node.
+                unknown users are derived from this string, so the salts are the same on every node.
             token_secret: The delegation token key, or None if delegation tokens are disabled.
         """
         self._mechanism = ScramMechanism[mechanism.replace("-", "_")]
         self._image = image
         self._secret = secret.encode()
         self._token_secret = token_secret
-        # Cache these, because computing a credential blocks the node for a few milliseconds.
+        # Cache the token credentials, because computing one blocks the node for a few milliseconds.
         self._token_credential = lru_cache(_TOKENS_CACHED_MAX)(self._compute_token_credential)
 
     def find(self, name: str, is_token: bool) -> ScramUser:
