@@ -109,12 +109,11 @@ def _check_records(
     partition: TopicPartition,
     allowance: WorkBudget,
 ) -> int:
-    """Validate the uncompressed records in `content[start:]`, and return the header's max timestamp."""
-    size_max = RECORD_BYTES_MAX if start else config.max_decompressed_message_bytes
     """Validate the uncompressed records in `content[start:]`.
 
     Return the maximum timestamp that the batch header should hold.
     """
+    size_max = RECORD_BYTES_MAX if start else config.max_decompressed_message_bytes
     scan = RecordScan(content, start, header.record_count, size_max)
     while not scan.is_complete:
         if allowance.steps <= 0:

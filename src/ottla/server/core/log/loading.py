@@ -380,7 +380,7 @@ class _LogLoader:
             yield from self._producers.rebuild(self._segments, start, offset, self._now.wall_ms)
 
     def _restart_empty(self, end: int) -> Generator[LoadingStep, None, None]:
-        """Empty the log and restart it at the checkpointed start offset, which lies beyond its `end`."""
+        """Empty the log and restart it at the checkpointed start offset, which is beyond the log's `end`."""
         if len(self._segments):
             yield DeletedAllSegments(end, self._log_start)
             self._discard(list(self._segments))

@@ -67,7 +67,7 @@ def release_levels(level: int) -> dict[str, int]:
 
 
 def missing_dependency(feature: str, level: int, finalized: dict[str, int]) -> str | None:
-    """Return an error message if `feature` at `level` depends on a level that isn't in `finalized`.
+    """Return an error message if `feature` at `level` needs a higher level than `finalized` has.
 
     Return None if no dependency is missing.
     """

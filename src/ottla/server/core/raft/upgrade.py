@@ -21,7 +21,8 @@ _DYNAMIC = 1
 def upgraded_voters(replica: Replica) -> VoterSet | None:
     """Return the voter set to write for the upgrade.
 
-    Return None if this replica isn't the leader, or if any voter doesn't support the upgrade.
+    Return None if this replica isn't the leader, if the quorum is already upgraded, or if any voter doesn't
+    support the upgrade.
     """
     leader = replica.state
     if not isinstance(leader, Leader) or replica.voters.kraft_version >= _DYNAMIC:

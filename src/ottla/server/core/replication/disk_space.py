@@ -103,7 +103,8 @@ class DiskSpace:
 def check_interval_s(directories: Sequence[DirectorySpace]) -> float:
     """Return how long to wait before measuring again.
 
-    The interval is chosen so that no directory can reach its reserve between two measurements.
+    The interval shrinks as free space does, down to `CHECK_INTERVAL_S_MIN`, so that a directory doesn't reach
+    its reserve unnoticed.
     """
     spare_bytes = min((space.free_bytes for space in directories), default=0) - RESERVE_BYTES_MAX
     return max(CHECK_INTERVAL_S_MIN, min(_CHECK_INTERVAL_S_MAX, spare_bytes / _FILL_BYTES_PER_S_MAX))

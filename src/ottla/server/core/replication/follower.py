@@ -16,9 +16,6 @@ For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader
 100. If the leader has already deleted everything below 100, the follower instead empties its log and restarts
 at 100. The follower's older records can no longer be compared, and might open a transaction whose marker will
 never arrive. That transaction would block `read_committed` consumers once this replica became the leader.
-100. If the leader has already deleted everything below 100, the follower empties its log and restarts there
-instead. Its older records can no longer be compared, and might open a transaction whose marker it will never
-receive. That would block `read_committed` consumers once this replica became the leader.
 
 Truncating to the follower's own high watermark looks simpler, but that value trails the leader's high
 watermark. Such a truncation would discard committed records, and lose them for good if this replica were

@@ -14,7 +14,7 @@ class FsyncProgress:
 
     def __init__(self) -> None:
         self.awaited: dict[TopicPartition, None] = {}
-        """Partitions that this broker leads. Every one whose acknowledgements await an fsync is included."""
+        """Partitions led by this broker, including all those whose acknowledgements await an fsync."""
         self.has_progressed = False
         """Whether any log, leader or follower, has completed an fsync since the last check."""
         self._stalled_checks = 0

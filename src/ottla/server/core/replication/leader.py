@@ -265,7 +265,7 @@ class LeaderReplica:
     def preferred_read_replica(self, rack: str, offset: int) -> int | None:
         """Return the follower in `rack` that has the most records after `offset` (KIP-392).
 
-        Return None if the leader is in that rack too, or if the rack has no follower.
+        Return None if the leader is in that rack too, or if no in-sync follower in the rack covers `offset`.
         """
         brokers = self._brokers()
 

@@ -12,8 +12,8 @@ class DeliverySettings(NamedTuple):
     record_lock_duration_ms: int = 30_000
     delivery_count_limit: int = 5
     partition_max_record_locks: int = 2_000
-    """The maximum size of the in-flight window. Part of a batch may exceed this limit, because batches aren't
-    split."""
+    """The maximum size of the in-flight window. The window can exceed this limit by part of a batch,
+    because batches aren't split."""
     renew_acknowledge_enable: bool = True
     has_dead_letter_queue: bool = False
     """Whether records that couldn't be processed are copied to a dead-letter topic (KIP-1191)."""

@@ -85,7 +85,7 @@ def _follow(
 ) -> MemberAssignment:
     """Revoke any partitions that are outside the member's target.
 
-    If there are none, assign the target's partitions that no other member owns.
+    If the member isn't using any of those, assign the target's partitions that no other member owns.
     """
     wanted = {partition for partition in target.partitions if partition.topic_id in heartbeat.topic_ids}
     kept = {partition: epoch for partition, epoch in current.assigned.items() if partition in wanted}

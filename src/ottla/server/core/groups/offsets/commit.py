@@ -14,7 +14,7 @@ from ottla.server.core.state_machine.decision import CommandRefused
 _GROUP_ID_NOT_FOUND_FROM = 9
 _LONG_MAX = 2**63 - 1
 _GROUP_ID_BYTES_MAX = 16_000_000
-"""The maximum total size of the group id in one commit. Every record repeats the id."""
+"""The maximum bytes that the group id may take up in one commit. Every record repeats the id."""
 _NOT_APPLIED = -1
 """The placeholder offset for a record that hasn't been appended to the log yet."""
 

@@ -31,7 +31,10 @@ class FetchedOffset(NamedTuple):
 
 
 class FetchOffsets(NamedTuple):
-    """Return the requested offsets in request order, or else all offsets, sorted by topic and partition."""
+    """Return the requested offsets in request order.
+
+    If `requested` is None, return all offsets, sorted by topic and partition.
+    """
 
     group_id: str
     member_id: str | None

@@ -89,7 +89,7 @@ class _Assignment:
         """Assign the active tasks.
 
         Each task preferably goes to its current owner, then to a member that holds its state, and otherwise
-        to the least loaded member.
+        to the least loaded process.
         """
         quota = _Quota(len(tasks), len(self._active))
         unassigned = [

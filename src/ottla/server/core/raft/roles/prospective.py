@@ -1,4 +1,4 @@
-"""The prospective role: the replica checks that it could win before starting an epoch (KIP-996)."""
+"""The prospective role: a replica checks that it could win before starting an epoch (pre-vote, KIP-996)."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

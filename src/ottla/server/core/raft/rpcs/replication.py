@@ -140,7 +140,7 @@ def _confirm_history(
 
 
 def _truncate(replica: Replica, diverging: EpochAndOffset) -> None:
-    """Truncate to the lower of the two offsets at which the logs end the diverging epoch (KIP-101)."""
+    """Truncate to the diverging epoch's end in our log or the leader's, whichever is lower (KIP-101)."""
     # No record has epoch 0, so a diverging epoch of 0 means that the logs have no epoch in common.
     own = replica.log.end_of_epoch(diverging.epoch) if diverging.epoch else replica.log.end
     agree = own.epoch == diverging.epoch or not diverging.epoch
