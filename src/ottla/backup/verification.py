@@ -30,7 +30,8 @@ class VerifiedSeries:
     mirror_problem: str | None = None
     """The reason why the mirror can't supply the series' history, if there is one."""
     damage: str | None = None
-    """A description of the first corrupt object, which later restore points in the series may depend on."""
+    """A description of the first corrupt object. Later restore points in the series may depend on that
+    object."""
 
 
 class _MirrorListing(NamedTuple):
@@ -60,7 +61,10 @@ class _Holes:
         self._by_copy_id: dict[int, list[Span]] = {}
 
     def update(self, manifest: Manifest, history: MirroredHistory) -> None:
-        """Find the holes in a new segment list, which thousands of restore points may share."""
+        """Find the holes in a new segment list.
+
+        Thousands of restore points may share the same list.
+        """
         self._by_copy_id = find_holes(manifest, history)
 
     def add_point(self, point: Manifest) -> None:
@@ -85,7 +89,8 @@ async def verify(
     listed but not read, since it may hold years of history. Raises StoreUnavailable.
     """
     lengths = {series: await repository.length(series) for series in await repository.series()}
-    listing = await _list_mirror(mirror, repository.cluster_id)  # last, as a running backup fills it first
+    # List it last: a running backup writes to it first.
+    listing = await _list_mirror(mirror, repository.cluster_id)
     results = []
     completed = 0
 

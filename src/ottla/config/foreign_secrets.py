@@ -37,7 +37,10 @@ def without_secrets(config: Mapping[str, str]) -> dict[str, str]:
 
 
 def without_salts(keys: Iterable[str]) -> dict[str, str]:
-    """Return a redacted name for each setting whose name contains a salt, numbered to stay unique."""
+    """Return a redacted name for each setting whose name contains a salt.
+
+    The redacted names are numbered to keep them unique.
+    """
     salted = sorted(key for key in keys if SALT_MARK in key and HIDDEN not in key)
     return {
         key: f"{key.partition(SALT_MARK)[0]}{SALT_MARK}{HIDDEN}{index or ''}"

@@ -77,8 +77,9 @@ def warn_of_ignored(owner: str, keys: Collection[str]) -> None:
 def rule_for(key: str, text: str, rules: KeyRules) -> Accepted | str:
     """Return the rule for a key and its value.
 
-    A likely typo for an applied key is rejected, unless a rule names that exact key. If a rule rejects a
-    key but its value is empty, the key is ignored instead, because an empty value turns its feature off.
+    A key that looks like a typo for an applied key is rejected, unless a rule names that exact key. A key
+    that a rule would reject is ignored instead if its value is empty, because an empty value turns the
+    feature off.
     """
     rule = rules.get(f"{key}={text.strip().lower()}") or rules.get(key) or _rule_of_pattern(key, rules)
     if key not in rules and not key.startswith(COMMENTS):

@@ -131,13 +131,19 @@ class Definition:
         return get_args(self.annotation) if get_origin(self.annotation) is Literal else ()
 
     def with_key_in_use(self, properties: Mapping[str, str]) -> Self:
-        """Return this definition under whichever key `properties` uses, preferring `key` to `other_key`."""
+        """Return this definition under the key that `properties` uses.
+
+        If both are present, `key` takes precedence over `other_key`.
+        """
         if self.other_key is not None and self.other_key in properties and self.key not in properties:
             return replace(self, key=self.other_key)
         return self
 
     def parse(self, text: str | None) -> Any:
-        """Parse a string, or return the default if it is None. Raises ConfigException if it's invalid."""
+        """Parse a string, or return the default if `text` is None.
+
+        Raises ConfigException if the value is invalid.
+        """
         if text is None and self.is_required:
             raise ConfigException(f'Missing required configuration "{self.key}" which has no default value.')
         if text is None or (self.annotation is Path and not self.is_required and not text.strip()):

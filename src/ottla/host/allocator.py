@@ -10,8 +10,9 @@ _M_ARENA_MAX: Final = -8
 def share_one_arena() -> None:
     """Apply `MALLOC_ARENA_MAX=1`, if the C library supports it. Call this before starting any threads.
 
-    Any thread may download from an object store. With glibc's per-thread arenas, only that thread could reuse
-    the download's memory, so every arena would grow to a large fraction of the cache or read-ahead buffer.
+    Any thread may download from an object store. With glibc's per-thread arenas, only the downloading thread
+    could reuse that memory, so every arena would grow to a large fraction of the size of the cache or
+    read-ahead buffer.
     """
     if sys.platform != "linux" or not find_spec("_ctypes"):
         return

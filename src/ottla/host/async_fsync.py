@@ -78,7 +78,10 @@ class AsyncFsync:
         )
 
     def collect(self, *, at_least: int = 0) -> list[tuple[int, OSError | None]]:
-        """Return the token and error for each completed fsync, blocking until there are `at_least`."""
+        """Return the token and error for each completed fsync.
+
+        This blocks until `at_least` fsyncs have completed.
+        """
         with suppress(BlockingIOError):
             os.read(self.eventfd, 8)  # resets its 64-bit counter
 

@@ -46,7 +46,10 @@ def touch(file: IO[Any]) -> None:
 
 
 def delete_under_lock(directory: os.PathLike[str], lock: AbstractContextManager[object]) -> None:
-    """Delete a directory that contains its own lock file, which Windows can't delete until it's closed."""
+    """Delete a directory that contains its own lock file.
+
+    Windows can't delete the lock file until it has been closed.
+    """
     with lock:
         shutil.rmtree(directory, ignore_errors=IS_WINDOWS)
     if IS_WINDOWS:

@@ -25,7 +25,10 @@ def is_in_container() -> bool:
 
 @asynccontextmanager
 async def serve_health_checks(check: HealthCheck) -> AsyncIterator[None]:
-    """In a container, answer `query_health_problem` within the block, unless another process already does."""
+    """Answer `query_health_problem` while the block runs.
+
+    This only applies in a container, and only if no other process is already answering.
+    """
     import asyncio  # a top-level import would double the cost of `ottla health`
 
     async def respond(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

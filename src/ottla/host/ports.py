@@ -31,8 +31,8 @@ class RemoteRead(ColdRead):
     """Raised if a read needs an object store, which may be unavailable for a long time.
 
     For that reason, `load` may call back before the bytes have arrived, and it doesn't report errors. A fetch
-    waits for at most `wait_ms_max`, unless it asked for longer. The download then continues in the
-    background.
+    waits for at most `wait_ms_max`, unless the fetch asked for a longer wait. After that, the download
+    continues in the background.
     """
 
     def __init__(self, path: str, load: Callable[[Done], None], wait_ms_max: int) -> None:
@@ -54,7 +54,10 @@ class CacheOnly:
 
 
 class File(Protocol):
-    """A file whose descriptor is opened on demand, and may be closed between calls to limit open files."""
+    """A file whose descriptor is opened on demand.
+
+    The descriptor may be closed between calls, to limit the number of open files.
+    """
 
     @property
     def path(self) -> str: ...

@@ -1,6 +1,7 @@
 """Makes HTTP requests to this machine bypass any proxy that is set in variables like `http_proxy`.
 
-Otherwise the proxy would see their credentials, and forward the requests to its own host.
+Otherwise the proxy would see the credentials in those requests, and would forward the requests to the proxy's
+own machine.
 """
 
 import os
@@ -34,7 +35,8 @@ def add_this_machine_to_no_proxy() -> None:
     """Add this machine to `no_proxy` and `NO_PROXY`, if a proxy is set in the environment.
 
     This is for libraries that choose the proxy themselves, such as obstore and botocore, which contact
-    several servers for one bucket. It affects the whole process, so the client library must not call it.
+    several servers for one bucket. The change affects the whole process, so Ottla's client library must not
+    call this function.
     """
     if not any(name.lower() in _PROXY_VARIABLES for name in os.environ):
         return

@@ -1,4 +1,7 @@
-"""Wraps system calls that differ between Linux and macOS. The ones for applications support Windows."""
+"""Wraps system calls that differ between Linux and macOS.
+
+The wrappers that applications use also support Windows.
+"""
 
 import errno
 import os
@@ -30,7 +33,7 @@ _OPEN_FILES_WANTED: Final = (1_048_576, 10_240)
 def full_sync(descriptor: int) -> None:
     """Make a file or directory survive a power cut.
 
-    On macOS, `fsync` alone leaves it in the drive's cache.
+    On macOS, `fsync` alone leaves the data in the drive's cache.
     """
     if (command := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
         try:
@@ -109,7 +112,10 @@ def user_id() -> str:
 
 
 def is_private(temporary: os.stat_result) -> bool:
-    """Return whether only this user can access a temporary file. Windows keeps them in the user's profile."""
+    """Return whether only this user can access a temporary file.
+
+    This is always true on Windows, which keeps temporary files in the user's profile.
+    """
     is_shared = temporary.st_mode & (stat.S_IRWXG | stat.S_IRWXO)
     return IS_WINDOWS or (temporary.st_uid == os.getuid() and not is_shared)
 
@@ -129,7 +135,10 @@ def open_files_limit() -> int | None:
 
 
 def raise_open_files_limit() -> None:
-    """Raise the soft limit as far as allowed, as Java does, because many systems default to 1,024."""
+    """Raise the soft limit on open files as far as allowed, as Java does.
+
+    Many systems default to only 1,024.
+    """
     if IS_WINDOWS:
         return
 
@@ -144,20 +153,29 @@ def raise_open_files_limit() -> None:
 
 
 def has_hung_up(descriptor: int) -> bool:
-    """Return whether the peer has closed a connection. macOS reports this as POLLHUP, if requested."""
+    """Return whether the peer has closed a connection.
+
+    macOS has no POLLRDHUP. It reports POLLHUP instead, but only if we poll for that event.
+    """
     poll = select.poll()
     poll.register(descriptor, getattr(select, "POLLRDHUP", select.POLLHUP))
     return bool(poll.poll(0))
 
 
 def stop_watching(loop: "AbstractEventLoop", descriptor: int) -> None:
-    """Stop watching a socket for readability. This does nothing on Windows, whose loop doesn't watch it."""
+    """Stop watching a socket for readability.
+
+    This does nothing on Windows, where the event loop doesn't watch sockets for readability.
+    """
     with suppress(NotImplementedError):
         loop.remove_reader(descriptor)
 
 
 def in_connection_order(addresses: list[str]) -> list[str]:
-    """Sort a host's addresses, putting `::1` last on Windows, where it takes two seconds to be refused."""
+    """Sort a host's addresses into the order in which to try them.
+
+    On Windows, `::1` comes last, because a connection to it takes two seconds to be refused.
+    """
     return sorted(addresses, key=lambda address: IS_WINDOWS and address == "::1")
 
 

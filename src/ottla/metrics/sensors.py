@@ -74,7 +74,10 @@ class Sensors:
             self._windows = current, _Window(now_s, dict(self.totals), empty)
 
     def values(self, now_s: float) -> dict[MetricName, float]:
-        """Return all metrics. Other threads may call this, so each dict is copied before iterating."""
+        """Return all metrics.
+
+        Other threads may call this method, so it copies each dict before iterating over it.
+        """
         (previous, current) = self._windows
         metrics = self.gauges.copy()
         elapsed_s = max(now_s - previous.start_s, _ELAPSED_S_MIN)

@@ -19,7 +19,8 @@ _SHARE_OF_LIFETIME = 0.85
 """The fraction of a session's lifetime after which the client re-authenticates, as in Kafka's clients."""
 _OVERDUE_S = 3.0
 _ARRIVING_BYTES = 16 * 1024
-"""The receive buffer's size. The rest of a longer response is received directly into its own buffer."""
+"""The receive buffer's size. If a response is longer, the rest of it is received directly into a dedicated
+buffer."""
 
 
 class Disconnected(KafkaError):
@@ -63,8 +64,8 @@ class Channel(asyncio.BufferedProtocol):
         self._opened: asyncio.Future[None] | None = None
         self._waiting: dict[int, asyncio.Future[Any]] = {}
         self._timers: dict[asyncio.Future[Any], asyncio.TimerHandle] = {}
-        """A timer for each `request` call. It fires first when the response is overdue, and again when the
-        request times out."""
+        """A timer for each `request` call. The timer fires once when the response is overdue, and again when
+        the request times out."""
         self._last_token = 0
         self._arriving = memoryview(bytearray(_ARRIVING_BYTES))
         self.closed = self._is_retired = False
@@ -85,7 +86,8 @@ class Channel(asyncio.BufferedProtocol):
         """
         loop = asyncio.get_running_loop()
         self._opened = loop.create_future()
-        # Retrieve any error, or asyncio would log it when nothing awaits it, such as after a timeout.
+        # Retrieve any error. Otherwise asyncio would log the error if nothing awaits the future, which
+        # happens after a timeout, for example.
         self._opened.add_done_callback(lambda opened: opened.cancelled() or opened.exception())
 
         try:
@@ -220,7 +222,10 @@ class Channel(asyncio.BufferedProtocol):
             self.close()
 
     def close(self) -> None:
-        """Start closing the connection. Call `wait_closed` or `abort` too before the event loop stops."""
+        """Start closing the connection.
+
+        You must also call `wait_closed` or `abort` before the event loop stops.
+        """
         if self._transport is not None and not self.closed:  # asyncio can't abort TLS after a double close
             self._transport.close()
         self.closed = True
@@ -236,7 +241,7 @@ class Channel(asyncio.BufferedProtocol):
 
     @property
     def has_ended(self) -> bool:
-        """Whether the socket has been released. After `close`, this may have to wait for the node."""
+        """Whether the socket has been released. After `close`, the release may have to wait for the node."""
         return self._ended.is_set()
 
     async def wait_closed(self) -> None:

@@ -1,8 +1,8 @@
 """The sans-I/O client side of a connection, which encodes requests and matches up their responses.
 
 `encode_api_versions_request` and `request` return bytes to send, and `receive` decodes the bytes that arrive.
-The first request is always ApiVersions. If the node doesn't support that request's version, it responds with
-version 0 (KIP-511).
+The first request is always ApiVersions. If the node doesn't support that request's version, the node responds
+with version 0 (KIP-511).
 """
 
 import struct
@@ -115,8 +115,8 @@ class ClientConnection:
     def receive(self, data: Bytes) -> list[Received]:
         """Feed in received data, and return any complete responses. Raises ProtocolError."""
         received: list[Received] = []
-        # Responses may keep views into their frame, so copy anything but `bytes`: the caller reuses its
-        # buffers.
+        # Copy anything that isn't `bytes`, because the caller reuses its buffers and responses may keep views
+        # into their frame.
         rest = memoryview(data if isinstance(data, bytes) else bytes(data))
         while rest:
             frame, rest = self._take_frame(rest)
@@ -134,7 +134,7 @@ class ClientConnection:
         return None if self._frame is None else self._frame[self._filled :]
 
     def fill_partial_frame(self, size: int) -> list[Received]:
-        """Report that `size` bytes were received into `partial_frame`. Otherwise like `receive`."""
+        """Like `receive`, but for `size` bytes that were received directly into `partial_frame`."""
         assert self._frame is not None, "a response is partly received"
         self._filled += size
         if self._filled < self._frame_size:
@@ -178,7 +178,10 @@ class ClientConnection:
         return frame, data[end - filled :]
 
     def _make_room(self, end: int) -> memoryview:
-        """Return the partial frame's buffer, growing it if it is full at `end` and more data is due."""
+        """Return the partial frame's buffer.
+
+        The buffer grows if it would be full at `end` and more data is expected.
+        """
         assert self._frame is not None, "a response is partly received"
         if len(self._frame) <= end and len(self._frame) < self._frame_size:
             larger = memoryview(bytearray(min(self._frame_size, 2 * end)))

@@ -51,7 +51,7 @@ def _has_ipv6_loopback() -> bool:
 
 
 def is_private(url: str) -> bool:
-    """Return whether it is safe to send credentials to a URL, meaning it uses TLS or loopback."""
+    """Return whether a URL uses TLS or a loopback address, so that it is safe to send credentials."""
     from urllib.parse import urlsplit  # imported lazily to keep node startup fast
 
     parts = urlsplit(url)

@@ -43,12 +43,15 @@ class Resolver:
         self.reset()
 
     def reset(self) -> None:
-        """Forget all lookups. A forked process must do this, because it doesn't inherit their threads."""
+        """Forget all lookups.
+
+        A forked process must call this, because it doesn't inherit the threads that run the lookups.
+        """
         self._lookups: dict[str, _Lookup] = {}
         self._lock = Lock()
 
     def look_up(self, host: str) -> Future[list[str]]:
-        """Return a future for the host's IP addresses. It is shared, so it can't be cancelled."""
+        """Return a future for the host's IP addresses. The future is shared, so it can't be cancelled."""
         with self._lock:
             now_s = self._now_s()
             self._lookups = {

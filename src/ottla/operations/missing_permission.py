@@ -9,7 +9,10 @@ from ottla.protocol.authorization import Operation
 def describe_missing_permission(
     cluster: Cluster, operation: Operation, topic: str | None = None, *, subject: str = "This change"
 ) -> str:
-    """Describe a missing permission on a topic (by default, the cluster), and how to grant it."""
+    """Describe a missing permission and how to grant it.
+
+    The permission is on `topic`, or on the cluster if no topic is given.
+    """
     name = operation.name.title().replace("_", "")
     resource = "the cluster" if topic is None else f"the topic {topic}"
     options = ["--cluster"] if topic is None else ["--topic", topic]

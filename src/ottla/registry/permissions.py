@@ -26,8 +26,8 @@ def topic_of(subject: str) -> str | None:
 async def require(user: User, operation: Operation, subject: str | None) -> None:
     """Raise HttpError unless the user is authorized for the subject. None means all subjects.
 
-    Any user may read a subject that doesn't belong to a topic, because many topics share it. Changing such a
-    subject requires the permission on a topic with the same name as the subject.
+    Any user may read a subject that doesn't belong to a topic, because many topics share such a subject. To
+    change it, the user needs the permission on a topic with the same name as the subject.
     """
     topic = subject and topic_of(subject)
     if topic is not None or operation is not Operation.DESCRIBE:

@@ -43,7 +43,7 @@ class Store:
         self._producer: Producer | None = None
         """The current producer. It is discarded as soon as one of its transactions fails."""
         self._turn_s = 0.0
-        """How long it last took to start a producer and run its first transaction."""
+        """How long it took, on the last occasion, to start a producer and run its first transaction."""
         self._resumes_s = 0.0
 
     @asynccontextmanager

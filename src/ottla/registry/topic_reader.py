@@ -90,7 +90,10 @@ class TopicReader:
             )
 
     def _skip_lost_ids(self) -> None:
-        """After a restore, skip any ids that the lost cluster may have assigned, at up to one per second."""
+        """After a restore, skip any ids that the lost cluster may have assigned.
+
+        This assumes that ids were assigned at a rate of at most one per second.
+        """
         if is_restored(cluster_of(self._admin).view.cluster_id):
             self.state.apply(last_id_record(wall_ms() // 1000 - _YEAR_2020_S))
 

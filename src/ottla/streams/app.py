@@ -256,7 +256,7 @@ class App:
 
         If the application failed, its error is raised here.
 
-        If the caller was cancelled, a transaction that needs more than 5 seconds is aborted instead.
+        If the caller was cancelled, a transaction that needs more than 5 seconds to finish is aborted.
         """
         assert self._runner is not None
         assert self._running is not None

@@ -68,12 +68,13 @@ class StreamsSettings(ClientSettings):
     retry_delays_ms: Sequence[int] | None = None
     """The delay before each retry of a failed record. The record's whole task is blocked while it waits.
 
-    Required with `dead_letter_topic` or `error_handler`: use `[]` for pure computation, or
-    `[100, 1000, 10000]` if steps call other systems. If neither is set, the default is `[100, 1000, 10000]`.
+    This setting is required if you set `dead_letter_topic` or `error_handler`. Use `[]` for pure computation,
+    or `[100, 1000, 10000]` if steps call other systems. Without a dead-letter topic or an error handler, the
+    default is `[100, 1000, 10000]`.
     """
     outage_errors: OutageErrors = ()
-    """Exception classes to treat as outages in addition to connection errors, or a function that classifies
-    errors instead.
+    """Exception classes to treat as outages, in addition to connection errors. Alternatively, pass a function
+    that classifies errors.
 
     During an outage, a task waits indefinitely and never skips a record.
     """
@@ -105,8 +106,8 @@ class StreamsSettings(ClientSettings):
     statestore_cache_max_bytes: int = 0
     """The record cache size per process (KIP-63). With 0, later steps see every table update.
 
-    With a cache, they see only the last update to each key per commit, so a filter can miss an intermediate
-    value.
+    With a cache, later steps see only the last update to each key per commit, so a filter can miss an
+    intermediate value.
     """
     state_store: StateDatabase = "lmdb"
     """Where table state is stored. In-memory state is restored from the changelogs on every startup."""
@@ -129,7 +130,7 @@ class StreamsSettings(ClientSettings):
     application_server_keystore_password: str | None = None
     """Password for `application_server_keystore_location`, or for the private key in that file."""
     application_server_subjects: str = ""
-    """With mutual TLS, additional certificate subjects that may query all tables, such as `CN=ana;CN=ben`."""
+    """Additional certificate subjects that may query all tables over mutual TLS, such as `CN=ana;CN=ben`."""
     application_server_behind_proxy: bool = False
     """Whether a proxy protects the query endpoint.
 
@@ -165,7 +166,8 @@ class StreamsSettings(ClientSettings):
     compression_zstd_level: int = ProducerSettings.compression_zstd_level
     """The zstd level, from -131072 (fastest) to 22 (smallest output)."""
     linger_ms: int = ProducerSettings.linger_ms
-    """How long an incomplete batch of results waits for more records. A commit sends it at once."""
+    """How long an incomplete batch of results waits for more records. A commit sends the batch
+    immediately."""
     batch_size: int = ProducerSettings.batch_size
     """Size in bytes at which a batch of results is sent without waiting for `linger_ms`."""
     max_request_size: int = ProducerSettings.max_request_size

@@ -1,4 +1,7 @@
-"""Accepts a service's connections, since asyncio's own server can't vary the TLS context among them."""
+"""Accepts a service's connections.
+
+We can't use asyncio's own server, because it can't use a different TLS context for each connection.
+"""
 
 import asyncio
 import logging
@@ -10,13 +13,14 @@ from ottla.web.handshakes import Handshakes
 from ottla.web.listeners import BACKLOG
 
 _ACCEPTS_PER_ITERATION: Final = 16
-"""Kept small, so that a client is served before a flood of later connections can evict it."""
+"""This is kept small, so that a client is served before a flood of later connections can evict that
+client."""
 _RETRY_S: Final = 1
 _log = logging.getLogger("ottla.web")
 
 
 class Acceptor:
-    """Passes each connection from a listening socket to `handshakes`, until it is closed."""
+    """Passes each connection from a listening socket to `handshakes`, until `aclose` is called."""
 
     def __init__(self, listening: socket.socket, handshakes: Handshakes) -> None:
         listening.setblocking(False)

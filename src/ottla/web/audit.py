@@ -1,4 +1,7 @@
-"""Writes an audit line for each change made over HTTP: user, action, resource and status, no values."""
+"""Writes an audit line for each change made over HTTP.
+
+The line contains the user, action, resource and status, but no values.
+"""
 
 import json
 import logging
@@ -45,6 +48,6 @@ def _write(request: Request, resource: str, status: int | None) -> None:
         "resource": resource,
         "status": status,
     }
-    # Use `handle` because, unlike `info`, it ignores the logger's level, which Connect's users can change
-    # over REST.
+    # Use `handle` rather than `info`, because `handle` ignores the logger's level. Connect's users can change
+    # that level over REST.
     _log.handle(_log.makeRecord(_log.name, logging.INFO, __file__, 0, json.dumps(entry), (), None))

@@ -16,8 +16,8 @@ _log = logging.getLogger("ottla.web")
 async def serve_when_cluster_is_ready(serve: Callable[[], Awaitable[Result]]) -> Result:
     """Run a service. In a container, restart it whenever it fails because of the cluster.
 
-    A new cluster may not yet have enough brokers for the service's topics, or the service's user and its
-    permissions.
+    A new cluster may not yet have enough brokers for the service's topics. The service's user and its
+    permissions may not exist yet either.
     """
     while True:
         try:

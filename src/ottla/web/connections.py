@@ -101,7 +101,7 @@ class BoundedServer(web.Server):
         finally:
             self._set_busy(request.protocol)
         if request.protocol not in self._transports:
-            raise ConnectionAbortedError  # the body's start was dropped, so don't use the rest
+            raise ConnectionAbortedError  # the start of the body was dropped, so don't use the rest
         return chunk
 
     def _drop_body(self, handler: object) -> None:

@@ -33,7 +33,10 @@ class Handshakes:
         return len(self._tasks)
 
     def start(self, accepted: socket.socket, address: str) -> "asyncio.Task[None]":
-        """Take ownership of a socket. The task finishes once it is connected to the protocol, or closed."""
+        """Take ownership of a socket.
+
+        The returned task finishes once the socket has been connected to the protocol or closed.
+        """
         if len(self._tasks) >= _HANDSHAKES_MAX:
             self._tasks.pop(next(iter(self._tasks))).cancel()
         self._tasks[accepted] = asyncio.create_task(self._connect(accepted, address))

@@ -29,8 +29,8 @@ class HttpProtocol(web.RequestHandler):
         )
         self._backlog_bytes_max = line_bytes_max + _HEADERS_BYTES_MAX
         self._backlog_bytes = 0
-        """How many bytes have arrived in a row while headers were unfinished or several pipelined requests
-        were waiting."""
+        """How many consecutive bytes have arrived while the connection had a backlog. A backlog means
+        unfinished headers, or several pipelined requests waiting."""
         self._last_body: StreamReader = EMPTY_PAYLOAD
 
     def data_received(self, data: bytes) -> None:

@@ -1,4 +1,7 @@
-"""Authentication by password file or certificate, without the cluster. These users have full access."""
+"""Authentication by password file or certificate, without involving the cluster.
+
+Users who authenticate in these ways have full access.
+"""
 
 import logging
 from collections.abc import Collection

@@ -10,8 +10,7 @@ from ottla.web.errors import HttpError
 from ottla.web.users import Authenticator, Credentials, User
 
 SESSION_S: Final = 30
-"""How long credentials are cached, and therefore how long a changed password or permission can take to
-apply."""
+"""How long credentials are cached. A changed password or permission can therefore take this long to apply."""
 _ENTRIES_MAX: Final = 10_000
 _log = logging.getLogger("ottla.web")
 

@@ -36,7 +36,8 @@ def tls_settings(properties: Mapping[str, str], prefix: str) -> TlsSettings:
 def listener_context(settings: TlsSettings) -> CurrentContext:
     """Return a function that supplies the current context for each connection. Raises ConfigException.
 
-    TLS sessions belong to their context, so a client can't resume one after the trust store has changed.
+    TLS sessions belong to their context, so a client can't resume a session after the trust store has
+    changed.
     """
     if settings.client_auth != "none" and not (
         settings.truststore_location or settings.truststore_certificates

@@ -8,7 +8,10 @@ from ottla.web.users import Credentials
 
 
 class Person(NamedTuple):
-    """A token's owner. Unlike a name, this pair is unique and stable (OpenID Connect Core, 5.7)."""
+    """A token's owner, identified by issuer and subject.
+
+    Unlike a name, this pair is unique and stable (OpenID Connect Core, 5.7).
+    """
 
     issuer: str
     sub: str
@@ -32,7 +35,7 @@ def login_name(credentials: Credentials, claim: str) -> str:
 
 
 def token_owner(credentials: Credentials) -> Person | None:
-    """Return a verified token's owner, or None for a password or a token without those claims."""
+    """Return a verified token's owner, or None for a password or a token without `iss` and `sub`."""
     match _claims(credentials):
         case {"iss": str(issuer), "sub": str(sub)} if sub:
             return Person(issuer, sub)

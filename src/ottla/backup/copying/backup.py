@@ -54,8 +54,8 @@ class BackupOptions:
     """The stores for mirroring tiered storage. If None, tiered topics are copied and restored like any other
     topic."""
     excess_bytes_min: int = 16 * 1024 * 1024
-    """A compacted partition is recopied once its copy is larger than its log by both 50% and this many
-    bytes."""
+    """A compacted partition is recopied once its copy exceeds the size of its log both by 50% and by this
+    many bytes."""
     controller_settings: ClientSettings | None = None
     progress: ProgressCallback = no_progress
 
@@ -136,7 +136,7 @@ class Backup:
 
                 self._current = current
                 if not self._options.follows:
-                    with suppress(StoreUnavailable):  # `run` retries after the restore point, and raises then
+                    with suppress(StoreUnavailable):  # `run` expires again later, and raises if that fails
                         await self._expire()  # free up space in case the store is full
                 await self._continue_series(current, unfinished)
                 if not self._options.follows:
@@ -284,7 +284,7 @@ class Backup:
             raise StoreUnavailable(str(error)) from None
 
     def _erasure_warnings(self, last: Manifest) -> list[str]:
-        """Return a warning if erased records are staying in the backup for longer than `--keep`."""
+        """Return a warning if the backup is retaining erased records for longer than `--keep` allows."""
         keep_ms = self._options.keep_ms
         if keep_ms and last is self._current and self._clocks.now_ms() - last.series_began_ms > keep_ms:
             return ["The newest full copy is older than --keep, so erased records stay in the backup."]

@@ -60,8 +60,8 @@ class Clocks:
     def now_ms(self) -> int:
         """Return the current time.
 
-        If the clocks disagree, use the earlier one, unless it is behind the last restore point. If there is
-        no restore point yet, use the cluster's.
+        If the clocks disagree, use the earlier clock, unless it is behind the last restore point. If there is
+        no restore point yet, use the cluster's clock.
         """
         cluster_ms = self._cluster_ms
         if cluster_ms is None or self.problem is None:

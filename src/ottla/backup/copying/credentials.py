@@ -1,4 +1,7 @@
-"""Reads SCRAM credentials and delegation tokens from the metadata log, as no admin API returns them."""
+"""Reads SCRAM credentials and delegation tokens from the metadata log.
+
+The admin APIs don't return them.
+"""
 
 from collections.abc import Iterable
 from typing import Any, Final

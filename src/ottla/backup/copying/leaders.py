@@ -35,7 +35,10 @@ class Leaders:
         self.view = ClusterView()
 
     async def refresh(self) -> None:
-        """Refresh the view, rotating through the brokers because a fenced broker's view stays stale."""
+        """Refresh the view.
+
+        Successive calls ask different brokers, because a fenced broker's view stays stale.
+        """
         sources: list[CallTarget] = [ANYONE, *map(Node, self._cluster.view.nodes)]
         self._refreshes += 1
         response = await self._cluster.request(
@@ -49,8 +52,8 @@ class Leaders:
     async def confirm(self) -> None:
         """Check that every broker still agrees with the view.
 
-        If so, no earlier response came from a deposed leader, and no transaction involves a partition that we
-        don't know about.
+        If they all agree, then none of the earlier responses came from a deposed leader, and we know about
+        every partition that a transaction involves.
         """
         responses = await gather_all(self.request(node, metadata_request(None)) for node in self.view.nodes)
         for response in responses:

@@ -107,7 +107,10 @@ class LogCopier:
     async def copy(
         self, ends: Offsets, window: Window | None = None, progress: ProgressCallback = no_progress
     ) -> None:
-        """Copy all batches below `ends`. If a `window` is given, they must not have been compacted."""
+        """Copy all batches below `ends`.
+
+        If a `window` is given, the batches must not have been compacted.
+        """
         missing = self._count_missing(ends)
         total = sum(missing.values())
 

@@ -89,7 +89,7 @@ class ClusterMetadata:
                 await self._read_users(credentials)
 
     async def _report_hidden_topics(self, acls: Sequence[Acl], excluded: Set[str]) -> None:
-        """Probe each topic name in the ACLs, because an ACL can hide topics from the backup."""
+        """Report the topics that an ACL hides from the backup, by probing each topic name in the ACLs."""
         topic_acls = [acl for acl in acls if acl.resource_type == ResourceType.TOPIC]
         prefixes = {acl.resource_name for acl in topic_acls if acl.pattern_type == PatternType.PREFIXED}
         names = sorted({acl.resource_name for acl in topic_acls} - excluded - {"*"})

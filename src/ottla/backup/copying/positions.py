@@ -29,7 +29,10 @@ class _Position(NamedTuple):
 def track_position_topics(
     manifest: Manifest, partition: TopicPartition, batch: memoryview, header: BatchHeader
 ) -> None:
-    """Update the topics that are referenced by the next batch from one of the `POSITION_TOPICS`."""
+    """Update the manifest for each topic that a batch of group positions refers to.
+
+    `batch` is the next batch from one of the `POSITION_TOPICS`.
+    """
     copy = manifest.copy_of(partition)
     if header.is_control:
         _note_marker(manifest, copy)

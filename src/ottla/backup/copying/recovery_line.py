@@ -1,10 +1,12 @@
 """Decides which committed transactions a restore point must roll back. This module is pure.
 
 End offsets can't all be read at the same instant. A copy may therefore contain only some of a transaction's
-markers, or contain a transaction without the one whose output it read.
+markers. It may also contain a transaction that read another transaction's output, without containing that
+other transaction.
 
-We cut each producer's history at a *boundary* between two of its transactions, represented by the set of
-commit markers after it. Markers don't name their transaction, but two things reveal a boundary:
+We cut each producer's history at a *boundary* between two of its transactions. A boundary is represented by
+the set of commit markers that follow it. Markers don't name their transaction, but two things reveal a
+boundary:
 
 - A `Sample` of end offsets that was read while the producer wasn't committing. A sample taken during a commit
   could fall between two markers of the same transaction.

@@ -76,7 +76,8 @@ class Series:
             else SeriesHistory(mirror, self._leaders, repository, last, is_only_series=is_only_series)
         )
         self._holes_without_mirror: dict[int, list[Span]] | None = None
-        """Holes in the history that earlier runs found. They can't change during a run without the mirror."""
+        """Holes in the history that earlier runs found. The holes can't change during a run that doesn't use
+        the mirror."""
         self._copier = LogCopier(self._leaders, self._writer, clocks, self._history, excess_bytes_min)
         self._metadata = ClusterMetadata(cluster)
         self._metadata_topics: dict[str, bytes] = {}
@@ -156,8 +157,9 @@ class Series:
     def _check_may_lag(self, offline: list[TopicPartition]) -> None:
         """Raise UnstableCluster unless a restore point can use these partitions' stale copies.
 
-        Transactions stay atomic as long as none has touched these partitions since they were last copied. A
-        base needs every partition, because it replaces the series that holds their records.
+        Transactions stay atomic as long as no transaction has touched these partitions since they were last
+        copied. A base needs an up-to-date copy of every partition, because it replaces the series that holds
+        their records.
         """
         for partition in offline:
             copy = self.manifest.copy_of(partition)
@@ -239,7 +241,7 @@ class Series:
 
 
 def check_cluster_id(view: ClusterView, backup_of: str) -> None:
-    """Raise BackupError unless the brokers belong to the cluster that is backed up at the URL."""
+    """Raise BackupError unless the brokers belong to the cluster whose backup is stored at the URL."""
     if view.cluster_id != backup_of:
         raise BackupError(
             f"The URL contains a backup of cluster {backup_of}, but this is cluster {view.cluster_id}. "

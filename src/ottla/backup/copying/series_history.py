@@ -22,7 +22,7 @@ from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata
 from ottla.server.core.tiering.spans import Span
 
 _LIST_BYTES_PER_S: Final = 1000
-"""Limits how often a long list is updated, because every change rewrites the whole list."""
+"""Limits how often a long segment list is updated, because every change rewrites the whole list."""
 _INTERVAL_MAX_S: Final = 3600
 
 
@@ -43,8 +43,8 @@ class SeriesHistory:
     ) -> None:
         """Continue the history of the series that ends with `last`.
 
-        A base normally waits for the mirror to be complete. If it is the only series, it goes ahead and
-        reports what is missing.
+        A base normally waits for the mirror to be complete. If the backup has no other series, the base goes
+        ahead and reports what is missing.
         """
         self._mirror = mirror
         self._leaders = leaders
@@ -71,7 +71,7 @@ class SeriesHistory:
         yield from describe_holes(self._manifest, self._holes)
 
     async def update(self, partitions: list[TopicPartition]) -> None:
-        """Advance these tiered partitions' start offsets past their mirrored segments, when due.
+        """If an update is due, advance these partitions' start offsets past their mirrored segments.
 
         Call this before catching up, so that no listed segment is newer than the next restore point.
 
@@ -161,7 +161,10 @@ class SeriesHistory:
             self._holes[copy.id] = _holes(mirrored, self._prefixes[copy.id], copy.log_start_offset)
 
     async def _find_prefix(self, partition: TopicPartition, local_start: int) -> RemotePrefix | None:
-        """Return the shortest mirrored prefix that reaches the leader's local log, as a follower would."""
+        """Return the shortest mirrored prefix that reaches the leader's local log.
+
+        A follower chooses its prefix in the same way.
+        """
         mirrored = self._mirror.copies[self._manifest.id_of(partition)].values()
         reaching = [remote for remote in mirrored if remote.end_offset >= local_start]
         for remote in sorted(reaching, key=lambda remote: remote.end_offset):

@@ -25,9 +25,9 @@ class SeriesWriter:
     def add(self, copy: PartitionCopy, batches: memoryview) -> None:
         """Buffer the batches that were just appended to `copy`."""
         self._chunks.append(Chunk(copy.id, len(batches), copy.end_offset))
-        # Copy the bytes, since a view would keep the whole fetch response in memory without `is_full`
-        # counting it. That adds up when responses consist mostly of transaction states, which the backup
-        # reads but doesn't store.
+        # Copy the bytes, because a view would keep the whole fetch response in memory, and `is_full` wouldn't
+        # count that memory. The waste adds up when responses consist mostly of transaction states, which the
+        # backup reads but doesn't store.
         self._batches.append(bytes(batches))
         copy.size += len(batches)
         self.manifest.series_bytes += len(batches)
@@ -44,8 +44,8 @@ class SeriesWriter:
     async def write_point(self, point: RestorePoint, time_ms: int) -> None:
         """Write all chunks and a restore point, and wait until they are durable.
 
-        If the previous restore point is recent and has the same content, just check that it is still in the
-        store.
+        If the previous restore point is recent and has the same content, only check that the previous point
+        is still in the store.
         """
         manifest = self.manifest
         manifest.confirmed_ms = time_ms

@@ -61,8 +61,8 @@ class StatusReporter:
                         cluster, topic, 1, replicas, configs={"cleanup.policy": "compact"}, exist_ok=True
                     )
 
-                # Timestamp the record with the status time. If we used our own clock and it was ahead,
-                # brokers would reject the record, and the alert wouldn't fire.
+                # Timestamp the record with the status time rather than our own clock. If our clock were
+                # ahead, brokers would reject the record, and the alert wouldn't fire.
                 value = json.dumps(status._asdict())
                 await self._producer.send(
                     topic, value, key="latest", partition=0, timestamp_ms=status.time_ms

@@ -37,7 +37,10 @@ class Window:
     def add_state(
         self, partition: TopicPartition, offset: int, name: str, committing: TransactionMetadata | None
     ) -> None:
-        """Add a transactional id's state record. `committing` is the new state if it is PrepareCommit."""
+        """Add a transactional id's state record.
+
+        `committing` is the new state if that state is PrepareCommit, and None otherwise.
+        """
         if committing is None:
             if commit := self._unfinished.pop(name, None):
                 commit.completed_at = offset

@@ -1,4 +1,4 @@
-"""Records which backup owns a mirror, so that another backup can't delete segments that it needs.
+"""Records which backup owns a mirror, so that other backups can't delete the owner's segments.
 
 Claims are immutable, numbered objects, and the highest number wins. If two backups claim a mirror at the same
 time, only one of them succeeds. Reads may raise StoreUnavailable, or BackupError if a claim is corrupt.
@@ -94,7 +94,10 @@ class Claimant:
 
 
 async def is_mirror_of(store: ObjectStore, cluster_id: str, key_prefix: str = "") -> bool:
-    """Return whether a store is a cluster's backup mirror, or was until it was handed over."""
+    """Return whether a store is a cluster's backup mirror.
+
+    A mirror that has since been handed over still counts.
+    """
     owner = await read_owner(store, key_prefix + OWNER)
     if owner == mirror_owner(cluster_id):
         return True
@@ -103,7 +106,10 @@ async def is_mirror_of(store: ObjectStore, cluster_id: str, key_prefix: str = ""
 
 
 def _shared_until_ms(claims: Sequence[Claim], backup_id: str) -> float:
-    """Return the time by which every previous owner's `--keep` will have elapsed since it lost the mirror."""
+    """Return the time until which previous owners may still need the mirror.
+
+    Each previous owner may need the mirror for its `--keep` period, measured from when it lost ownership.
+    """
     ends_ms = [
         successor.time_ms + (claim.keep_ms or inf)
         for claim, successor in pairwise(claims)

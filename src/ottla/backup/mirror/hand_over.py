@@ -78,7 +78,7 @@ class HandOver:
     async def erase(self) -> None:
         """Delete every series in the old backup, and any remote segments that the cluster doesn't list."""
         if self._mirror:
-            keys = await segment_keys(self._mirror)  # first: brokers list a segment before uploading it
+            keys = await segment_keys(self._mirror)  # list first: a segment is catalogued before upload
             catalog = ClusterCatalog(self._cluster)
             await catalog.catch_up()
             if keys and not catalog.partition_count:

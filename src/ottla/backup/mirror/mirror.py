@@ -58,8 +58,8 @@ class Mirror:
         """Raises ConfigException if the key pairs can't be read."""
         self.catalog = ClusterCatalog(cluster)
         self.copies = defaultdict[PartitionId, dict[bytes, RemoteSegmentMetadata]](dict)
-        """The mirrored segments that the cluster or one of this process's series has listed, keyed by
-        partition and id."""
+        """The mirrored segments, keyed by partition and id. This includes only segments that have been listed
+        by the cluster or by one of this process's series."""
         self.pending: dict[PartitionId, list[RemoteSegmentMetadata]] = {}
         """The segments waiting to be transferred, oldest first."""
         self.in_use: dict[int, Iterable[RemoteSegmentMetadata]] = {}
@@ -117,7 +117,10 @@ class Mirror:
         return problems
 
     def is_topic_missing(self, partition: PartitionId) -> bool:
-        """Return whether a transfer failed with the topic absent, which suggests the wrong store."""
+        """Return whether a transfer failed and the whole topic is missing from the cluster's store.
+
+        This suggests that the wrong store is configured.
+        """
         return partition in self._absent and any(copy.partition == partition for copy in self._failures)
 
     def expects_more(self, partition: PartitionId) -> bool:
@@ -158,7 +161,10 @@ class Mirror:
                 await self._find_new()
 
     def adopt(self, copies: Iterable[RemoteSegmentMetadata]) -> None:
-        """Track the segments that a series lists, so later series keep them if the cluster loses track."""
+        """Track the segments that a series lists.
+
+        This lets later series keep those segments even if the cluster loses track of them.
+        """
         for copy in copies:
             if copy.id not in self._seen:
                 self._seen.add(copy.id)

@@ -20,7 +20,10 @@ def open_tier(settings: StoreSettings, store: ObjectStore | None = None) -> Obje
 
 
 def mirror_owner(cluster_id: str) -> str:
-    """Return the owner name for a cluster's mirror. It isn't a cluster id, so brokers won't modify it."""
+    """Return the owner name for a cluster's mirror.
+
+    The name isn't a cluster id, so brokers won't modify the mirror.
+    """
     return f"the backup of {cluster_id}"
 
 

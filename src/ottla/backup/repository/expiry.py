@@ -26,7 +26,7 @@ async def expire(
     its successor is a quarter of `keep_ms` old.
 
     Returns:
-        A warning if such a deletion is coming up and will leave less than half of `keep_ms` covered.
+        A warning if an upcoming deletion will leave restore points that cover less than half of `keep_ms`.
     """
     assert current.point_count, "the last restore point is never deleted"
 

@@ -72,8 +72,8 @@ class TopicCopy(Struct, array_like=True):
     id: bytes
     partitions: list[PartitionCopy]
     steps: list[tuple[int, int]] = field(default_factory=list)
-    """Inclusive ranges of manifest numbers that cover all the topic's batches and all group positions in
-    it."""
+    """Inclusive ranges of manifest numbers. Together, the ranges cover all of the topic's batches, and all
+    group positions that refer to the topic."""
 
     def add_step(self, number: int) -> None:
         """Add a manifest to `steps`, merging the two closest ranges if there are too many."""
@@ -131,8 +131,8 @@ class RestorePoint(Struct):
     omissions: list[str]
     """A message for each thing that the backup couldn't read."""
     position_ends: dict[int, int]
-    """The offset from which a restore skips non-transactional batches in the `POSITION_TOPICS`, keyed by copy
-    id."""
+    """For each copy of the `POSITION_TOPICS`, the offset from which a restore skips non-transactional
+    batches. Keyed by copy id."""
     rolled_back: dict[int, list[int]]
     """The offsets of the commit markers whose transactions a restore aborts, keyed by copy id."""
     excluded: list[str] = field(default_factory=list)
@@ -179,8 +179,8 @@ class Manifest(Struct):
     point_number: int = 0
     """The number of the manifest that contains the latest restore point."""
     point_before_deletion: int = 0
-    """The `point_number` when a topic was last deleted, or 0. A search for a deleted topic jumps straight
-    there."""
+    """The value of `point_number` when a topic was last deleted, or 0. A search for a deleted topic jumps
+    straight to that restore point."""
 
     def unchanged_end(self, copy: PartitionCopy) -> int:
         """Return the offset below which a restore leaves the copy's batches unmodified."""

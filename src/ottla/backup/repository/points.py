@@ -20,8 +20,8 @@ def format_point_time(time_ms: int) -> str:
 async def last_manifests(repository: Repository, at_ms: int | None = None) -> AsyncGenerator[Manifest]:
     """Yield the last manifest of each series up to `at_ms`, newest first.
 
-    If `at_ms` is given, a corrupt manifest is logged and treated as the end of its series. Otherwise it
-    raises DamagedObject.
+    If `at_ms` is given, a corrupt manifest is logged and treated as the end of its series. Without `at_ms`, a
+    corrupt manifest raises DamagedObject.
     """
     for series in await repository.series():
         length = await (repository.length(series) if at_ms is None else _length_at(repository, series, at_ms))
@@ -64,7 +64,10 @@ async def find_predecessor(repository: Repository, manifest: Manifest, topic: st
 async def _search(
     repository: Repository, last: Manifest, is_wanted: Callable[[Manifest], bool]
 ) -> Manifest | None:
-    """Search backwards from `last`: its latest restore point, then the one before each topic deletion."""
+    """Search backwards from `last` for a matching restore point.
+
+    The search tries the latest restore point first, and then the restore point before each topic deletion.
+    """
     number = last.point_number
     while number:
         point = await repository.manifest(last.series, number)

@@ -47,7 +47,8 @@ class Repository:
         self.id = sha256(header).hexdigest()[:32]
         """A unique id for the backup, which stays the same if it moves to another URL."""
         self.remembers_lengths = False
-        """Whether `length` only probes for newer manifests, since a full listing can take many requests."""
+        """Whether `length` only probes for manifests beyond the last known length. This avoids a full
+        listing, which can take many requests."""
         self._lengths: dict[int, int] = {}
         self.on_damage: Callable[[DamagedObject], None] | None = None
         """If set, `read` skips corrupt objects and passes their errors to this callback."""
@@ -245,8 +246,8 @@ class Repository:
     async def check_present(self, series: int, numbers: Iterable[int] = ()) -> None:
         """Raise StoreUnavailable unless the backup's header and these manifests are still in the store.
 
-        A store that was unmounted, emptied or rolled back would accept new objects, but they couldn't be
-        restored.
+        A store that was unmounted, emptied or rolled back would still accept new objects, but those objects
+        couldn't be restored.
         """
         paths = [_manifest_path(series, number) for number in numbers]
         header, *manifests = await asyncio.gather(*map(self._store.get, [_HEADER, *paths]))

@@ -1,4 +1,7 @@
-"""Encrypts or checksums backup objects. The path is covered too, so objects can't be swapped."""
+"""Encrypts or checksums backup objects.
+
+The seal also covers each object's path, so objects can't be swapped.
+"""
 
 import os
 from typing import Final

@@ -12,7 +12,8 @@ _MANIFESTS_PER_STEP: Final = 16
 async def verify_next(repository: Repository, last: Manifest, steps: int) -> None:
     """Read the next objects in the series that ends with `last`, and advance its `verified_count`.
 
-    Each step reads about 8 MiB or 16 manifests. After the last object, it wraps around to the first.
+    Each step reads about 8 MiB or 16 manifests. After the last object, verification wraps around to the
+    first.
 
     Raises:
         DamagedObject: If an object is missing or corrupt.

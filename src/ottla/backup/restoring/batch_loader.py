@@ -28,7 +28,7 @@ async def fill(
         logs += planned
 
     if repository.on_damage:
-        for log in logs:  # mark them so that later restores don't trust them
+        for log in logs:  # mark the logs so that later restores don't trust them
             log.damage = f"The log of {log.partition} was restored with --skip-damage."
 
     unsaved_bytes = 0

@@ -53,8 +53,9 @@ async def restored_batches(
 def apply_point(chunk: memoryview, copy: PartitionCopy, point: RestorePoint, reopened: set[int]) -> bytes:
     """Filter a chunk down to the batches that belong to a restore point.
 
-    This drops batches outside the copy, group positions written after the cut, and a producer's markers from
-    its rolled-back commit onwards. The ids of those producers are added to `reopened`.
+    This drops batches that are outside the copy, and group positions that were written after the cut. If a
+    producer's commit is rolled back, it also drops that producer's markers from the commit onwards, and adds
+    the producer's id to `reopened`.
     """
     rolled_back = point.rolled_back.get(copy.id, ())
     positions_end = point.position_ends.get(copy.id, copy.end_offset)

@@ -11,7 +11,7 @@ from ottla.server.core.tiering.records import PartitionId
 
 
 class Target(NamedTuple):
-    """Identifies a restore point, even if a rolled-back store has reused its manifest numbers."""
+    """Identifies a restore point, even if the store was rolled back and manifest numbers were reused."""
 
     series: int
     number: int
@@ -33,8 +33,8 @@ class StagedLog(Struct, array_like=True):
     number: int
     """The number of the last manifest whose batches have been added to the log."""
     used_ms: int = 0
-    """The time of the newest restore point that needs this log, or 0 until the log first covers one
-    completely."""
+    """The time of the newest restore point that needs this log. It is 0 until the log has completely covered
+    a restore point."""
     deleted_below: int = 0
     """The partition's start offset when this log was last carried over to a new series."""
     log_dir: int | None = None
@@ -48,7 +48,7 @@ class StagedLog(Struct, array_like=True):
     damage: str = ""
 
     def continued(self, copy: PartitionCopy, *, is_same_series: bool) -> "StagedLog | None":
-        """Return this log's state if it is reused for `copy`, or None if a new log is needed."""
+        """Return the state with which this log can be reused for `copy`, or None if a new log is needed."""
         old = self.copy
         skips_history = self.log_dir is not None and copy.has_history and copy.start_offset > self.end_offset
         has_wrong_start = old.lacks_producers and not copy.lacks_producers
@@ -78,7 +78,7 @@ class Checkpoint(Struct):
 
     cluster_id: str = ""
     target: Target | None = None
-    """The restore point that the `current` logs were last filled for, possibly only in part."""
+    """The restore point that the `current` logs were last filled for. The filling may be incomplete."""
     current: list[int] = field(default_factory=list)
     logs: dict[int, StagedLog] = field(default_factory=dict)
     last_id: int = 0

@@ -57,7 +57,7 @@ class HeldPoints:
         self._disk.replace(self._path(f"{point.manifest.point_ms}.{list_name}"), pack(point))
 
     def keep_only(self, times: Collection[int]) -> None:
-        """Durably remove all other restore points, so that their logs can be deleted."""
+        """Durably remove the restore points that aren't in `times`, so that their logs can be deleted."""
         lists = self._lists()
         kept = {CHECKPOINT, *(lists[time] for time in times), *(f"{time}.{lists[time]}" for time in times)}
         for name in sorted(set(self._disk.list(self._directory)) - kept):

@@ -60,7 +60,8 @@ def tiered_topics(manifest: Manifest) -> list[str]:
 
 def _stored_records(manifest: Manifest) -> list[Message]:
     records = [decode_metadata_record(record)[0] for record in manifest.restore_point.metadata]
-    if any(isinstance(record, TopicRecord) for record in records):  # its name would escape validation
+    # A topic record's name would escape validation.
+    if any(isinstance(record, TopicRecord) for record in records):
         raise DamagedObject(
             "The restore point defines a topic among its settings, which a valid backup never does."
         )
@@ -76,7 +77,10 @@ def topic_configs(image: MetadataImage, topic: str) -> dict[str, str]:
 
 
 def restored_cluster_id(point_ms: int, brokers: Sequence[int], label: str, *, keeps_expired: bool) -> str:
-    """Derive a cluster id from all options, so that nodes restored differently reject each other."""
+    """Derive a cluster id from all of the restore options.
+
+    Nodes that were restored with different options therefore reject each other.
+    """
     identity = (point_ms, sorted(set(brokers)), label, keeps_expired)
     digest = format_uuid(sha256(repr(identity).encode()).digest()[:16])
     return RESTORED_ID_PREFIX + digest[len(RESTORED_ID_PREFIX) :]
@@ -94,7 +98,7 @@ class NewCluster:
         history: MirroredHistory | None = None,
         keeps_expired: bool = False,
     ) -> None:
-        """Use different labels to give restores of the same point different cluster ids."""
+        """Use a different `label` for each restore of the same point, so that their cluster ids differ."""
         assert history or not manifest.history_object, "a restore point with a mirror needs its list"
         self.manifest = manifest
         self.history = history or MirroredHistory()

@@ -132,7 +132,10 @@ def claim(stage: StagedLogs) -> None:
 
 
 def require_claim(node: NodeToRestore) -> None:
-    """Raise StorageError if a directory has lost the marker file from `claim`, which promotion needs."""
+    """Raise StorageError if a directory has lost the marker file that `claim` created.
+
+    A promotion needs this file.
+    """
     for directory in node.directories:
         if not node.disk.exists(f"{directory}/{RESTORING_FILE}"):
             raise StorageError(f"{directory} was emptied or unmounted. Check its disk, and start again.")
@@ -198,7 +201,8 @@ def _check_quorum(node: NodeToRestore) -> None:
 def _check_directories(node: NodeToRestore, *, is_standby: bool) -> None:
     """Raise BackupError if a restore would overwrite data in the node's directories.
 
-    A standby never undoes a promotion, because a service manager might restart it after one.
+    A standby never undoes a promotion, because a service manager might restart the standby after it has been
+    promoted.
     """
     metadata_log = list_directory(node.disk, f"{node.config.metadata_log_dir}/{METADATA_PARTITION_DIRECTORY}")
     has_started = any(name.endswith(LOG) for name in metadata_log)

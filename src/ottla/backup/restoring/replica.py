@@ -34,7 +34,8 @@ from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.state_machine.now import Now
 
 _SEGMENT_BYTES_MIN: Final = 128 * 1024 * 1024
-"""A segment must have room for any batch, even if `segment.bytes` was lowered after it was written."""
+"""The minimum segment size. A segment must have room for any batch, even if `segment.bytes` was lowered after
+the batch was written."""
 _INDEX_INTERVAL_BYTES: Final = 64 * 1024
 """Sparser than a broker's index, because the indexes for all active segments are held in memory."""
 _ANY_EPOCH: Final = LeaderEpoch(2**31 - 1)
@@ -95,7 +96,7 @@ def reopen_replica(disk: Disk, directory: str, staged: StagedLog, *, is_clean: b
 
 
 def truncate(log: PartitionLog, offset: int) -> None:
-    """Truncate a log after its last batch below `offset`, which may fall in a gap."""
+    """Truncate a log after its last batch below `offset`. The offset may fall in a gap."""
     log.truncate_to(Offset(offset), now())
     log.truncate_to(Offset(log.segments.active.next_offset()), now())
 

@@ -22,7 +22,10 @@ async def check_space(repository: Repository, cluster: NewCluster, stages: Seque
 
 
 def require_space(nodes: Sequence[NodeToRestore], size: int) -> None:
-    """Raise BackupError unless nodes that share their disks have `size` bytes free. May raise OSError."""
+    """Raise BackupError unless `size` bytes are free for `nodes`, which share their disks.
+
+    May raise OSError.
+    """
     if size > (free_bytes := max(map(_free_bytes, nodes))):
         directories = ", ".join(log_dir for node in nodes for log_dir in node.config.log_dirs)
         raise BackupError(

@@ -26,8 +26,8 @@ from ottla.server.node.first_start.quorum_founder import (
 from ottla.server.node.storage.formatter import RESTORED_SNAPSHOT
 
 _EMPTY: Final = b"empty controller\n"
-"""The line that a controller echoes before it has started. Without it, the empty controllers would all wait
-for each other."""
+"""The line that a controller echoes before it has started. Without this reply, the empty controllers would
+all wait for each other."""
 _TIMEOUT_S: Final = 5
 _RETRY_S: Final = 1
 
@@ -43,7 +43,11 @@ class Stage(Enum):
 
 
 async def find_stage(config: NodeConfig, cluster_id: str, print_line: Callable[[str], None]) -> Stage:
-    """Wait for the active controller, or until all other controllers confirm that there never was one."""
+    """Ask the controllers which stage the cluster is in.
+
+    This waits until the active controller responds, or until all other controllers confirm that there has
+    never been an active controller.
+    """
     security = controller_security(config)
     is_controller = "controller" in config.roles
 
@@ -68,7 +72,7 @@ async def find_stage(config: NodeConfig, cluster_id: str, print_line: Callable[[
 
 @asynccontextmanager
 async def serve_empty_status(config: NodeConfig) -> AsyncIterator[None]:
-    """Listen on this node's controller ports, and confirm to other nodes that it is empty."""
+    """Listen on this node's controller ports, and confirm to other nodes that this node is empty."""
 
     async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer), suppress(OSError, EOFError):

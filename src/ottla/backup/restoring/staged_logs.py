@@ -175,8 +175,8 @@ class StagedLogs:
     async def keep_window(self, first_ms: int, last_ms: int) -> None:
         """Keep only the restore points for this time range, and the logs and segments that they need.
 
-        Each time maps to the latest restore point at or before it, so the oldest point that is kept may be
-        much earlier than `first_ms`.
+        A requested time is served by the latest restore point at or before that time, so the oldest point
+        that is kept may be much earlier than `first_ms`.
         """
         oldest_ms = max((time_ms for time_ms in self.held.times() if time_ms <= first_ms), default=first_ms)
         times = [time_ms for time_ms in self.held.times() if oldest_ms <= time_ms <= last_ms]

@@ -64,7 +64,10 @@ class Standby:
         return self._newest.manifest if self._newest else None
 
     def problem(self) -> str | None:
-        """Return why a promotion would currently fail or lose more than a few minutes of data, or None."""
+        """Return a problem that would affect a promotion now, or None.
+
+        It is a problem if the promotion would fail, or would lose more than a few minutes of data.
+        """
         if self._newest is None:
             return "The standby has no restore point yet."
         point_ms = self._newest.manifest.point_ms
@@ -128,7 +131,7 @@ class Standby:
         if len(list(islice(self._scrubbing, _SCRUB_STEPS))) < _SCRUB_STEPS:
             self._scrubbing = (step for stage in self._stages for step in stage.scrub())
         for stage in self._stages:
-            if stage.promotion_problem(self._newest):  # persist it, in case we're killed before a promotion
+            if stage.promotion_problem(self._newest):  # save the damage in case we're killed
                 await stage.save()
 
         self._tier_checks = self._tier_checks or [

@@ -21,7 +21,10 @@ _TIMEOUT_S: Final = 15
 
 
 class TierCheck:
-    """Probes the oldest and newest segments in each new list, and then one more segment on each call."""
+    """Checks that a node can read its mirrored segments.
+
+    It probes the oldest and newest segments in each new list, and then one more segment on each call.
+    """
 
     def __init__(self, node: NodeToRestore, mirror_of: str, *, is_standby: bool = False) -> None:
         """Require the node's store to be the mirror of cluster `mirror_of`, not that cluster's own store.

@@ -40,7 +40,10 @@ class DirectoryObjects:
         await run_in_daemon_thread(partial(self._delete, keys))
 
     def _path(self, key: str) -> Path:
-        """Return the path for a key, validating it because keys can come from untrusted store content."""
+        """Return the path for a key.
+
+        The key is validated, because it can come from untrusted content in the store.
+        """
         if Path(key).anchor or ".." in Path(key).parts or "\0" in key:
             raise StoreUnavailable(f"{key!r} is not a name within the directory {self._root}.")
         return self._root / key
@@ -98,7 +101,10 @@ class DirectoryObjects:
 
     @contextmanager
     def _open_directory(self, directory: Path) -> Iterator[int]:
-        """Yield a directory's descriptor, without following symlinks below the root, even in a race."""
+        """Yield a directory's descriptor.
+
+        Symlinks below the root are never followed, even if they are created concurrently.
+        """
         flags = os.O_RDONLY | os.O_DIRECTORY
         with ExitStack() as stack:
             descriptor = os.open(self._root, flags)

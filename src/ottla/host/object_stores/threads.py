@@ -10,7 +10,10 @@ Result = TypeVar("Result")
 
 
 async def run_in_daemon_thread(work: Callable[[], Result]) -> Result:
-    """Run `work` in a new thread. If it hangs, it doesn't block other work or prevent an exit."""
+    """Run `work` in a new thread.
+
+    If the thread hangs, it doesn't block other work or prevent the process from exiting.
+    """
     result: Future[Result] = Future()
 
     def run() -> None:

@@ -45,7 +45,7 @@ class ProbeConnections:
         if len(self._clients) >= CONNECTIONS_MAX:
             self._close(self._client_to_evict())
 
-        writer.transport.set_write_buffer_limits(0)  # so `drain` waits until the kernel has taken it all
+        writer.transport.set_write_buffer_limits(0)  # make `drain` wait until the kernel has all the data
         client = _Client((writer.get_extra_info("peername") or ("",))[0], writer)
         task = self._clients[client] = self._start_task(self._serve(client, reader))
         task.add_done_callback(lambda _: self._close(client))
@@ -89,7 +89,10 @@ class ProbeConnections:
 
 
 async def _read_request(reader: asyncio.StreamReader) -> Request | None:
-    """Read a request, or return None as soon as it can't be HTTP, so that TLS clients don't hang."""
+    """Read a request.
+
+    Return None as soon as the input is clearly not HTTP, so that TLS clients don't hang.
+    """
     head = await reader.readexactly(1)
     try:
         while head[:1].isupper() and len(head) <= HEAD_BYTES_MAX:

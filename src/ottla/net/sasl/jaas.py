@@ -91,8 +91,8 @@ def _module(name: str, tokens: Iterator[_Token]) -> LoginModule:
         equals = next(tokens, _END)
         (value, is_symbol) = next(tokens, _END)
         if equals != _EQUALS or is_symbol:
-            # If a password contains a quotation mark, the rest of it is parsed as a key, which we must not
-            # show.
+            # If a password contains a quotation mark, the rest of the password is parsed as a key. We must
+            # not show that key.
             shown = "[hidden]" if any(map(_SECRET_OPTION.search, options)) else key
             raise ConfigException(f"Value not specified for key '{shown}' in JAAS config")
         options[key] = value

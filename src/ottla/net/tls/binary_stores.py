@@ -75,7 +75,10 @@ def _pem(certificates: Iterable[bytes]) -> str:
 
 
 def _read_jks(data: bytes, password: str | None) -> list[_JksEntry]:
-    """Read a Java key store (`sun.security.provider.JavaKeyStore`). The password only checks integrity."""
+    """Read a Java key store (`sun.security.provider.JavaKeyStore`).
+
+    The password is only used to check the store's integrity.
+    """
     content = data[:-_SHA1_BYTES]
     digest = data[-_SHA1_BYTES:]
     if password is not None:

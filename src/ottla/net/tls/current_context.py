@@ -40,7 +40,10 @@ class CurrentContext:
         return self._context
 
     def expiries(self) -> dict[str, float]:
-        """Return the expiry times of the certificate and its issuers, in epoch seconds by subject."""
+        """Return the expiry times of the certificate and its issuers.
+
+        The times are in seconds since the Unix epoch, keyed by subject.
+        """
         from ottla.net.tls.identity import chain_expiries
 
         authorities = self().get_ca_certs(binary_form=True)

@@ -1,7 +1,7 @@
 """Finds the certificates that Java trusts in a PKCS12 file that also contains keys (RFC 7292).
 
-Such a file also includes the authorities that signed the keys. They can only be told apart from the trusted
-certificates by their attributes, which `cryptography` doesn't expose.
+Such a file also includes the authorities that signed the keys. These authorities can only be told apart from
+the trusted certificates by their attributes, which `cryptography` doesn't expose.
 """
 
 import hashlib

@@ -88,7 +88,10 @@ def read_authorities(settings: TlsSettings) -> str | None:
 
 
 def _with_line_breaks(pem: str) -> str:
-    """Restore the line breaks that OpenSSL needs, which properties files strip from continued lines."""
+    """Restore the line breaks that OpenSSL needs.
+
+    Parsing a properties file removes the line breaks from continued lines.
+    """
 
     def block(found: re.Match[str]) -> str:
         lines = re.findall(".{1,64}", "".join(found[2].split()))

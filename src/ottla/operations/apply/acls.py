@@ -1,4 +1,7 @@
-"""Plans and exports ACLs. Files list them by principal, where `ana` is short for `User:ana`."""
+"""Plans and exports ACLs.
+
+The YAML files list ACLs by principal, where `ana` is short for `User:ana`.
+"""
 
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
@@ -104,7 +107,10 @@ def principal_of(name: str) -> str:
 
 
 def acls_of(principal: str, rule: AclRule) -> Iterator[Acl]:
-    """Yield an ACL for each operation and resource in a rule. Raises ApplyRefused if it's invalid."""
+    """Yield an ACL for each operation and resource in a rule.
+
+    Raises ApplyRefused if the rule is invalid.
+    """
     resources = patterns_of(rule)
     operations = [
         (kind, name) for kind in PermissionType for name in _names(getattr(rule, kind.name.lower()))

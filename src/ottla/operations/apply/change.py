@@ -60,7 +60,10 @@ def resource_error_context(resource: str, *errors: type[Exception]) -> Iterator[
 
 
 async def alter_permission_error(cluster: Cluster) -> str | None:
-    """Return an error message unless the user may change users and ACLs, which can't be dry-run."""
+    """Return an error message if the user may not change users and ACLs.
+
+    We have to check the permission, because these changes have no dry run.
+    """
     if Operation.ALTER in await cluster.call(cluster_permissions()):
         return None
     return describe_missing_permission(cluster, Operation.ALTER)

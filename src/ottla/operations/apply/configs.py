@@ -32,7 +32,7 @@ def own_config(entries: Sequence[ConfigEntry]) -> dict[str, str]:
 async def config_changes(
     cluster: Cluster, resource: ConfigResource, entries: Sequence[ConfigEntry], wanted: Mapping[str, str]
 ) -> list[PlannedChange]:
-    """Return the change, if one is needed, that leaves exactly the `wanted` values set."""
+    """Return the change that makes the resource's own settings match `wanted`, if a change is needed."""
     old = own_config(entries)
     new = {
         key: old[key] if key in old and _is_equal(old[key], value) else value for key, value in wanted.items()

@@ -21,7 +21,10 @@ class Worker(Protocol):
 
 
 class _Comparison(NamedTuple):
-    """A connector's stored and desired settings, with secrets hidden, and the keys that differ."""
+    """A comparison of a connector's stored and desired settings, with secrets hidden.
+
+    It also lists the keys that differ.
+    """
 
     old: Properties
     new: Properties
@@ -42,7 +45,10 @@ class _Comparison(NamedTuple):
 
 
 async def export_connectors(worker: Worker) -> dict[str, ConnectorDeclaration]:
-    """Export all connectors, with secrets as `[hidden]` even if an Apache Kafka worker reveals them."""
+    """Export all connectors.
+
+    Secrets are replaced by `[hidden]`, even if an Apache Kafka worker reveals them.
+    """
     hide = dict if await _is_ottla(worker) else without_secrets
     return {
         name: ConnectorDeclaration({key: text for key, text in sorted(hide(config).items()) if key != "name"})
@@ -134,7 +140,10 @@ def _with_secrets(new: Properties, old: Properties) -> dict[str, str]:
 
 
 async def _compare(worker: Worker, old: Properties, new: Properties) -> _Comparison:
-    """Validate the new properties and compare them with the old. Raises ApplyRefused if invalid."""
+    """Validate the new properties and compare them with the old ones.
+
+    Raises ApplyRefused if the new properties are invalid.
+    """
     if not (plugin := new.get("connector.class", "").strip()):
         raise ApplyRefused("connector.class is missing.")
 

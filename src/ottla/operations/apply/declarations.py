@@ -18,7 +18,11 @@ class Declaration(Struct, forbid_unknown_fields=True, omit_defaults=True):
 
 
 class TopicDeclaration(Declaration):
-    """A topic. If a number is omitted, a new topic gets the default, and an existing one keeps its value."""
+    """A topic.
+
+    If a numeric field is omitted, a new topic uses the default, and an existing topic keeps its current
+    value.
+    """
 
     partitions: Annotated[int, Meta(ge=1, lt=2**31)] | None = None
     replication_factor: Annotated[int, Meta(ge=1, lt=2**15)] | None = None

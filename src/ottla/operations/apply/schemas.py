@@ -78,8 +78,8 @@ class SchemaPlanner:
 
         used = {subject for subject, _ in self._versions.values()}
         extra = [subject for subject in _subjects(self._registry) if subject not in {*used, *self._wanted}]
-        # A subject can't be deleted while another one references it. The referencing schema usually has the
-        # higher id, so delete those first.
+        # A subject can't be deleted while another subject references it. The referencing schema usually has
+        # the higher id, so delete the highest ids first.
         for subject in sorted(extra, key=lambda subject: -self._registry.version(subject, LATEST).id):
             yield PlannedChange(
                 "delete",

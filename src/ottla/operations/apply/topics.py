@@ -124,8 +124,8 @@ async def _refused_deletions(cluster: Cluster, names: list[str]) -> dict[str, st
     permissions = await cluster.call(permissions_by_topic(names))
     refused = [name for name, operations in permissions.items() if Operation.DELETE not in operations]
 
-    # The All permission on the cluster also allows deletion, but brokers only report it as its individual
-    # operations.
+    # The All permission on the cluster also allows deletion, but brokers report it only as the individual
+    # operations that it includes.
     parts = SUPPORTED_OPERATIONS[ResourceType.CLUSTER]
     if refused and (await cluster.call(cluster_permissions())).issuperset(parts):
         return {}

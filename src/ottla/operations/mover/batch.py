@@ -27,7 +27,10 @@ class CopyProgress(NamedTuple):
 
 
 class Batch:
-    """A set of moves that run together. `unfinished` shrinks as they complete or topics are deleted."""
+    """A set of moves that run together.
+
+    `unfinished` shrinks as moves complete or their topics are deleted.
+    """
 
     def __init__(self, cluster: Cluster, moves: Sequence[Move]) -> None:
         self._cluster = cluster
@@ -94,7 +97,7 @@ class Batch:
         return CopyProgress(bytes_left, [broker for broker in brokers if responses[broker] is None])
 
     async def elect(self) -> None:
-        """Elect the preferred leaders. Any that are out of sync are elected later by the controller."""
+        """Elect the preferred leaders. If one is out of sync, the controller elects it later."""
         results = await self._cluster.call(elect_leaders(ElectionType.PREFERRED, list(self._topic_ids)))
         _raise_first(
             results, harmless=(ErrorCode.ELECTION_NOT_NEEDED, ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)

@@ -62,8 +62,8 @@ class Mover:
     async def execute_plan(self, goal: Goal, moves: Sequence[Move]) -> None:
         """Execute the moves and unregister the leaving brokers. Raises PlanningError or ApiError.
 
-        A leaving broker keeps receiving replicas for new topics until it is unregistered, so we rerun the
-        planner until it finds nothing left to do after that point.
+        A leaving broker keeps receiving replicas for new topics until it is unregistered. We therefore rerun
+        the planner until the brokers are unregistered and the planner finds nothing left to move.
         """
         await self._move(moves)
         while goal.leaving or goal.replication_factor:

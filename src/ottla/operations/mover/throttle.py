@@ -67,7 +67,10 @@ class Throttle:
         return True
 
     async def remove(self) -> None:
-        """Remove our throttle and any left by killed commands, except where partitions are still moving."""
+        """Remove our throttle, and any throttle that a killed command left behind.
+
+        The throttle stays in place where partitions are still moving.
+        """
         moving = {name.topic for name in await self._cluster.call(list_reassignments())}
         topics = [topic.name for topic in await self._cluster.call(list_topics())]
         for topic, lists in (

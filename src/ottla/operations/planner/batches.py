@@ -10,10 +10,11 @@ _MOVES_MAX: Final = 200
 
 
 def batches(moves: Sequence[Move], bytes_per_broker: int) -> Iterator[list[Move]]:
-    """Yield batches, adding no more partitions for a broker once it has `bytes_per_broker` to copy.
+    """Yield the moves in batches.
 
-    Moves that are already in progress come first. The rest are sorted by size, so that the moves in a batch
-    finish at about the same time.
+    Once a broker has `bytes_per_broker` to copy in a batch, the batch takes no more partitions for that
+    broker. Moves that are already in progress come first. The rest are sorted by size, so that the moves in a
+    batch finish at about the same time.
     """
     if started := [move for move in moves if move.has_started]:
         yield started

@@ -22,13 +22,13 @@ class Broker(NamedTuple):
 
     rack: str | None = None
     free_bytes: int | None = None
-    """The broker's free disk space, or None if it doesn't report it."""
+    """The broker's free disk space, or None if the broker doesn't report it."""
     is_up: bool = True
     is_registered: bool = True
 
 
 class Partition(NamedTuple):
-    """A partition. During a reassignment, `replicas` are the old replicas and `moving_to` the new."""
+    """A partition. During a reassignment, `replicas` holds the old replicas and `moving_to` the new."""
 
     replicas: Replicas
     size: int

@@ -65,7 +65,7 @@ class LeaderBalancer:
         return []
 
     def _topic_gap(self, name: TopicPartition, follower: int) -> int:
-        """Return how many more of the topic's partitions the leader leads than the follower."""
+        """Return the number of the topic's partitions that the leader leads, minus the follower's number."""
         leader = self._placement.replicas[name][0]
         return self._topic_counts[leader, name.topic] - self._topic_counts[follower, name.topic]
 

@@ -4,7 +4,10 @@ from collections.abc import Callable, Mapping
 
 
 def sample_size(partition_count: int) -> int:
-    """Return how many candidates a transfer compares: all in a small cluster, a few in a large one."""
+    """Return how many candidates a transfer compares.
+
+    A transfer compares all candidates in a small cluster, but only a few in a large one.
+    """
     return max(200_000 // max(partition_count, 1), 3)
 
 
@@ -12,7 +15,8 @@ def level(loads: Mapping[int, int], transfer: Callable[[int, int], bool], tolera
     """Shift load from the heaviest brokers to the lightest, and return whether anything moved.
 
     `transfer(source, destination)` is called for brokers whose loads differ by more than `tolerance`. It must
-    either narrow their difference in `loads`, or return False, in which case that pair isn't tried again.
+    either narrow the difference between their entries in `loads`, or return False. If it returns False, that
+    pair of brokers isn't tried again.
     """
     sources = {broker: set(loads) for broker in loads}
     has_shifted = False

@@ -39,7 +39,10 @@ def plan_moves(layout: Layout, goal: Goal) -> list[Move]:
 
 
 def moves_in_progress(layout: Layout, goal: Goal) -> list[Move]:
-    """Return the ongoing moves that involve the goal's leaving brokers or, if it has none, its topics."""
+    """Return the ongoing moves that involve the goal's leaving brokers.
+
+    If no brokers are leaving, return the ongoing moves for the goal's topics instead.
+    """
     return [
         Move(name, partition.replicas, partition.moving_to, partition.size, has_started=True)
         for name, partition in sorted(layout.partitions.items())
@@ -64,7 +67,10 @@ def _check_topics(layout: Layout, goal: Goal) -> None:
 
 
 def _staying_brokers(layout: Layout, goal: Goal) -> dict[int, Broker]:
-    """Return the brokers that can receive replicas. A broker that is down is ignored only if empty."""
+    """Return the brokers that can receive replicas.
+
+    A broker that is down is ignored only if it holds no replicas.
+    """
     brokers = {
         id_: broker
         for id_, broker in sorted(layout.brokers.items())

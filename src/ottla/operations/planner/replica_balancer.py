@@ -44,7 +44,10 @@ class ReplicaBalancer:
             pass
 
     def _move_one(self, source: int, destination: int) -> bool:
-        """Move the replica that best spreads out its topic, breaking ties by what best balances bytes."""
+        """Move the replica that best spreads out its topic.
+
+        If there is a tie, choose the replica that best balances the brokers' bytes.
+        """
         placement = self._placement
         candidates = list(islice(self._movable(source, destination), sample_size(len(self._sizes))))
         if not candidates:
@@ -77,8 +80,8 @@ class ReplicaBalancer:
             if not small or gap <= self._tolerated_bytes:
                 break
             shifted = sizes[large] - sizes[small[-1]]
-            # Shifting half the gap closes it. Shifting very little, or almost all of it, isn't worth the
-            # copying.
+            # Shifting half of the gap closes the gap completely. Shifting very little of the gap, or almost
+            # all of it, isn't worth the copying.
             is_worthwhile = max(sizes[large], self._mean_size) / 4 <= shifted <= gap * 3 / 4
             if is_worthwhile and placement.has_room(large, light) and placement.has_room(small[-1], heavy):
                 self._move(large, heavy, light)

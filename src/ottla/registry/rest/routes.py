@@ -137,7 +137,7 @@ async def _result(handler: Handler, call: Call, is_unchanging: bool) -> object:
     except Refusal as refusal:
         if is_current or refusal.code.status != HTTPStatus.NOT_FOUND:
             raise
-        # Don't return "not found", which a consumer would treat as final, and skip its record.
+        # Don't return "not found", because a consumer would treat that as final and skip its record.
         text = (
             "Kafka can't be reached, so this instance may be missing the latest changes. Its local result "
             f"is: {refusal}"

@@ -54,7 +54,10 @@ async def _places(call: Call) -> list[tuple[str, int]]:
 
 
 async def _version(call: Call) -> Version:
-    """Return a version with the id, preferring the requested subject, as imported ids can be ambiguous."""
+    """Return a version that has the id in the path.
+
+    Imported ids can be ambiguous, so a version in the requested subject is preferred.
+    """
     versions = await _versions(call)
     subject = call.request.parameter("subject").removeprefix(":.:")
     return next((version for version in versions if version.subject == subject), versions[0])

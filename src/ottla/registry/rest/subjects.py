@@ -90,8 +90,8 @@ async def register(call: Call) -> object:
     )
 
     shown = await call.shown(version)
-    # Return the schema as it was sent. Clients cache the response, and one that sends a Protobuf descriptor
-    # can't parse `.proto` source.
+    # Return the schema as it was sent. Clients cache the response, and a client that sends a Protobuf
+    # descriptor can't parse `.proto` source.
     return {**shown, "schema": schema.text} if schema.kind == "PROTOBUF" else shown
 
 
@@ -128,7 +128,7 @@ async def delete_version(call: Call) -> object:
 
 
 async def list_missing_permissions(call: Call) -> object:
-    """Return an error message for each modifying operation that the user is denied on the subject."""
+    """Return an error message for each modifying operation that the user may not run on the subject."""
     refusals = {}
     for operation in (Operation.WRITE, Operation.ALTER_CONFIGS, Operation.DELETE):
         try:

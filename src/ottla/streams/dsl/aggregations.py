@@ -105,8 +105,8 @@ def _cogroup_aggregation(
 ) -> Aggregation:
     """Build the aggregation for one stream in a cogroup.
 
-    The user passes `add` and `merge` to different DSL methods, so it may be that only one of them takes the
-    key.
+    The user passes `add` and `merge` to different DSL methods, so one function may take the key while the
+    other doesn't.
     """
     if merge is None or merge.takes_key == add.takes_key:
         return Aggregation(initial, add.call, merge and merge.call, stream, add.takes_key)

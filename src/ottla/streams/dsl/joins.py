@@ -231,7 +231,7 @@ def _send_through_topic(steps: Sequence[Step], name: str, key: Serde[Any], value
 
 
 def _with_join_retention(others: set[str], store: Store) -> Store:
-    """Return a store that retains closed windows, so that lagging stores can still join them."""
+    """Return a store that retains closed windows, so that they can still be joined with lagging stores."""
     if not store.windows:
         return store
 

@@ -45,8 +45,8 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         Java: `KStream.mapValues`.
 
         Args:
-            value: The type or serde of the new values, which later steps need to store or repartition them.
-                Default: the annotated return type of `function`.
+            value: The type or serde of the new values. Later steps need it in order to store or repartition
+                the values. Default: the annotated return type of `function`.
 
         Example:
             ```

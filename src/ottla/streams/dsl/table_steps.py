@@ -40,7 +40,10 @@ def read_table(
     history: timedelta | None = None,
     timestamp: TimestampExtractor | None = None,
 ) -> tuple[Step, SourceValues]:
-    """Read a topic as a table. Without a `name`, it is materialized only if a later step needs it."""
+    """Read a topic as a table.
+
+    Without a `name`, the table is materialized only if a later step needs it.
+    """
     check_is_topic(topic)
     check_is_function_or_none(timestamp)
     if name is None and (ttl or history):
@@ -49,7 +52,7 @@ def read_table(
         )
 
     source_topic = topic.name if is_global or topology.reuses_source_topics else None
-    # Avoid a generated name: its number changes when steps are added, which would cost the table its
+    # Avoid a generated name. Its number would change when steps are added, and the table would then lose its
     # changelog.
     prefix = f"{topic.name}-STATE-STORE"
     store_name = name or topology.new_name(f"{prefix}-", None if source_topic else prefix)
@@ -180,8 +183,8 @@ def table_store(
 ) -> Store:
     """Return the store for a table: a versioned store if `history` is set, else a key-value store.
 
-    A table with a `source_topic` is restored from that topic, unless it has a `ttl`. In that case it needs a
-    changelog, because the topic still contains the expired keys.
+    A table with a `source_topic` is restored from that topic, unless the table has a `ttl`. A table with a
+    `ttl` needs a changelog, because the source topic still contains the expired keys.
     """
     if history is None:
         return replace(latest_values_store(name, key, value, ttl), source_topic=None if ttl else source_topic)

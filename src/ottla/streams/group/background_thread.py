@@ -15,7 +15,7 @@ from ottla.client.blocking.loop_bridge import background_loop
 async def run_in_background_thread(work: Coroutine[Any, Any, None]) -> None:
     """Run `work` on the background event loop that the blocking clients use.
 
-    If cancelled, cancel `work` and wait until it has finished.
+    If the caller is cancelled, cancel `work` and wait until it has finished.
     """
     loop = background_loop()
     running = list[asyncio.Task[None]]()

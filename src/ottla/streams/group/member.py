@@ -44,8 +44,8 @@ _FIRST_INTERVAL_MS: Final = 100
 _COPYING_INTERVAL_MS: Final = 250
 """The maximum heartbeat interval for a member with standby or warm-up tasks.
 
-Such a member may soon take over a task. Once the old owner has stopped the task, it sits idle until this
-member's next heartbeat, so the interval must be short.
+Such a member may soon take over a task. Once the old owner has stopped the task, the task sits idle until
+this member's next heartbeat, so the interval must be short.
 """
 
 
@@ -65,7 +65,8 @@ class MemberDescription(NamedTuple):
     endpoint: HostInfo | None = None
     """Where the member serves interactive queries."""
     instance_id: str | None = None
-    """Set for static members: the name by which the coordinator recognizes the member after a restart."""
+    """The name by which the coordinator recognizes a static member after a restart. Only static members have
+    one."""
 
 
 class StreamsMember:
@@ -151,8 +152,7 @@ class StreamsMember:
                 )
 
         # Always report the owned tasks, so that the coordinator notices if the member missed an assignment.
-        # That happens if the assignment came in the response to a delayed heartbeat that the member had given
-        # up on.
+        # The member misses an assignment if it gives up on a delayed heartbeat whose response contains one.
         request.active_tasks, request.standby_tasks, request.warmup_tasks = map(write_tasks, self.owned)
         if progress is not None:
             request.task_offsets = [
@@ -235,7 +235,10 @@ class StreamsMember:
                 self.must_fetch_assignment = False
 
     def _update_endpoints(self, members: Sequence[EndpointToPartitions]) -> None:
-        """Replace both mappings instead of mutating them, because another thread reads them."""
+        """Update both endpoint mappings.
+
+        They are replaced rather than mutated, because another thread reads them.
+        """
         owners: dict[TopicPartition, HostInfo] = {}
         standbys: dict[TopicPartition, list[HostInfo]] = {}
         for member in members:

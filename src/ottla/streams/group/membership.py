@@ -37,7 +37,8 @@ _OTHER_INSTANCE = (
 )
 _RETRY_MS = 500
 _OLD_VERSION_REJECTIONS = 2
-"""A single rejection of the topology may just be a race between processes running this version."""
+"""How many times the topology must be rejected before we assume that an older version is running. A single
+rejection may just be a race between processes that run this version."""
 _STUCK = (
     "The steps have been processing the same records for more than max_poll_interval_ms=%d. The partitions "
     "will be reassigned to other processes of %s."
@@ -131,7 +132,10 @@ class Membership:
             self._loop.call_soon_threadsafe(self._confirmed.set)
 
     def keep(self) -> None:
-        """Stay in the group without polling, while the tasks wait for calls with their own timeout."""
+        """Stay in the group without polling.
+
+        Use this while the tasks are waiting for calls that have their own timeout.
+        """
         self._confirmations += 1
 
     def change_ids(self, process_id: str, member_id: str) -> None:
@@ -203,7 +207,10 @@ class Membership:
         return self._confirmations > 0 and now_s >= self._confirmed_s + self._max_poll_interval_s
 
     async def _leave(self, *, returns: bool = False) -> None:
-        """Leave the group. The tasks are reassigned immediately, unless a static member `returns`."""
+        """Leave the group.
+
+        The tasks are reassigned immediately, unless the member is static and `returns` is set.
+        """
         with suppress(ClusterRestored, Disconnected, RetriableError, TimeoutError, UnsupportedVersion):
             async with asyncio.timeout(_LEAVE_TIMEOUT_S):
                 await self._cluster.request(self._coordinator, self._member.leave(returns=returns))
@@ -274,7 +281,10 @@ class Membership:
         return _RETRY_MS
 
     async def _describe_topology(self) -> None:
-        """Send the topology description. If the coordinator rejects it, it will ask again later."""
+        """Send the topology description.
+
+        If the coordinator rejects the description, the coordinator asks for it again later.
+        """
         response = await self._cluster.request(self._coordinator, self._member.describe_topology())
         code = error_code(response.error_code)
         if code is not ErrorCode.NONE:

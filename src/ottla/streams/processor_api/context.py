@@ -107,10 +107,11 @@ class BaseContext:
 
     @property
     def offset(self) -> int | None:
-        """The current record's offset. None inside a timer callback, and for records forwarded by one.
+        """The current record's offset.
 
-        If an earlier step buffered the current record, this is either None or the offset of the input record
-        that released it.
+        This is None inside a timer callback, and for records that a timer callback forwarded. If an earlier
+        step buffered the current record, this is either None or the offset of the input record that released
+        the current record.
         """
         record = self._record()
         return None if record is None else record.offset
@@ -134,7 +135,7 @@ class BaseContext:
         return store.open(self._task.store(store.name), self)
 
     def table(self, table: "Table[K, V] | GlobalTable[K, V]") -> TableReader[K, V]:
-        """Return a read-only view of a table. Unless it is global, a task sees only its own partition.
+        """Return a read-only view of a table. Unless the table is global, a task sees only its own partition.
 
         Raises:
             ValueError: If the table wasn't passed to the step.
@@ -154,7 +155,7 @@ class BaseContext:
         Args:
             clock: With "stream", the timer uses the highest record timestamp, which only advances when
                 records arrive. The function is called after each record that advances this time to or past a
-                multiple of `interval`. If `process` creates the timer, the record that it is processing can
+                multiple of `interval`. If `process` creates the timer, the record that is being processed can
                 already trigger the first call.
 
         Example:

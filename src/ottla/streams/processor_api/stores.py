@@ -283,7 +283,7 @@ class StateStore(ProcessorStore[MutableMapping[K, V]]):
 
 
 class VersionedStateStore(ProcessorStore[VersionedMapping[K, V]]):
-    """Like `StateStore`, but it keeps each value for `history` after it was replaced (KIP-889).
+    """Like `StateStore`, but keeps each replaced value for the `history` period (KIP-889).
 
     A value or deletion becomes the latest version unless its key has a version with a later timestamp.
 

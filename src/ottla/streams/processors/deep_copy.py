@@ -66,7 +66,7 @@ def _copy(value: Any) -> Any:
 def _copy_object(value: Any) -> Any:
     with suppress(TypeError):
         return deepcopy(value)
-    with suppress(TypeError):  # perhaps only one of its attributes can't be copied
+    with suppress(TypeError):  # the problem may be just one of the attributes
         copied = copy(value)
         vars(copied).update(_copy(vars(value)))
         return copied

@@ -93,7 +93,10 @@ class FinalEmitter(Emitter):
         return closed_ms
 
     def _on_change(self, _window: Any, _change: Any, timestamp: int) -> None:
-        """Restart the idle timer. Late records don't update any window, so they can't keep one open."""
+        """Restart the idle timer.
+
+        Late records don't update any window, so they can't keep a window open.
+        """
         self._idle.reset()
         self._latest.ms = max(self._latest.ms, timestamp)
 

@@ -9,8 +9,8 @@ unordered, 1 may be read back as 1.0, and a new application version may write a 
 the response therefore also carries the foreign key in a header, and stays valid as long as the left value
 still has that foreign key.
 
-A stale response may be the very one that should have deleted a result. In an inner join, Java sends no
-further response while the left value is unmatched, so the old result lingers. Ottla responds to every
+A stale response may be exactly the one that should have deleted a result. In an inner join, Java sends no
+further response while the left value is unmatched, so the old result remains. Ottla responds to every
 subscription instead, and these extra responses take effect only if there is a result to delete.
 """
 
@@ -143,7 +143,10 @@ class ForeignKeyJoin:
         return process
 
     def _sender(self, context: ProcessorContext) -> Callable[[Any, Response, int, Any], None]:
-        """Return a function that sends a response. Its last argument is the left value's foreign key."""
+        """Return a function that sends a response.
+
+        That function's last argument is the left value's foreign key.
+        """
         needs_header = format_name(self.value) not in _CANONICAL_FORMATS
 
         def send(key: Any, response: Response, timestamp: int, foreign_key: Any) -> None:

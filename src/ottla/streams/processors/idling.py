@@ -47,7 +47,7 @@ class CaughtUp(NamedTuple):
     wall_ms: int
     """The task has processed every record written before this time."""
     held_ms: int
-    """The earliest event time at which a result held back by an upstream task is due, or TIME_MAX."""
+    """The earliest event time at which an upstream task is due to release a held-back result, or TIME_MAX."""
 
 
 @dataclass(slots=True)
@@ -60,8 +60,8 @@ class _Timer:
 class IdleTimers:
     """A task's idle timers, which fire only when the task has caught up with its inputs.
 
-    A timer fires at most once per interval, however long it was delayed, so time spent waiting for in-flight
-    records doesn't count as idle time.
+    A timer fires at most once per interval, no matter how long it was delayed. This means that time spent
+    waiting for in-flight records doesn't count as idle time.
     """
 
     def __init__(self) -> None:

@@ -140,7 +140,8 @@ class JoinedValues:
         )
 
     def old_value_stores(self) -> tuple[str, ...]:
-        # Even a join with its own store computes old results from one side's change and the other's value.
+        # Even if the join has its own store, it computes old results from one side's change and the other
+        # side's value.
         sides = self.left, self.right
         stores = [store for side in sides for store in (*side.old_value_stores(), *side.require_stores())]
         return tuple(dict.fromkeys(stores))

@@ -15,10 +15,10 @@ With a difference of 10 ms, the records a, b, c and d of one key arrive in this 
 The store holds only aggregates, not records, so a new window starts from a neighbour's aggregate:
 
 - A left window copies the last window that ends before the record, and adds the record: 102-112 is 101-111
-  plus c. It starts empty if the previous record is too old to fall inside it.
+  plus c. The left window starts empty if the previous record is too old to fall inside it.
 - The previous record's right window starts with just the new record, as 105-115 does with c.
-- An out-of-order record's right window copies the last window that contains the record's timestamp, as it was
-  before the record was added: 104-114 is what 102-112 was.
+- An out-of-order record's right window copies the last window that contains the record's timestamp. The copy
+  is made before the record is added, so 104-114 holds what 102-112 held before d.
 """
 
 from typing import Any

@@ -59,7 +59,10 @@ def map_values_async(function: UserFunction) -> ProcessorFactory:
     call, takes_key = function
 
     def attempt(*arguments: Any) -> Any:
-        """Pass copies, because a call may mutate its arguments, fail, and then be retried in place."""
+        """Call the function with copies of the arguments.
+
+        A call may mutate its arguments, fail, and then be retried in place.
+        """
         return call(*map(copy_value, arguments))
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -143,7 +146,7 @@ def pass_through(context: ProcessorContext) -> RecordHandler:
 
 
 def skip_null_keys(are_used: Callable[[], bool]) -> ProcessorFactory:
-    """Skip records with a null key, unless a later step uses them."""
+    """Skip records with a null key, unless a later step uses such records."""
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward

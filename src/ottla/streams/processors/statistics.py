@@ -144,7 +144,10 @@ def _addend(number: object) -> Any:
 
 
 def _reject_nan(value: Any) -> Any:
-    """Reject NaN, which would poison a sum forever and make `min` and `max` depend on ordering."""
+    """Reject NaN.
+
+    NaN would corrupt a sum permanently, and make `min` and `max` depend on the order of the values.
+    """
     if value != value:  # also works for Decimal
         raise InvalidData("NaN has no sum, mean, minimum or maximum. Remove such values with `filter` first.")
     return value

@@ -105,7 +105,7 @@ class _Side:
             self._earliest = context.saved_time(f"{join.unmatched}/earliest")
             """The timestamp of the unmatched record that expires next, or TIME_MAX if there is none."""
             if self._earliest.ms == TIME_MAX and any(self._unmatched.items()):
-                self._earliest.ms = -1  # Java added these records, and it doesn't maintain this timestamp
+                self._earliest.ms = -1  # these records came from Java, which doesn't track this time
             self._release = context.isolate(self._forward_unmatched)
 
     def process(self, key: Any, value: Any, timestamp: int) -> None:

@@ -60,7 +60,8 @@ def aggregate_sessions(
 ) -> ProcessorFactory:
     """Aggregate values by key and session.
 
-    A record extends any session that lies within the gap. If there are several, they are merged.
+    A record extends any session that lies within the gap. If there are several such sessions, they are
+    merged.
     """
     gap_ms = milliseconds(windows.gap)
     takes_key = aggregation.takes_key
@@ -100,7 +101,7 @@ def aggregate_sessions(
                     forward(session, (None, None if old is None else old.value), session.end_ms)
 
             merged = Windowed(key, start_ms, end_ms)
-            old = store.get(merged) if nearby and start_ms == end_ms else None  # it was not deleted above
+            old = store.get(merged) if nearby and start_ms == end_ms else None  # the loop above kept it
             new = keyed.combine(total, value)
             store.put(merged, new, timestamp)
             forward(merged, (new, None if old is None else old.value), end_ms)

@@ -1,4 +1,7 @@
-"""Positions, which say how far a table has processed and what a query must wait for (KIP-796)."""
+"""Positions, which record how far a table has processed its input (KIP-796).
+
+A query can wait until the table has reached a given position.
+"""
 
 from collections.abc import Iterable, Sequence
 

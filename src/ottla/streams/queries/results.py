@@ -65,7 +65,11 @@ def result_as_json(query: KeyQuery, result: Result, format_: Serde[Any], *, with
 
 
 def _as_json(format_: Serde[Any], value: Any) -> Raw:
-    """Convert a value to JSON. Stored JSON is unchanged, and values that JSON can't express are Base64."""
+    """Convert a value to JSON.
+
+    A value that is stored as JSON is returned unchanged. Values that JSON can't express are encoded as
+    Base64.
+    """
     if isinstance(value, float):  # `mean` produces a float subclass
         return Raw(json.encode(float(value)))
     if format_name(format_) == "JSON":

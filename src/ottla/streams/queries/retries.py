@@ -15,8 +15,8 @@ T = TypeVar("T")
 async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: int | None = None) -> T:
     """Call `attempt` until it no longer raises Unavailable. Raises QueryFailed after `timeout_ms`.
 
-    Once `retry_ms` has passed, a failed attempt raises its error instead of being retried. Queries poll so
-    that tasks don't have to notify them.
+    Once `retry_ms` has passed, a failed attempt raises its error instead of being retried. Queries use
+    polling, so that tasks don't have to notify them.
     """
     now_s = asyncio.get_running_loop().time
     reason = "No process responded."

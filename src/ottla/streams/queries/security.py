@@ -1,7 +1,7 @@
 """Secures queries in the same way as the cluster secures the tables' topics.
 
-The group reports only each process's host and port, not whether it uses TLS. The query client and server must
-therefore derive this from their settings, using the same rule.
+The group reports only each process's host and port, not whether the process uses TLS. The query client and
+server must therefore decide whether to use TLS from their own settings, and both must apply the same rule.
 """
 
 import asyncio
@@ -55,7 +55,7 @@ def query_service(settings: StreamsSettings, endpoint: HostInfo) -> Service:
         authenticator=authenticator,
         is_behind_proxy=settings.application_server_behind_proxy,
         line_bytes_max=_URL_BYTES_MAX,
-        # Let the query time out first, as it reports why.
+        # Let the query time out before the request does, because the query's error gives the reason.
         timeout_s=settings.default_api_timeout_ms / 1000 + 1,
     )
 
@@ -104,8 +104,8 @@ def _needs_certificates(settings: StreamsSettings) -> bool:
 def _tls(settings: StreamsSettings) -> TlsSettings:
     """Return the TLS settings for queries.
 
-    The trust store is shared with the Kafka clients. So is the key store, unless one is configured for
-    queries.
+    Queries use the same trust store as the Kafka clients. They also use the same key store, unless a separate
+    one is configured for queries.
     """
     if settings.application_server_keystore_location is None:
         return tls_settings_of(settings)

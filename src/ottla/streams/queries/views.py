@@ -53,8 +53,8 @@ class StoreView(Mapping[K, V]):
     ) -> None:
         """`find_replicas` returns a replica of each partition, or raises an error if one is unavailable.
 
-        `as_of_ms` selects the values as of an earlier time, and raises ValueError if the table has no
-        history.
+        `as_of_ms` selects the values as of an earlier time. If it is given for a table without history,
+        ValueError is raised.
         """
         if as_of_ms is not None:
             check_time(as_of_ms, "as_of_ms")

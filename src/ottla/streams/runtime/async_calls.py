@@ -78,7 +78,10 @@ class _StageCalls:
         self._checks_since_stop = 0
 
     async def run(self) -> float:
-        """Run the calls and return the longest duration in seconds, or raise the error that halted them."""
+        """Run the calls, and return the duration of the longest one in seconds.
+
+        If an error halted the calls, raise that error.
+        """
         last_of_key: dict[str, asyncio.Task[Any]] = {}
         for index, call in enumerate(self._calls):
             key = repr(call.key)  # keys aren't always hashable

@@ -23,7 +23,11 @@ class DropWarnings:
         self._next_cause_s = -inf
 
     def log_if_due(self, now_s: float) -> None:
-        """Log after 1, 10, 100... dropped records, and once a minute while a fast clock is to blame."""
+        """Log a warning if one is due.
+
+        Dropped records are logged when their count reaches 1, 10, 100 and so on. If a fast clock is making
+        records late, that is also logged, at most once a minute.
+        """
         runner = self._task.runner
         if runner.dropped_records >= self._next_count:
             self._next_count = 10 ** len(str(runner.dropped_records))

@@ -171,7 +171,7 @@ class GlobalTables:
 
         for record in records:
             task = self._by_topic[record.topic]
-            process = partial(task.process, (record,), now_ms=0)  # it has no timers and writes no records
+            process = partial(task.process, (record,), now_ms=0)  # this task has no timers or outputs
             await self.registry.retry_until_available(process, f"The global table for {record.topic}")
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1
 

@@ -1,9 +1,9 @@
 """Distinguishes an idle task from a task whose input records are still in flight.
 
-A record is in flight if it hasn't been fetched yet, is part of an open transaction, or is waiting in the
-input of an upstream task that is lagging or whose process was killed. A check follows the records' path: it
-looks up the end offsets of the first topics, waits until the application has committed those offsets, and
-then repeats this downstream.
+A record is in flight if it hasn't been fetched yet, is part of an open transaction, or is still waiting in an
+upstream task's input. The upstream task may be lagging, or its process may have been killed. A check follows
+the records' path: it looks up the end offsets of the first topics, waits until the application has committed
+those offsets, and then repeats this downstream.
 """
 
 import asyncio

@@ -1,4 +1,7 @@
-"""Tracks whether each input has been fetched to its end, since its task's other inputs wait for that."""
+"""Tracks whether each input has been fetched to its end.
+
+Until an input has been fully fetched, its task's other inputs have to wait.
+"""
 
 import asyncio
 import logging

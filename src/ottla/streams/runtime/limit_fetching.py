@@ -65,7 +65,7 @@ async def mark_unusable_topics(
 
 async def refresh_limits(cluster: Cluster, skipper: Skipper, interval_ms: int) -> None:
     """Refresh the known limits periodically, so that skipping stops once a limit is raised."""
-    if skipper.topic is not None:  # without transactions, a rejection would duplicate other dead letters
+    if skipper.topic is not None:  # without transactions, a rejected dead letter duplicates the others
         with suppress(ApiError, CallTimedOut):
             await fetch_limits(cluster, skipper, [skipper.topic])
 
@@ -75,4 +75,4 @@ async def refresh_limits(cluster: Cluster, skipper: Skipper, interval_ms: int) -
             if skipper.limits:
                 await fetch_limits(cluster, skipper, skipper.limits)
         except (ApiError, CallTimedOut):
-            skipper.limits.clear()  # they are fetched again when a broker rejects a result
+            skipper.limits.clear()  # refetched when a broker rejects a result

@@ -186,6 +186,9 @@ class StreamsMetrics:
 
 
 def _count_by_first(rows: Sequence[tuple[Any, ...]]) -> Mapping[Any, int]:
-    """Count rows by their first field, with a fast path for the usual case where it never varies."""
+    """Count rows by their first field.
+
+    There is a fast path for the usual case, in which that field is the same in every row.
+    """
     firsts = list(map(itemgetter(0), rows))
     return {firsts[0]: len(firsts)} if firsts and firsts.count(firsts[0]) == len(firsts) else Counter(firsts)

@@ -7,18 +7,19 @@ have nothing to send, or may just be behind. A check tells these apart in three 
 2. Wait until each upstream sub-topology has committed all of its current input.
 3. Look up the end offsets of the task's ordered partitions.
 
-If the input arrives in timestamp order, any record older than a covered one entered the application before
-step 1. Step 2 pushes it through, so it lies before the offsets from step 3.
+If the input arrives in timestamp order, any record that is older than a covered record entered the
+application before step 1. Step 2 waits for that older record to be processed upstream, so its result lies
+before the offsets from step 3.
 
 Invariants:
 
 - A record passes an empty lane only if it is covered, and the lane has been read up to the step 3 offset.
-- A step with `idle` can hold back a result even after committing its input. Its task commits the time when
-  that result is due, and a check covers nothing from that time on. Step 2 lasts until the check covers the
-  oldest waiting record.
+- A step with `idle` can hold back a result even after committing its input. The step's task commits the time
+  when that result is due, and a check doesn't cover any records from that time on. Step 2 lasts until the
+  check covers the oldest waiting record.
 
 For example, writer A has sent a record stamped 10:05, while B is still retrying one stamped 10:01. Step 2
-waits for B, step 3 includes its result, and the task processes 10:01 first.
+waits for B, step 3 includes B's result, and the task processes 10:01 first.
 
 Running step 3 before or alongside step 2 would miss B's result, whose window could then close without it. A
 timeout has the same flaw, because it can't distinguish an idle writer from one that is lagging, retrying or
@@ -87,7 +88,8 @@ class OrderChecks:
         for id_ in needing.keys() - self._checks.keys():
             oldest_ms = min(feeder.waiting.uncovered_ms or 0 for feeder in needing[id_])
             upstream = Upstream(self._topology, self._cluster, self._topics[id_], oldest_ms)
-            # Capture these before the check starts. It proves nothing about records that arrive later.
+            # Capture the end offsets before the check starts, because the check proves nothing about records
+            # that arrive later.
             ends = {
                 partition: self._known_end(partition)
                 for feeder in needing[id_]
@@ -102,7 +104,8 @@ class OrderChecks:
         await upstream.wait_for(self._earlier[feeders[0].task.subtopology.id])
 
         ordered = [partition for partition in covered if partition.topic in self._writers]
-        # Look these up only after the wait, so that they include everything the writers sent during it.
+        # Look up the offsets only after the wait, so that they include everything that the writers sent in
+        # the meantime.
         ranges = await find_offset_ranges(self._cluster, ordered)
 
         for feeder in feeders:

@@ -26,9 +26,9 @@ from ottla.streams.topology.work import (
 )
 
 _EXPIRY_MS: Final = 60_000
-"""A failed replay or timer stops counting as waiting if it doesn't recur within this time.
+"""A failed replay or timer stops counting as waiting if the failure doesn't recur within this time.
 
-That happens when an operator discards the replay, or the task restarts without the timer.
+The failure stops recurring when an operator discards the replay, or when the task restarts without the timer.
 """
 
 
@@ -104,7 +104,10 @@ class Progress:
         return tuple(failed.values())
 
     def identify(self, position: Position) -> tuple[str | None, Identity]:
-        """Identify the work that is waiting at a position, along with its task id if it has failed."""
+        """Return the task id and the identity of the work that is waiting at a position.
+
+        The task id is None unless the work at that position has failed.
+        """
         failed = self._failed.get(position)
         step = self._step
 
@@ -124,7 +127,10 @@ class Progress:
         return self._watch.is_unfinished(*position)
 
     def enter_step(self, task: StreamTask, call_work: Work | None = None, running_s: float = 0) -> None:
-        """Called before a task's steps run, and periodically during a call that is `running_s` old."""
+        """Called before a task's steps run, and periodically during a call.
+
+        `running_s` is how long the call has been running.
+        """
         now_ms = self._now_ms()
         self._step = _Step(task, call_work, now_ms - int(running_s * 1000), now_ms)
 

@@ -36,7 +36,10 @@ class DeadLetterReplays(ReplayTarget):
         return bool(self._waiting)
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
-        """Exclude tasks that are backing off, so that their replays don't block other tasks' replays."""
+        """Return the partitions in `origins` for which this process can run replays now.
+
+        Tasks that are backing off are excluded, so that their replays don't block other tasks' replays.
+        """
         return origins & self._free_partitions()
 
     def _free_partitions(self) -> set[TopicPartition]:
@@ -56,7 +59,8 @@ class DeadLetterReplays(ReplayTarget):
     def skip(self, partition: TopicPartition, offset: int) -> None:
         if any((record.partition, record.offset) == (partition, offset) for record in self.waiting_records()):
             self._retries.skip(*self._progress.identify((partition, offset)))
-            # All of a step's held-back results share this position, but a skip applies to only one.
+            # All of a step's held-back results share this position, but a skip applies to only one of those
+            # results.
             if offset == NO_OFFSET:
                 self._progress.start_new_wait((partition, offset))
 
@@ -74,7 +78,10 @@ class DeadLetterReplays(ReplayTarget):
         self._is_committed.set()
 
     def pop(self, task: StreamTask) -> list[RawRecord]:
-        """Return the next replayed record if it is for `task`, which must process it in this transaction."""
+        """Return the next replayed record if it belongs to `task`.
+
+        The task must process the record in this transaction.
+        """
         while self._waiting and not self._waiting[0].is_open:
             del self._waiting[0]
         if not self._waiting or self._tasks[self._waiting[0].letter.origin] is not task:
@@ -91,7 +98,7 @@ class DeadLetterReplays(ReplayTarget):
                 await producer.enqueue(topic, value, key=key, partition=0)
 
     def after_commit(self) -> None:
-        """Drop the replays for tasks that have started backing off. They will be delivered again."""
+        """Drop the replays for tasks that have started backing off. The replays will be delivered again."""
         self.started.clear()
         self._waiting = self._of_free_tasks(self._waiting)
         if not self._waiting:

@@ -165,8 +165,8 @@ class Restorer:
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
         """The copies whose changelogs are currently being read."""
         self.progress: Mapping[TaskId, ChangelogProgress] = {}
-        """Each copy's restore progress, where known. It is replaced rather than mutated, so that other
-        threads can read it."""
+        """Each copy's restore progress, where known. The mapping is replaced rather than mutated, so that
+        other threads can read it."""
         self._failure: Exception | None = None
         self._background = Background(self._on_error)
         self._changed = asyncio.Event()
@@ -272,8 +272,8 @@ class Restorer:
     ) -> None:
         """Delete the state if it can't be trusted.
 
-        That is the case if it comes from deleted topics or from another cluster, or if it is ahead of its
-        changelog or limit.
+        The state can't be trusted if it comes from deleted topics or from another cluster, or if it is ahead
+        of its changelog or limit.
         """
         ids = changelog_ids(self._cluster.view, (found.topic_id for found in offset_ranges.values()))
         is_ahead = any(
@@ -372,7 +372,10 @@ class Restorer:
         return self._consumer.position(changelog) or 0
 
     def _is_restored(self, copy: StateCopy) -> bool:
-        """Return whether all records have been applied, which the consumer's position can't show."""
+        """Return whether all records have been applied.
+
+        The consumer's position isn't enough to tell, so this checks the state's own offsets.
+        """
         return all(
             copy.state.offsets.get(partition, 0) >= copy.limits[partition] for partition in copy.stores
         )
@@ -416,7 +419,10 @@ class Restorer:
         self._update_progress()
 
     def _apply(self, copy: StateCopy, changelog: TopicPartition, records: list[RawRecord]) -> None:
-        """Apply records until the changelog's limit or a registry outage. The rest are reread later."""
+        """Apply records until the changelog's limit is reached or the schema registry becomes unavailable.
+
+        Any remaining records are read again later.
+        """
         count = bisect_left(records, copy.limits.get(changelog, maxsize), key=attrgetter("offset"))
         store = copy.stores[changelog]
         decoded = copy.decoded_tables.get(changelog.topic)

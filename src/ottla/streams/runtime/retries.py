@@ -2,17 +2,18 @@
 
 All of a task's keys share its stores and its stream time, so no record may overtake one that is waiting. The
 whole task therefore backs off, while the other tasks continue. If an asynchronous call failed and the task
-has nothing else to commit, it then repeats only that call. Otherwise, it discards its work since the last
-commit and resumes from there, one record at a time. Timers and held-back results are retried just like input
-records.
+has nothing else to commit, the task then repeats only that call. Otherwise, the task discards its work since
+the last commit and resumes from there, one record at a time. Timers and held-back results are retried just
+like input records.
 
 A failure has one of four outcomes:
 
 1. During an outage, the task backs off, and the failure doesn't count as an attempt.
 2. For any other error with attempts remaining, the task backs off for the next retry delay.
 3. With no attempts remaining, the work is skipped in the same transaction, or the application fails.
-4. Like 3, but the call timed out or an operator stopped it, so its transaction may have timed out too. The
-   skip is deferred: the task restarts, and `given_up` then makes it skip the work without calling it.
+4. Like 3, but the call timed out or an operator stopped it, so the transaction may have timed out too. The
+   skip is deferred: the task restarts, and `given_up` then tells the task to skip the work without calling
+   its steps.
 """
 
 import asyncio
@@ -51,7 +52,7 @@ from ottla.streams.topology.work import (
 )
 
 _SINGLE_RECORDS_MAX: Final = 100
-"""The maximum number of discarded records that are retried in a transaction each. Fast steps normally process
+"""The maximum number of discarded records that are retried one per transaction. Fast steps normally process
 thousands per transaction."""
 _log = logging.getLogger("ottla.streams")
 
@@ -82,8 +83,8 @@ class Retries:
         self._can_skip = can_skip
         self.requests = OperatorRequests()
         self._decisions: dict[Identity, Decision] = {}
-        """The latest decision for each piece of failed, unfinished work. Each position is also in
-        `successes`."""
+        """The latest decision for each piece of failed, unfinished work. The position of each piece also has
+        an entry in `successes`."""
         self._given_up: dict[Identity, Exception] = {}
         """The work to skip when its task reaches it again, with the error for its dead letter."""
         self.successes: dict[Position, CompletedCalls] = {}
@@ -94,8 +95,8 @@ class Retries:
         self._backoff = SharedBackoff()
         self._backoff_round = 0
         self.held: set[str] = set()
-        """The ids of the tasks that are backing off. Each has an entry in `_recoveries` that says for how
-        long."""
+        """The ids of the tasks that are backing off. Each task has an entry in `_recoveries` that says how
+        long its backoff lasts."""
 
     def decide(self, failure: Failure) -> Decision:
         """Return what to do after a failure. This does not count as an attempt."""
@@ -161,7 +162,10 @@ class Retries:
         return decision
 
     def given_up(self, work: Work) -> Exception | None:
-        """Return the error to skip `work` with, if it must be skipped without calling its steps again."""
+        """Return the error to report if `work` must be skipped, or None otherwise.
+
+        Such work is skipped without calling its steps again.
+        """
         if self.requests.skips and not isinstance(work, StepWork) and self.requests.is_skipped(work):
             return self._given_up.setdefault(identity_of(work), SkippedByOperator())
         return self._given_up.get(identity_of(work)) if self._given_up else None
@@ -172,7 +176,10 @@ class Retries:
         self.held -= {task_id}
 
     def end_back_offs(self, may_start: Callable[[str], bool], now_s: float) -> None:
-        """Release the tasks whose delay has passed. During an outage, release only one per pause."""
+        """Release the tasks whose retry delay has passed.
+
+        During an outage, only one task is released per backoff interval.
+        """
         for task_id, recovery in self._recoveries.items():
             if task_id not in self.held or now_s < recovery.retry_at_s or not may_start(task_id):
                 continue

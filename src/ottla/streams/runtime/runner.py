@@ -16,9 +16,9 @@ An assigned task is in one of these states:
     restoring    `Restorer.copies`         running, when its stores have caught up with their changelogs
     running      `TaskManager.tasks`       restoring, when its work is discarded or aborted; or standby
 
-A task changes state only between transactions. After a step fails, the task also backs off (`Retries.held`),
-during which it is restored if necessary but doesn't process anything. `task_executor.py` describes the states
-that a running task passes through within a transaction.
+A task changes state only between transactions. After a step fails, the task also backs off (`Retries.held`).
+During the backoff, the task is restored if necessary, but doesn't process anything. `task_executor.py`
+describes the states that a running task passes through within a transaction.
 """
 
 import asyncio
@@ -107,7 +107,7 @@ _ABORTED: Final = frozenset(
         ErrorCode.INVALID_TXN_STATE,
         ErrorCode.TRANSACTION_ABORTABLE,
         ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,  # a recreated topic has lost its sequence numbers
-        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,  # the coordinator reports it if it isn't recreated
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,  # the coordinator reports a topic that stays missing
         ErrorCode.NETWORK_EXCEPTION,  # the new producer couldn't reach any broker
     }
 )
@@ -170,7 +170,7 @@ class Runner:
         """The router for queries. None until this process is a member of the group."""
 
         self._retries = Retries(settings.failure_policy, can_skip=settings.can_skip_records)
-        """Like `_progress`, this outlives tasks and executors, so that an abort doesn't reset attempt
+        """Like `_progress`, this object outlives tasks and executors, so that an abort doesn't reset attempt
         counts."""
         self._registry = RegistryWait()
         self._outputs = OutputTopics(topology, settings.dead_letter_topic)
@@ -180,7 +180,8 @@ class Runner:
 
         self._consumer: RawConsumer | None = None
         self._membership: Membership | None = None
-        """Set once, in phase 2, after `_consumer`, `_restorer` and `_manager`. All four outlive aborts."""
+        """Set once in phase 2, after `_consumer`, `_restorer` and `_manager` have been set. All four objects
+        outlive aborts."""
         self._skipper = Skipper(topology, settings, self._retries) if settings.can_skip_records else None
         self.global_tables = GlobalTables(topology, self._skipper, self._create_state, worker)
         self.metrics = StreamsMetrics(topology, self._progress.waiting_records)
@@ -201,8 +202,8 @@ class Runner:
         """While this returns True, tasks don't process records or fire timers (KIP-834)."""
 
         self._transaction_began_s = -inf
-        """When the last transaction started, which distinguishes a timeout from being fenced by another
-        process."""
+        """When the last transaction started. This is used to tell whether the transaction timed out, or was
+        fenced by another process."""
         self._removed_repartitions: set[str] = set()
         """Removed repartition topics, to be checked for unprocessed records.
 
@@ -215,8 +216,8 @@ class Runner:
         """The `leave_group` argument that was passed to `stop`."""
 
         self.running = asyncio.Event()
-        """Set once the first tasks have restored their state and are running, or are still being run by an
-        older version."""
+        """Set once the first tasks have restored their state and are running. It is also set if an older
+        version is still running the tasks."""
         self.stopped = asyncio.Event()
         """Set this to make `run` finish the current transaction and return."""
 
@@ -416,7 +417,7 @@ class Runner:
         committed = await cluster_of(consumers[0]).call(fetch_offsets(self._topology.application_id, None))
         metadata = decode_metadata(commit.metadata for commit in committed.values())
         check_formats(self._topology, metadata)
-        check_table_aggregations(self._topology, committed)  # first, as rewinding a table would double-count
+        check_table_aggregations(self._topology, committed)  # first: rewind advice would double-count
         check_tables_are_complete(self._topology, committed, cluster_of(consumers[0]).address)
         await retry_during_outages(
             partial(check_tasks, cluster_of(consumers[0]), self._topology, self._settings, committed)

@@ -142,7 +142,10 @@ class Skipper:
 
 
 def _as_record(work: Work, now_ms: int) -> RawRecord:
-    """Return the record for a dead letter. For work without an input record, its topic is the step name."""
+    """Return the record for a dead letter.
+
+    If the work has no input record, the step's name is used as the record's topic.
+    """
     if isinstance(work, HeldResult):
         return ConsumerRecord(
             work.step, work.partition, NO_OFFSET, now_ms, work.key, work.value, work.headers

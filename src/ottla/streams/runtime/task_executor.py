@@ -10,10 +10,10 @@ these states:
 
 If a step fails and will be retried, the transaction ends early, in the cheapest way that is still correct:
 
-- The task waits in place, if an asynchronous call has failed and the task has nothing else to commit. Its
-  pipeline is halted, and it stays out of all commits until the call succeeds.
-- The task is discarded (`_failed_tasks`), if it is not writing or the guarantee is `at_least_once`. The other
-  tasks commit, and the runner restores this task from its last commit.
+- The task waits in place if an asynchronous call has failed and the task has nothing else to commit. The
+  task's pipeline is halted, and the task stays out of all commits until the call succeeds.
+- The task is discarded (`_failed_tasks`) if it is not writing, or if the guarantee is `at_least_once`. The
+  other tasks commit, and the runner restores this task from its last commit.
 - Otherwise `MustAbort` aborts the transaction, and the runner restores all tasks.
 
 `Retries` decides when the task resumes. An executor is never reused after it has raised an error.
@@ -228,7 +228,10 @@ class TaskExecutor:
         return [feeder for feeder in self._free_feeders() if not feeder.task.pipeline.is_halted]
 
     async def renew_offsets(self, membership: Membership) -> None:
-        """Commit offsets to keep them from expiring, except for tasks that are backing off. Runs no steps."""
+        """Commit offsets to keep them from expiring.
+
+        This skips tasks that are backing off, and doesn't run any steps.
+        """
         assert not self._is_in_transaction, "an executor is not used again after an error"
 
         self._is_in_transaction = True
@@ -390,7 +393,7 @@ class TaskExecutor:
                 raise_error(code)
 
     def _offsets_to_commit(self) -> dict[TopicPartition, CommittedOffset]:
-        """Return the offsets for every input of each changed task, so that all carry its latest metadata.
+        """Return the offsets for all inputs of each changed task, so that each carries the latest metadata.
 
         A task commits an offset even if only its timers produced results. This lets the coordinator reject
         the transaction if the process no longer owns the task.
@@ -447,8 +450,8 @@ class TaskExecutor:
     def _can_wait_in_place(self, task: StreamTask, failure: Failure) -> bool:
         """Return whether a task can keep its failed work out of commits until the call succeeds.
 
-        Earlier records must not be delayed along with it, and work that is being skipped must restart so that
-        it leaves no effects.
+        Earlier records must not be delayed along with the failed work. Also, if the work is being skipped,
+        the task must restart so that the work leaves no effects.
         """
         has_results = task in self._outputs or task in self._writing_tasks
         is_alone = not has_results and self._feeders[task].uncommitted <= 1
@@ -515,7 +518,7 @@ class TaskExecutor:
 
         if records:
             self._reader.after_batch(task)
-            if failed := self._retries.successes.keys():  # a lane may pass them before the task's offset does
+            if failed := self._retries.successes.keys():  # a lane can be ahead of the task's offset
                 task.memo.passed |= failed & map(position_of, records)
             self._metrics.measure("process", self._now_s() - began_s, len(records))
         feeder.drop_warnings.log_if_due(began_s)

@@ -53,8 +53,8 @@ class TaskFeeder:
         """How long records have been waiting without being processed."""
         self._fed_s = self._now_s()
         self.renewal_due_s = self._now_s()
-        """When the task must next commit its offsets, even without new records. The executor advances
-        this."""
+        """When the task must next commit its offsets, even without new records. The executor advances this
+        time."""
         self.uncommitted = 0
         """The number of records started in the open transaction. The executor resets this."""
 
@@ -77,7 +77,7 @@ class TaskFeeder:
 
         batch = self._batch
         self._batch = ()
-        if batch:  # only now that the calls are done, as queries wait for these offsets
+        if batch:  # only after the calls, because queries wait for these offsets
             self.task.offsets |= self.waiting.remove(batch)
         if batch and self.task.pipeline.can_overlap:
             self._adapt(len(batch), self._now_s() - began_s, latency_s)
@@ -101,7 +101,11 @@ class TaskFeeder:
         self.has_backlog = len(self._batch) < len(ready) or len(ready) == records_max
 
     def _report_first(self, *, is_held: bool) -> None:
-        """Report the next record, unless it is waiting for an upstream task, which reports its own."""
+        """Report the next record to the progress tracker.
+
+        A record that is waiting for an upstream task isn't reported, because the upstream task reports its
+        own record.
+        """
         if self._supervision is None or self.waiting.first is None:
             return
         if not is_held:

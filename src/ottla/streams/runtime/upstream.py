@@ -27,7 +27,7 @@ Result = TypeVar("Result")
 
 
 class StalledPosition(NamedTuple):
-    """A partition's first unprocessed record, and since when (in monotonic seconds) it has been first."""
+    """A partition's first unprocessed record, and the monotonic time at which it became the first."""
 
     since_s: float
     partition: TopicPartition
@@ -44,7 +44,11 @@ class Upstream:
     def __init__(
         self, topology: Topology, cluster: Cluster, topics: Collection[str], due_ms: int = -1
     ) -> None:
-        """Also wait for results for `topics` that are due by `due_ms` but held back until `idle`."""
+        """Prepare to wait for upstream input, and also for some held-back results.
+
+        A step with `idle` can hold back results for `topics`. The wait includes those that are due by
+        `due_ms`.
+        """
         self._topics = topics
         self._due_ms = min(due_ms, TIME_MAX - 1)
         self.held_ms = TIME_MAX
@@ -52,7 +56,7 @@ class Upstream:
         self._topology = topology
         self._cluster = cluster
         self.standstill: StalledPosition | None = None
-        """Of the partitions that the check is waiting for, the one that has been stuck the longest."""
+        """The partition that has been stuck the longest, among those that the check is waiting for."""
 
     async def wait_for(self, subtopologies: Sequence[Subtopology]) -> None:
         """Wait until these sub-topologies have processed their current inputs, one after the other."""

@@ -21,9 +21,9 @@ class DiskState:
     """One task's stores, kept in their own directory.
 
     `commit` writes all changes together with the corresponding changelog offsets. If the system provides a
-    boot id, it skips `fsync`, so a power loss can corrupt the files. A directory from before the last boot is
-    therefore deleted, as is one that was written with different stores, and the state is restored from the
-    changelogs.
+    boot id, `commit` skips `fsync`, so a power loss can corrupt the files. A directory from before the last
+    boot is therefore deleted, and the state is restored from the changelogs. The same happens to a directory
+    that was written with different stores.
     """
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:

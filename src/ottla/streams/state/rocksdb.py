@@ -31,7 +31,7 @@ class RocksState:
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
         """`stores` maps store names to formats. Raises MissingExtra if `rocksdict` isn't installed."""
         with needs_extra("rocksdb"):
-            import_module("rocksdict")  # import early, as a failure while opening counts as corruption
+            import_module("rocksdict")  # import now: an error while opening counts as corruption
 
         self._database: Any = None
         self._storages: dict[str, RocksStorage] = {}
@@ -237,4 +237,4 @@ def _entries(family: Any, first: bytes | None, *, backwards: bool = False) -> It
             cursor.prev() if backwards else cursor.next()
         cursor.status()
     finally:
-        del cursor  # a traceback that referenced it would keep the database open
+        del cursor  # a traceback holding the cursor would keep the database open

@@ -14,7 +14,10 @@ Entries = Iterator[tuple[bytes, bytes]]
 def scan_in_blocks(
     read: Callable[[bytes, bytes | None], Entries], start: bytes, end: bytes | None, descending: bool = False
 ) -> Entries:
-    """Iterate like `Storage.range`. An iterator from `read` only needs to last until the next write."""
+    """Iterate like `Storage.range`.
+
+    The iterators that `read` returns only need to stay valid until the next write.
+    """
     count = _FIRST_ENTRIES
     while True:
         block = list(islice(read(start, end), count))

@@ -16,7 +16,8 @@ from ottla.streams.state.storage import Storage
 _SEGMENT: Final = Struct(">q")
 _SEGMENT_MS_MIN = 60_000
 _LATEST: Final = b""
-"""The key that stores the latest time of any entry. It can't collide, because no entry has an empty key."""
+"""The key that stores the latest time of any entry. This key can't collide with an entry, because no entry
+has an empty key."""
 _DELETIONS_PER_CHANGE: Final = 2
 """The number of old entries to delete with each write.
 
@@ -30,8 +31,8 @@ TIME_MAX: Final = 2**63 - 1
 class Segments:
     """Stores values by time and key. An entry expires once another entry is `retention_ms` newer.
 
-    An entry is *active* until the last `extra_ms` of its retention, during which it is only kept for queries.
-    Aggregations ignore inactive entries, so their results don't depend on the retention.
+    An entry is *active* until the last `extra_ms` of its retention period. After that, the entry is only kept
+    for queries. Aggregations ignore inactive entries, so their results don't depend on the retention.
     """
 
     def __init__(self, storage: Storage, retention_ms: int, extra_ms: int = 0) -> None:
@@ -121,8 +122,8 @@ class JoinedSegments(Segments):
     needed.
 
     Only the active task knows how far the other tables have progressed, so entries never expire by
-    themselves, and `first_live_ms` stays at 0. Instead, the task deletes them in `log_and_clean` and writes
-    tombstones to the changelog.
+    themselves, and `first_live_ms` stays at 0. Instead, the task deletes entries in `log_and_clean` and
+    writes tombstones to the changelog.
     """
 
     def __init__(self, storage: Storage, retention_ms: int, log: ChangelogWriter) -> None:
@@ -155,7 +156,8 @@ class JoinedSegments(Segments):
     def _starts(self, first_ms: int, last_ms: int) -> Iterator[int]:
         """Return the start times of the non-empty segments only.
 
-        No retention bounds the time range here, so listing all possible segments could take too long.
+        The time range isn't limited by a retention period here, so listing all possible segments could take
+        too long.
         """
         end = _SEGMENT.pack(last_ms // self._segment_ms + 1)
         while entry := next(self._storage.range(self._prefix(first_ms), end), None):

@@ -134,7 +134,10 @@ class SubscriptionStore(LoggedStore):
 
 
 def value_hash(data: bytes) -> bytes:
-    """Return the hash that Kafka Streams compares left values by (MurmurHash3, big-endian halves)."""
+    """Return the hash that Kafka Streams uses to compare left values.
+
+    This is MurmurHash3, with each half in big-endian order.
+    """
     first, second = mmh3_x64_128_utupledigest(data, _HASH_SEED)
     return first.to_bytes(8) + second.to_bytes(8)
 

@@ -50,8 +50,8 @@ class TaskDirectory:
             raise StateFailed(self._failure_text(error)) from error
 
         touch(self._lock)
-        # Include the inode to detect copies: if the original was in use, a copy may mix parts of different
-        # commits.
+        # Include the inode, so that we can detect a copied directory. If the original was in use during the
+        # copy, the copy may mix parts of different commits.
         self._valid_for = json.dumps(valid_for | {"inode": os.fstat(self._lock.fileno()).st_ino})
         self._counts_as_crash = False
         """Whether this run is currently counted in the `crashes` file, so that exiting now would look like a
@@ -137,7 +137,10 @@ class TaskDirectory:
         return StateFailed(self._failure_text(error))
 
     def close(self, close_database: Callable[[], None]) -> None:
-        """Close the database and unlock the directory. Failures lose no data, so they are only logged."""
+        """Close the database and unlock the directory.
+
+        A failure doesn't lose any data, so it is only logged.
+        """
         try:
             with self._lock, self.reporting_failures():
                 close_database()
@@ -181,7 +184,7 @@ def delete_if_unused(path: Path, since_s: float) -> bool:
 
 
 def _open_lock(path: Path) -> BinaryIO:
-    """Open the lock file next to a directory. Its mtime records when the directory was last used."""
+    """Open the lock file next to a directory. The file's mtime records when the directory was last used."""
     return path.with_name(f".{path.name}.lock").open("ab")
 
 

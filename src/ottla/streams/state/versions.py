@@ -12,12 +12,12 @@ Records for the same key can arrive in any order:
     c at 20          a 10-20, c 20-30                      b from 30
     deleted at 40    a 10-20, c 20-30, b 30-40
 
-An out-of-order record splits the value that was valid at its timestamp: c shortens a, and takes over its end
-time.
+An out-of-order record splits the value that was valid at the record's timestamp: c shortens a, and takes over
+a's end time.
 
-To find the value at a time before the latest value, read the first earlier value that ends after that time,
-and check that it had already started. At time 25, this finds c. At time 5 it finds a, which starts later, so
-the key had no value. At time 45 it finds nothing, because a gap represents a deletion.
+To look up a time that precedes the latest value, read the first earlier value that ends after that time, and
+check that the value had already started by then. At time 25, this finds c. At time 5 it finds a, which starts
+later, so the key had no value. At time 45 it finds nothing, because a gap represents a deletion.
 """
 
 from collections.abc import Iterator
@@ -33,7 +33,7 @@ from ottla.streams.state.storage import Storage, StoragePart
 K = TypeVar("K")
 V = TypeVar("V")
 _STREAM_TIME = b""
-"""The storage key of the stream time. It can't collide with a value's key, which is never empty."""
+"""The storage key of the stream time. This key can't collide with a value's key, which is never empty."""
 
 
 class Version(NamedTuple, Generic[V]):
@@ -65,7 +65,7 @@ class _EarlierVersion(NamedTuple):
 
 
 class VersionedStore(Generic[K, V]):
-    """Stores values by key and time. Each is valid from its timestamp until the key's next version.
+    """Stores values by key and time. A value is valid from its timestamp until the key's next version.
 
     Earlier values are deleted `history_ms` after they stop being valid. A key's latest value never expires.
     """
@@ -128,8 +128,8 @@ class VersionedStore(Generic[K, V]):
     def put(self, key: K, value: V | None, timestamp: int) -> bool | None:
         """Add a value, or a deletion if `value` is None.
 
-        Returns whether this is now the key's latest version, or None if it is older than the retained
-        history.
+        Returns whether the value is now the key's latest version, or None if `timestamp` is older than the
+        retained history.
         """
         key_bytes = self._key.serialize(key) or b""
         value_bytes = None if value is None else self._value.serialize(value)
@@ -201,7 +201,7 @@ class VersionedStore(Generic[K, V]):
         if new is not None:
             self._latest.put(key, TIMESTAMP.pack(timestamp) + new)
         elif old is not None:
-            # Like Kafka Streams, this forgets the deletion of a value with the same timestamp.
+            # As in Kafka Streams, if the deleted value has the same timestamp, the deletion isn't recorded.
             self._latest.delete(key)
         elif self._ending_after(key, timestamp - 1) is None:  # otherwise the key is already deleted
             self._keep(key, _EarlierVersion(timestamp, timestamp, None))

@@ -67,7 +67,8 @@ class TimeWindows:
 class SlidingWindows:
     """A window for each distinct set of records that are at most `difference` apart.
 
-    A window includes both its start and its end. Records that arrive up to `grace` after it ends still count.
+    A window includes both its start and its end. Records that arrive up to `grace` after the window ends are
+    still counted.
 
     The cost per record is proportional to the number of records with the same key in a window. With 300
     records in a window, we measured 9 ms per record on a busy machine. If keys have many records, use hopping
@@ -192,7 +193,7 @@ def minimum_retention_ms(windows: Windows) -> int:
 
 
 def extra_retention_ms(windows: Windows, retention: timedelta | None) -> int:
-    """Return how far `retention` exceeds the minimum. Raises ValueError if it falls short."""
+    """Return how far `retention` exceeds the minimum. Raises ValueError if it is below the minimum."""
     if retention is None:
         return 0
 

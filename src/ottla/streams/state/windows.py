@@ -13,7 +13,7 @@ from ottla.streams.state.window_keys import Windowed
 K = TypeVar("K")
 V = TypeVar("V")
 WindowAggregator = Callable[[Timestamped[V] | None, Any, int], tuple[V | None, int]]
-"""Takes the stored value and a record's value and timestamp, and returns the new value and timestamp."""
+"""Takes the stored value, followed by a record's value and timestamp. Returns the new value and timestamp."""
 _SUFFIX: Final = Struct(">qi")
 """The window's start time, and a sequence number that distinguishes records with the same key and time."""
 

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from ottla.streams.topology.work import Identity, Position, Work, identity_of, position_of
 
 _CallId = tuple[bytes, int]
-"""Identifies a call by its step and arguments, and by how many identical calls there have been so far."""
+"""Identifies a call by its step, its arguments, and the number of identical calls so far."""
 
 
 class WallTimerCall(NamedTuple):
@@ -30,7 +30,10 @@ class WallTimerCall(NamedTuple):
 
 @dataclass(slots=True)
 class CompletedCalls:
-    """The results that attempts at one position have produced, kept until the task moves past it."""
+    """The results that attempts at one position have produced.
+
+    They are kept until the task moves past that position.
+    """
 
     results: dict[Identity, dict[_CallId, Any]] = field(default_factory=lambda: defaultdict(dict))
     timer_call: WallTimerCall | None = None
@@ -56,8 +59,8 @@ class CallMemo:
 
     def __init__(self, successes: Mapping[Position, CompletedCalls]) -> None:
         self.successes = successes
-        """Covers only the positions at which a task is blocked, so nothing is cached during a first
-        attempt."""
+        """The cached calls. They cover only the positions at which a task is blocked, so nothing is cached
+        during a first attempt."""
         self.passed: set[Position] = set()
         """The positions of the timers and held-back results that have run since the last commit."""
         self.timer_calls: dict[str, WallTimerCall] = {}
@@ -84,8 +87,8 @@ class CallMemo:
     def forget_unused(self) -> None:
         """Drop the results that a failed attempt didn't use, at every position that it reached.
 
-        Arguments can differ between attempts, for example if they include the current time, and their results
-        would otherwise pile up.
+        Arguments can differ between attempts, for example if they include the current time. The results of
+        such calls would otherwise pile up.
         """
         for position in {identity[0] for identity, _ in self._counts} & self.successes.keys():
             results = self.successes[position].results

@@ -25,7 +25,8 @@ class TaskClock:
         self.now_ms = now_ms
         """The current wall-clock time."""
         self._saved = {name: SavedTime(ms) for name, ms in saved_ms.items()}
-        """Times saved by steps that have since been removed are kept, just like their state."""
+        """The saved times, by name. If a step has been removed, its times are still kept, just like its
+        state."""
         self.stream_time = self.saved_time(STREAM_TIME)
         """The latest timestamp of any record."""
         self.moved_by: RawRecord | None = None
@@ -40,9 +41,9 @@ class TaskClock:
         return self._saved.setdefault(name, SavedTime(-1))
 
     def explain_late(self, timestamp_ms: int) -> str:
-        """Explain a late record if a fast clock is to blame, or return "".
+        """Explain why a record is late if a clock that runs fast is the cause. Otherwise, return "".
 
-        That is the case when the stream time is in the future, but the record's timestamp isn't.
+        A fast clock is the cause when the stream time is in the future, but the record's timestamp isn't.
         """
         if not timestamp_ms <= self.now_ms + _CLOCK_SKEW_MS < self.stream_time.ms:
             return ""

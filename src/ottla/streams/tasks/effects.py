@@ -43,7 +43,10 @@ class Effects:
         self.changes: list[ChangelogEntry] = []
 
     def open_store(self, store: Store, changelog: TopicPartition, advice: str) -> None:
-        """Open a store. `advice` is appended to the error message if its state has a different type."""
+        """Open a store.
+
+        If the stored state has a different type, `advice` is appended to the error message.
+        """
         add = self.changes.append
 
         def log(key: bytes, value: bytes | None, timestamp: int) -> None:

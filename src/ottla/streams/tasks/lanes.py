@@ -2,21 +2,23 @@
 
 Several tasks write to the same repartition topic, each at its own pace. In an ordered topic, every writer
 adds a header with its partition number, so the reader can separate the writers and merge them by timestamp.
-One extra lane takes the records without that header. Other inputs use only that lane.
+One extra lane takes the records without that header. Unordered inputs use only the extra lane.
 
 Invariants:
 
 - Each lane receives its writer's records once, in offset order and without gaps.
 - The committed offset is the lowest unprocessed offset in any lane. Each lane's own offset is committed with
   it, as metadata.
-- Lanes are bounded. A full lane ignores further records, and the consumer fetches them again once it is
-  empty. Pausing the whole partition instead would cut off the slow writer that the merge is waiting for.
+- Lanes are bounded. A full lane ignores further records, and the consumer fetches those records again once
+  the lane is empty. Pausing the whole partition instead would cut off the slow writer that the merge is
+  waiting for.
 
-For example, offsets 0 to 3 come from writers A, B, A and B, and the task has processed B's records. It
+For example, offsets 0 to 3 come from writers A, B, A and B, and the task has processed B's records. The task
 commits offset 0, and notes that B is at 4. After a restart, B's lane ignores offsets 1 and 3.
 
-Processing in offset order would let the fastest writer advance stream time, and close windows that the others
-are still filling. A perfectly ordered backlog once lost three quarters of its records as late that way.
+Processing in offset order would let the fastest writer advance stream time, and close windows that the other
+writers are still filling. That approach once dropped three quarters of a perfectly ordered backlog as late
+records.
 """
 
 from bisect import bisect_left
@@ -33,7 +35,8 @@ from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.records.records import Header
 
 WRITERS_MAX: Final = 400
-"""With any more lanes, their offsets might not fit in a commit's metadata (`offset.metadata.max.bytes`)."""
+"""The maximum number of writers. With more lanes, their offsets might not fit in a commit's metadata
+(`offset.metadata.max.bytes`)."""
 _WRITER: Final = "__writer"
 _LANE_OF_HEADER: Final[dict[Header, int]] = {
     (_WRITER, b"%d" % writer): 1 + writer for writer in range(WRITERS_MAX)
@@ -48,7 +51,7 @@ _offset_of: Final = attrgetter("offset")
 
 
 class Hold(IntFlag):
-    """What records in the other queues must wait for while this queue is empty."""
+    """The reasons why records in other queues must wait while this queue is empty."""
 
     NOTHING = 0
     FETCH = 1
@@ -141,8 +144,8 @@ class Lanes:
         self._grow(1 + max(by_lane, default=0))
 
         for index, lane in enumerate(self._lanes):
-            # `self.position` is still where this poll began. A lane that is behind it has missed records, and
-            # must fetch those before it accepts later ones.
+            # `self.position` is still where this poll began. A lane that is behind that position has missed
+            # records, and must fetch the missed records before it accepts later ones.
             if lane.is_full or lane.read_to < self.position:
                 continue
             if lane_records := by_lane.get(index):
@@ -156,7 +159,7 @@ class Lanes:
         self.position = position
 
     def remove(self, processed: Container[int]) -> None:
-        """Remove the records whose `id` is in `processed`. They are at the front of their lanes."""
+        """Remove the records whose `id` is in `processed`. These records are at the front of their lanes."""
         for lane in self._lanes:
             if count := bisect_left(lane.records, True, key=lambda record: id(record) not in processed):
                 lane.size_bytes -= _size_of(lane.records[:count])
@@ -186,7 +189,10 @@ class Lanes:
 
     @property
     def _is_merging(self) -> bool:
-        """Whether the lanes are merged by timestamp. Records without a header must go first."""
+        """Whether the lanes are merged by timestamp.
+
+        This is false while any records without a header are queued, because those records must go first.
+        """
         return self.is_ordered and not self._lanes[0].records
 
     def _is_read(self, lane: _Lane) -> bool:

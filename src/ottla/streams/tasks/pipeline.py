@@ -21,7 +21,8 @@ from ottla.streams.topology.graph import Source, Subtopology, Topology
 from ottla.streams.topology.work import TaskActivity, Work
 
 _NO_OWNER: Final = 0
-"""The owner of the final stage's steps, which write dead letters and so must never be skipped."""
+"""The placeholder owner for steps in the final stage. These steps write dead letters, so they must never be
+skipped."""
 
 
 @dataclass(slots=True)
@@ -82,7 +83,7 @@ class Pipeline:
         self.keeps_early_effects = bool(self.concurrency) and (
             not self.can_overlap or any(stage < self.final_stage - 1 for stage in self._store_stages.values())
         )
-        """Whether a record can modify a store before an asynchronous call, in which case skipping it won't
+        """Whether a record can modify a store before an asynchronous call. If so, skipping the record won't
         undo the change."""
 
         self._current = current

@@ -23,7 +23,7 @@ _HEADER_BYTES: Final = 200
 
 _Release = Callable[[Any, bytes | None, bytes | None, int], None]
 _TableKey = tuple[_Release, bytes | None]
-"""Identifies a key in a table, by pairing it with the function that forwards that table's changes."""
+"""Identifies a key in a table, by pairing the key with the function that forwards that table's changes."""
 _Change = tuple[_TableKey, bytes | None, bytes | None, int, tuple[Header, ...]]
 """A tuple of (key, new value, old value, timestamp, headers)."""
 _Entry = tuple[bytes | None, bytes | None, int, tuple[Header, ...], int]
@@ -38,8 +38,8 @@ class RecordCache:
         self.bytes_max = 0
         """With 0, tables forward each change immediately. Set it to 0 only while the cache is empty."""
         self.added: list[_Change] = []
-        """The changes from the current batch. If the task skips a record, it removes that record's
-        changes."""
+        """The changes from the current batch. If the task skips a record, that record's changes are
+        removed."""
         self._entries: OrderedDict[_TableKey, _Entry] = OrderedDict()
         """The merged changes from earlier batches, least recently changed first."""
         self.size_bytes = 0

@@ -1,8 +1,9 @@
 """Decides which stream records in a join must still wait for table rows.
 
 The stream and the table are fetched separately, so a record can arrive before a row that was written just
-ahead of it. To avoid missing that row, we look up the table's end offset and read up to it. The lookup then
-*covers* the stream records that were known to exist before it began, so a backlog needs only one lookup.
+ahead of it. To avoid missing that row, we look up the table's end offset and read up to that offset. The
+lookup then *covers* the stream records that were known to exist before the lookup began, so a backlog needs
+only one lookup.
 
 Invariants:
 
@@ -27,8 +28,8 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.lanes import Lanes
 
 _WAIT_MAX_S: Final = 1
-"""Long enough for a committed transaction's markers to arrive, but bounded so that an open one can't stop the
-join."""
+"""How long to wait for the target. This is long enough for a committed transaction's markers to arrive, but
+is bounded so that an open transaction can't stop the join."""
 
 
 class _Target(NamedTuple):

@@ -183,7 +183,10 @@ class StreamTask:
         )
 
     def timestamp_function(self) -> Callable[[RawRecord], int] | None:
-        """Return a function that gives each record's merge timestamp, or None without an extractor."""
+        """Return a function that gives the timestamp by which each record is merged.
+
+        Return None if the task's sources don't have a timestamp extractor.
+        """
         extracting = {topic: source for topic, source in self.subtopology.sources.items() if source.timestamp}
 
         def timestamp_of(record: RawRecord) -> int:
@@ -217,7 +220,7 @@ class StreamTask:
             if can_skip:
                 self._process_or_skip(record)
             else:
-                try:  # `runner.run` inlined, as calling it adds 10% to a simple record
+                try:  # inline `runner.run`: the call adds 10% to a simple record's cost
                     self._process(record)
                 except Exception as error:
                     self.runner.record_failure(record, error)
@@ -272,7 +275,7 @@ class StreamTask:
             restore_if_decodable(self.stores[store], source, record)
 
     def advance(self, now_ms: int, caught_up: CaughtUp | None = None) -> bool:
-        """Fire the due wall-clock timers, and return whether any time that is committed has changed.
+        """Fire the due wall-clock timers, and return whether any saved time or due time has changed.
 
         Idle timers fire only if `caught_up` is given.
         """
@@ -287,6 +290,6 @@ class StreamTask:
     def evict(self, bytes_max: int) -> None:
         """Forward cached changes until at most `bytes_max` remain. Call `finish_calls` afterwards.
 
-        If a change fails, the caller can reprocess its records without the cache.
+        If a change fails, the caller can reprocess the records that caused the change, without the cache.
         """
         self.runner.run(CacheFlush(self.partition), partial(self.cache.evict, bytes_max))

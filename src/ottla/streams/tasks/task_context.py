@@ -112,8 +112,8 @@ class TaskContext:
     def _memoized(self, forward: Callable[..., None]) -> Callable[..., None]:
         """Wrap `forward` so that a retry reuses its earlier results instead of calling later steps.
 
-        This works only for steps that have no other effect on the task. Because those steps may read tables,
-        their results are valid only while the task's offsets stay the same.
+        This works only if the later steps have no other effect on the task. Because those steps may read
+        tables, their results are valid only while the task's offsets stay the same.
         """
         task = self._task
         if _has_later_processor(task.topology, self._node):  # a processor may keep state in its attributes
@@ -195,7 +195,7 @@ class TaskContext:
     def call_when_caught_up(
         self, interval_ms: int, function: Callable[[int], None], held_ms: Callable[[], int]
     ) -> None:
-        def call(limit_ms: int) -> None:  # the step's position is passed only when it releases results
+        def call(limit_ms: int) -> None:  # only releasing results marks the step's position as passed
             self._task.runner.run(TimerCall(self._name, self.partition), partial(function, limit_ms))
 
         clock = self._task.clock
@@ -204,7 +204,10 @@ class TaskContext:
             clock.idle_timers.holders.setdefault(topic, []).append(held_ms)
 
     def _connect(self, children: Sequence[Node]) -> RecordHandler:
-        """Return a function that passes a record to `children`, copying it for any that might mutate it."""
+        """Return a function that passes a record to `children`.
+
+        The record is copied for any child that might mutate it.
+        """
         if not children:
             return discard
         if len(children) == 1:

@@ -33,8 +33,7 @@ class WaitingRecords:
         self.first: RawRecord | None = None
         """The oldest record as of the last `ready` call, whether or not it was ready."""
         self.uncovered_ms: int | None = None
-        """The timestamp of the record that `ready` stopped at, if it stopped because no check covers that
-        record."""
+        """If `ready` stopped at a record because no check covers it, that record's timestamp."""
 
     @property
     def needs_check(self) -> bool:

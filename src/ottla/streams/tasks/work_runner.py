@@ -1,4 +1,7 @@
-"""Runs the steps for one piece of work, and either skips the work or records the error if they fail."""
+"""Runs the steps for one piece of work.
+
+If a step fails, the work is either skipped or its error is recorded.
+"""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -50,7 +53,7 @@ class WorkRunner:
         self.dropped_records = 0
         """How many records were late, lacked a key or value, or were skipped after an error."""
         self.lost_records = 0
-        """How many records were late for a step that neither handles them nor sets `late="drop"`."""
+        """How many records were late for a step that doesn't handle late records or set `late="drop"`."""
         self.late_cause = ""
         """The most recent `TaskClock.explain_late` result that hasn't been logged yet."""
         self._last_late: dict[str, Work] = {}
@@ -62,11 +65,17 @@ class WorkRunner:
         return self.skipper is not None and self.skipper.give_up(failure)
 
     def given_up(self, work: Work) -> Exception | None:
-        """Return the error to skip `work` with, if it must be skipped without calling its steps."""
+        """Return the error to report if `work` must be skipped, or None otherwise.
+
+        Such work is skipped without calling its steps.
+        """
         return None if self.skipper is None else self.skipper.given_up(work)
 
     def begin(self, work: Work, steps: Callable[[], object]) -> bool:
-        """Like `run`, but for the work's first steps. Work that has been given up on fails instead."""
+        """Like `run`, but for the work's first steps.
+
+        If the task has already given up on the work, the work fails without calling `steps`.
+        """
         error = self.given_up(work)
         return self.run(work, steps if error is None else partial(_raise, error))
 

@@ -227,7 +227,10 @@ class TopologyTestDriver(Driver):
         return loop
 
     def _in_loop(self, steps: Callable[[], object]) -> None:
-        """Call steps inside a running event loop, as an application would, because Django can tell."""
+        """Call steps inside a running event loop, as an application would.
+
+        This matters because Django detects whether a loop is running.
+        """
 
         async def call() -> None:
             steps()
@@ -238,7 +241,10 @@ class TopologyTestDriver(Driver):
             self._loop.run_until_complete(call())
 
     def _finish_calls(self, task: StreamTask) -> None:
-        """Run a task's calls on the test's one event loop, so that they can share connections and locks."""
+        """Run a task's asynchronous calls.
+
+        The whole test uses a single event loop, so that the calls can share connections and locks.
+        """
         if not task.pipeline.queue:
             return
         if not has_running_loop():

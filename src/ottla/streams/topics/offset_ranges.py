@@ -66,7 +66,10 @@ async def wait_for_offsets(
 
 
 def changelog_ids(view: ClusterView, topic_ids: Iterable[bytes]) -> str:
-    """Identify the topics that state is read from, and the cluster, whose id changes on a restore."""
+    """Return a string that identifies the cluster and the topics that state is read from.
+
+    The cluster id is included because it changes when the cluster is restored.
+    """
     return " ".join(sorted({f"{view.cluster_id}/{topic_id.hex()}" for topic_id in topic_ids}))
 
 

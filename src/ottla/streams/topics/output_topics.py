@@ -12,7 +12,7 @@ from ottla.streams.topology.graph import Sink, Topology
 
 _RETRY_S: Final = 2
 _REFUSED: Final = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EXCEPTION)
-"""The errors that mean that writing to a topic wouldn't create it."""
+"""The errors that show that writing to a topic wouldn't create the topic."""
 
 
 class OutputTopics:

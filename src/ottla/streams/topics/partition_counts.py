@@ -2,7 +2,7 @@
 
 A sub-topology has one task for each partition of its largest topic. If two merged topics have 3 partitions
 and 1 partition, tasks 1 and 2 read only the first topic. The coordinator doesn't report when the second topic
-grows, because the set of tasks stays the same, and it knows nothing about global tables.
+grows, because the set of tasks stays the same. The coordinator also knows nothing about global tables.
 """
 
 import asyncio

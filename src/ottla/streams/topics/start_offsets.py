@@ -73,7 +73,8 @@ class TaskStart(NamedTuple):
     writers: Mapping[str, int]
     """For each ordered input topic, the number of tasks that write to it."""
     committed: Mapping[TopicPartition, int]
-    """The committed offsets, excluding any that predate their topic being deleted and recreated."""
+    """The committed offsets, excluding any that were committed before their topic was deleted and
+    recreated."""
     metadata: OffsetMetadata
     """The committed metadata, updated with the topics' current ids."""
     offset_ranges: Mapping[TopicPartition, OffsetRange]
@@ -108,7 +109,7 @@ class StartOffsets:
         self._seen_ids: dict[TopicPartition, int] = {}
         """The topic ids seen at earlier task starts.
 
-        They are kept here, because deleting a topic also deletes the ids in its offset metadata.
+        We keep the ids here, because deleting a topic also deletes the ids in its offset metadata.
         """
 
     async def find(
@@ -188,7 +189,7 @@ class StartOffsets:
     ) -> None:
         """Warn if an input that the previous version didn't read contains records.
 
-        An even older version may already have processed them.
+        An even older version may already have processed those records.
         """
         known = self._committed_topics | self._topology.internal_topics()
         if self._committed_topics and partition.topic not in known and offset_range.start < offset_range.end:
@@ -220,7 +221,7 @@ class StartOffsets:
         return writers
 
     async def _with_moved_times(self, task: TaskId, metadata: OffsetMetadata) -> OffsetMetadata:
-        """Merge in the saved times that the steps committed back when they read other input topics.
+        """Merge in the saved times that the steps committed earlier, when they read other input topics.
 
         This keeps closed windows closed after an upgrade.
         """
@@ -311,7 +312,7 @@ class StartOffsets:
         metadata: OffsetMetadata,
     ) -> int | None:
         """Return the id that the topic had when the task last used it, or None if unknown."""
-        if partition in commits:  # if there is no id, a tool or Java's Kafka Streams committed it
+        if partition in commits:  # commits by tools and Java's Kafka Streams have no id
             return decode_metadata([commits[partition].metadata]).topic_ids.get(partition.topic)
         return metadata.topic_ids.get(partition.topic, self._seen_ids.get(partition))
 

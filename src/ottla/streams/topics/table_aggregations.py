@@ -28,7 +28,7 @@ def check_table_aggregations(topology: Topology, committed: Commits) -> None:
     for name, tables in topology.grouped_stores.items():
         # Commits for a removed input may describe a much older version, so use them only as a fallback.
         previous = aggregated_stores(current, name) or aggregated_stores(everything, name)
-        # A copy of the same topic has the same rows, whatever its name.
+        # Two copies of the same topic have the same rows, even if the stores have different names.
         is_replaced = any(
             all(f"{store}/{topic}" not in everything.first_counts for topic in topology.grouped_copies[name])
             for store in previous - set(tables)

@@ -96,7 +96,10 @@ def check_tables_are_complete(
 def _loading_advice(
     topology: Topology, committed: Mapping[TopicPartition, CommittedOffset], topic: str, bootstrap: str
 ) -> str:
-    """Explain how to reread a topic: by rewinding it, unless existing state would count it twice."""
+    """Explain how to reread a topic.
+
+    The advice is to rewind the topic, unless existing state would then count its records twice.
+    """
     existing = decode_metadata(commit.metadata for commit in committed.values()).formats
     if counting := topology.accumulating_stores(topic) & existing.keys():
         return f"If you rewound the topic, {min(counting)} would count them twice. {RESET_OR_UNDO}"

@@ -73,7 +73,7 @@ ErrorHandler = Callable[[Failure], Literal["continue", "fail"]]
 
 
 def log_and_continue(failure: Failure) -> Literal["continue"]:
-    """Skip every failed record. The application logs it, or writes it to the dead-letter topic.
+    """Skip every failed record. The application logs the record, or writes it to the dead-letter topic.
 
     Java: `LogAndContinueProcessingExceptionHandler`.
     """
@@ -83,7 +83,7 @@ def log_and_continue(failure: Failure) -> Literal["continue"]:
 class SkipPolicy(Protocol):
     """The part of `skipping.Skipper` that tasks use.
 
-    Tasks don't do I/O, so they must not import that class, which writes to the log.
+    Tasks don't do I/O, so they must not import `Skipper`, which writes to the log.
     """
 
     def check_results(
@@ -102,7 +102,10 @@ class SkipPolicy(Protocol):
 
 
 def is_django_async_error(error: BaseException) -> bool:
-    """Return whether Django rejected a database call in a plain step, as it would for every record."""
+    """Return whether Django rejected a database call in a plain step.
+
+    Django would reject the same call for every record.
+    """
     return type(error).__name__ == "SynchronousOnlyOperation"
 
 

@@ -39,7 +39,7 @@ class TopologyError(ValueError):
 class SavedTime:
     """A time that a task commits with its offsets, such as the latest timestamp that a step has seen.
 
-    The task restores it after a restart. Otherwise, closed windows would start accepting records again.
+    The task restores the time after a restart. Otherwise, closed windows would start accepting records again.
     """
 
     ms: int
@@ -55,7 +55,7 @@ class ProcessorContext(Protocol):
     pass_late: RecordHandler
     """Handles a late record as specified by the step's `late` argument."""
     only_writes: bool
-    """Whether `forward` encodes each record immediately, so that no other step sees its objects."""
+    """Whether `forward` encodes each record immediately, so that no other step sees the forwarded objects."""
     wants_late: bool
     """Whether `pass_late` has any effect."""
     shared_stores: list[str]
@@ -105,9 +105,10 @@ class ProcessorContext(Protocol):
     ) -> None:
         """Call `function` periodically, but only when no earlier record is still on its way to the task.
 
-        `held_ms` returns the event time at which the oldest result that is waiting for such a call is due, or
-        TIME_MAX. Downstream of a repartition, records from that time onwards wait for the result. Idle time
-        is limited in the same way, so `function` receives the highest event time that it may advance to.
+        The step may hold results back until such a call. `held_ms` returns the event time at which the oldest
+        of these results is due, or TIME_MAX. Downstream of a repartition, records from that time onwards wait
+        for the result. Idle time is limited in the same way, so `function` receives the highest event time
+        that it may advance to.
         """
 
 
@@ -140,7 +141,7 @@ class Processor:
     uses_null_keys: bool = False
     """Whether records without a key have an effect, as in left joins."""
     gets_late_records: bool = False
-    """Whether the processor receives its parent's late records instead of its results."""
+    """Whether the processor receives its parent's late records instead of the parent's results."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -362,7 +363,10 @@ class Topology:
         return frozenset((*map(self.topic, self.repartition_topics), *changelogs))
 
     def decoded_tables(self, subtopology: Subtopology) -> dict[str, tuple[str, Source]]:
-        """Return the tables that must decode records to restore, as {topic: (store name, source)}."""
+        """Return the tables whose records must be decoded during a restore.
+
+        The result has the form {topic: (store name, source)}.
+        """
         stores = {self.stores[name].source_topic: name for name in subtopology.stores}
         return {
             topic: (stores[topic], source)
@@ -505,7 +509,10 @@ class Topology:
 
 
 def _check_keys(store: Store) -> None:
-    """Raise TopologyError if equal keys can encode differently, since stores look keys up by bytes."""
+    """Raise TopologyError if equal keys can be encoded differently.
+
+    Stores look up keys by their bytes.
+    """
     if isinstance(store.create, partial) and writes_sets(store.create.args[0]):
         raise TopologyError(
             f"The keys of {store.name} contain a set, whose order differs between processes, so equal keys "

@@ -44,13 +44,14 @@ class OffsetMetadata(NamedTuple):
     first_counts: Mapping[str, int] = {}
     """How many partitions each input topic had when `auto_offset_reset` chose its offsets.
 
-    An entry named `store/topic` holds the topic's partition count from when that table first started.
+    An entry named `store/topic` holds the topic's partition count from when the store's table first started.
     """
     lanes: Mapping[str, Sequence[int]] = {}
-    """For each topic, the first unprocessed offset in each lane, if they differ. See `tasks/lanes.py`."""
+    """For each topic, the first unprocessed offset in each lane, if the lanes' offsets differ. See
+    `tasks/lanes.py`."""
     held_ms: Mapping[str, int] = {}
-    """For each ordered topic, the event time at which a result that a step with `idle` is holding back falls
-    due."""
+    """For each ordered topic, the event time at which a held-back result is due. Steps with `idle` hold back
+    such results."""
     due_ms: Mapping[int, int] = {}
     """When the task's wall-clock timers are next due, by interval. See `WallTimers`."""
 
@@ -66,8 +67,8 @@ class OffsetMetadata(NamedTuple):
         """Return the metadata for a version of the application whose task has these stores.
 
         The formats of removed stores are kept, because their changelogs still exist. The entries of removed
-        aggregations, named `store/aggregation`, are dropped: such an aggregation misses the store's changes,
-        so it must not count as up to date if it is added again.
+        aggregations, named `store/aggregation`, are dropped. A removed aggregation misses the store's
+        changes, so it must not count as up to date if it is added again.
         """
         removed = {name: format_ for name, format_ in self.all_formats.items() if name not in formats}
         removed_stores = {name: format_ for name, format_ in removed.items() if "/" not in name}
@@ -114,7 +115,7 @@ def short_id(topic_id: bytes) -> int:
 
 
 def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
-    """Merge the metadata from several offsets, ignoring any that other programs wrote."""
+    """Merge the metadata from several offsets, ignoring metadata that other programs wrote."""
     formats: dict[str, str] = {}
     times: dict[str, int] = {}
     topic_ids: dict[str, int] = {}

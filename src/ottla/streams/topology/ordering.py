@@ -1,4 +1,4 @@
-"""Decides which repartition topics are ordered, so that readers merge the writers' records by timestamp."""
+"""Decides which repartition topics are ordered, meaning that readers merge them by timestamp."""
 
 from collections.abc import Collection, Iterator, Mapping
 from functools import partial

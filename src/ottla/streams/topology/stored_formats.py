@@ -134,7 +134,10 @@ def _format(store: Store) -> str:
 
 
 def _layout(store: Store) -> str:
-    """Describe a store's on-disk key layout, whose segment length depends on retention or history."""
+    """Describe a store's on-disk key layout.
+
+    The layout's segment length depends on the store's retention or history.
+    """
     kept_ms = store.history_ms or store.retention_ms
     return _kind(store) if kept_ms is None else f"{_kind(store)} for {kept_ms} ms"
 

@@ -1,6 +1,6 @@
 """Detects stored state that a new application version can't decode because a type has changed.
 
-The record that needs such a value isn't at fault, so it is never skipped.
+The record that needs the unreadable state isn't at fault, so the record is never skipped.
 """
 
 import json
@@ -30,7 +30,7 @@ class UnreadableState(TopologyError):
 
 
 def open_checked(store: Store, storage: Storage, log: ChangelogWriter, advice: str = RESET_OR_UNDO) -> Any:
-    """Open a store that raises UnreadableState for undecodable values, checking the first few now.
+    """Open a store that raises UnreadableState for undecodable values, and check its first entries.
 
     The errors end with `advice`, which says how to start over with empty state.
     """

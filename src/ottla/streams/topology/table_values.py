@@ -104,7 +104,7 @@ class SourceValues:
 
 
 class ComputedValues:
-    """Values that a function computes from another table. If it returns None, the key is omitted."""
+    """Values that a function computes from another table. A result of None omits the key."""
 
     def __init__(self, parent: Values, function: UserFunction) -> None:
         self._parent = parent
@@ -139,8 +139,8 @@ class ComputedValues:
 class SuppressedValues:
     """A table's values after `suppress`, which are the values that were last forwarded.
 
-    If the parent's value goes from 1 to 2 while the `pending` store is holding that change back, the value is
-    still 1. A key without a pending change has the parent's value.
+    For example, suppose that the parent's value goes from 1 to 2. While the `pending` store holds that change
+    back, this table's value is still 1. A key without a pending change has the parent's value.
     """
 
     is_versioned = False

@@ -12,8 +12,8 @@ from ottla.streams.state.segments import TIME_MAX
 TimerCallback = Callable[[int], object]
 """Called with the current time in milliseconds."""
 _SAVED_INTERVALS_MAX: Final = 10
-"""Limits how many due times are saved, because offset metadata is small and a constructor may create a timer
-for every key in a store."""
+"""The maximum number of due times to save. Offset metadata has little room, and a constructor may create a
+timer for every key in a store."""
 
 
 class Timer:
@@ -45,7 +45,8 @@ class Timers:
 
     def __init__(self) -> None:
         self.handled_ms = -1
-        """The time up to which due timers have been called. A caller that skips `run` must set it."""
+        """The time up to which due timers have been called. A caller that skips `run` must set this attribute
+        itself."""
         self.call: Callable[[TimerCallback, int], object] = operator.call
         """Invokes a callback that is due. The metrics code replaces this in order to time the calls."""
         self._due: list[tuple[int, int, int, TimerCallback]] = []

@@ -37,7 +37,10 @@ def holds(result: object) -> bool:
 
 
 def discard(_key: Any, value: Any, _timestamp: int) -> None:
-    """Discard a childless step's result. Raises TypeError if it is a coroutine that never ran."""
+    """Discard the result of a step that has no children.
+
+    Raises TypeError if the result is a coroutine that never ran.
+    """
     new = value[0] if value.__class__ is tuple and value else value  # tables forward (new, old) pairs
     if new.__class__ is CoroutineType:
         check_is_plain_result(new)

@@ -44,7 +44,7 @@ class HeldResult:
 
 @dataclass(frozen=True, slots=True)
 class CacheFlush:
-    """A record cache flush. It is never skipped, because the records behind it can't be undone."""
+    """A record cache flush. It is never skipped, because the records that caused it can't be undone."""
 
     partition: int
     step = "the record cache"
@@ -82,7 +82,7 @@ def is_replay(work: Work) -> bool:
 def describe_work(work: Work) -> str:
     """Describe work for an error message, without revealing its contents.
 
-    The text is also stored as the key of a dead letter that has none, if the topic requires keys.
+    If the topic requires keys and a dead letter doesn't have one, the text is also used as its key.
     """
     match work:
         case TimerCall():
