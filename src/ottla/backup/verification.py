@@ -89,7 +89,7 @@ async def verify(
     listed but not read, since it may hold years of history. Raises StoreUnavailable.
     """
     lengths = {series: await repository.length(series) for series in await repository.series()}
-    # List it last: a running backup writes to it first.
+    # List the mirror last, because a running backup writes to the mirror first.
     listing = await _list_mirror(mirror, repository.cluster_id)
     results = []
     completed = 0

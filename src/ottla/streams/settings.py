@@ -74,7 +74,7 @@ class StreamsSettings(ClientSettings):
     """
     outage_errors: OutageErrors = ()
     """Exception classes to treat as outages, in addition to connection errors. Alternatively, pass a function
-    that classifies errors.
+    that classifies errors, which replaces the check for connection errors.
 
     During an outage, a task waits indefinitely and never skips a record.
     """

@@ -136,7 +136,7 @@ class Backup:
 
                 self._current = current
                 if not self._options.follows:
-                    with suppress(StoreUnavailable):  # `run` expires again later, and raises if that fails
+                    with suppress(StoreUnavailable):  # `run` retries the expiry later, and raises then
                         await self._expire()  # free up space in case the store is full
                 await self._continue_series(current, unfinished)
                 if not self._options.follows:

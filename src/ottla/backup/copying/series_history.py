@@ -163,7 +163,7 @@ class SeriesHistory:
     async def _find_prefix(self, partition: TopicPartition, local_start: int) -> RemotePrefix | None:
         """Return the shortest mirrored prefix that reaches the leader's local log.
 
-        A follower chooses its prefix in the same way.
+        The copy starts after this prefix, as a new follower's log would.
         """
         mirrored = self._mirror.copies[self._manifest.id_of(partition)].values()
         reaching = [remote for remote in mirrored if remote.end_offset >= local_start]

@@ -54,8 +54,8 @@ def apply_point(chunk: memoryview, copy: PartitionCopy, point: RestorePoint, reo
     """Filter a chunk down to the batches that belong to a restore point.
 
     This drops batches that are outside the copy, and group positions that were written after the cut. If a
-    producer's commit is rolled back, it also drops that producer's markers from the commit onwards, and adds
-    the producer's id to `reopened`.
+    producer's commit is rolled back, that producer's markers are dropped from the commit onwards, and its id
+    is added to `reopened`.
     """
     rolled_back = point.rolled_back.get(copy.id, ())
     positions_end = point.position_ends.get(copy.id, copy.end_offset)

@@ -60,7 +60,7 @@ def tiered_topics(manifest: Manifest) -> list[str]:
 
 def _stored_records(manifest: Manifest) -> list[Message]:
     records = [decode_metadata_record(record)[0] for record in manifest.restore_point.metadata]
-    # A topic record's name would escape validation.
+    # Reject topic records, because their names would escape validation.
     if any(isinstance(record, TopicRecord) for record in records):
         raise DamagedObject(
             "The restore point defines a topic among its settings, which a valid backup never does."

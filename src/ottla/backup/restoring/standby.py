@@ -131,7 +131,8 @@ class Standby:
         if len(list(islice(self._scrubbing, _SCRUB_STEPS))) < _SCRUB_STEPS:
             self._scrubbing = (step for stage in self._stages for step in stage.scrub())
         for stage in self._stages:
-            if stage.promotion_problem(self._newest):  # save the damage in case we're killed
+            if stage.promotion_problem(self._newest):
+                # Record the problem on disk, in case we're killed before a promotion.
                 await stage.save()
 
         self._tier_checks = self._tier_checks or [

@@ -69,7 +69,7 @@ class Throttle:
     async def remove(self) -> None:
         """Remove our throttle, and any throttle that a killed command left behind.
 
-        The throttle stays in place where partitions are still moving.
+        The throttle stays in place for topics whose partitions are still moving.
         """
         moving = {name.topic for name in await self._cluster.call(list_reassignments())}
         topics = [topic.name for topic in await self._cluster.call(list_topics())]

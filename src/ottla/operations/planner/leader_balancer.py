@@ -65,7 +65,7 @@ class LeaderBalancer:
         return []
 
     def _topic_gap(self, name: TopicPartition, follower: int) -> int:
-        """Return the number of the topic's partitions that the leader leads, minus the follower's number."""
+        """Return how many more of the topic's partitions are led by the leader than by `follower`."""
         leader = self._placement.replicas[name][0]
         return self._topic_counts[leader, name.topic] - self._topic_counts[follower, name.topic]
 

@@ -54,7 +54,7 @@ async def _places(call: Call) -> list[tuple[str, int]]:
 
 
 async def _version(call: Call) -> Version:
-    """Return a version that has the id in the path.
+    """Return a version whose id matches the id in the request's path.
 
     Imported ids can be ambiguous, so a version in the requested subject is preferred.
     """

@@ -101,7 +101,7 @@ def aggregate_sessions(
                     forward(session, (None, None if old is None else old.value), session.end_ms)
 
             merged = Windowed(key, start_ms, end_ms)
-            old = store.get(merged) if nearby and start_ms == end_ms else None  # the loop above kept it
+            old = store.get(merged) if nearby and start_ms == end_ms else None  # it was not deleted above
             new = keyed.combine(total, value)
             store.put(merged, new, timestamp)
             forward(merged, (new, None if old is None else old.value), end_ms)

@@ -1,6 +1,6 @@
 """Tracks whether each input has been fetched to its end.
 
-Until an input has been fully fetched, its task's other inputs have to wait.
+If an input has no buffered records and hasn't been fetched to its end, its task's other inputs have to wait.
 """
 
 import asyncio

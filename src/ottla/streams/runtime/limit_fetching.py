@@ -65,7 +65,9 @@ async def mark_unusable_topics(
 
 async def refresh_limits(cluster: Cluster, skipper: Skipper, interval_ms: int) -> None:
     """Refresh the known limits periodically, so that skipping stops once a limit is raised."""
-    if skipper.topic is not None:  # without transactions, a rejected dead letter duplicates the others
+    if skipper.topic is not None:
+        # Fetch this topic's limits in advance. Without transactions, a rejection would cause other dead
+        # letters to be written twice.
         with suppress(ApiError, CallTimedOut):
             await fetch_limits(cluster, skipper, [skipper.topic])
 

@@ -202,8 +202,8 @@ class Runner:
         """While this returns True, tasks don't process records or fire timers (KIP-834)."""
 
         self._transaction_began_s = -inf
-        """When the last transaction started. This is used to tell whether the transaction timed out, or was
-        fenced by another process."""
+        """When the last transaction started. This is used to tell whether the transaction timed out, or
+        another process fenced the producer."""
         self._removed_repartitions: set[str] = set()
         """Removed repartition topics, to be checked for unprocessed records.
 
@@ -417,7 +417,8 @@ class Runner:
         committed = await cluster_of(consumers[0]).call(fetch_offsets(self._topology.application_id, None))
         metadata = decode_metadata(commit.metadata for commit in committed.values())
         check_formats(self._topology, metadata)
-        check_table_aggregations(self._topology, committed)  # first: rewind advice would double-count
+        # Check aggregations first: the next check may advise rewinding a table, which would count rows twice.
+        check_table_aggregations(self._topology, committed)
         check_tables_are_complete(self._topology, committed, cluster_of(consumers[0]).address)
         await retry_during_outages(
             partial(check_tasks, cluster_of(consumers[0]), self._topology, self._settings, committed)

@@ -27,7 +27,7 @@ Result = TypeVar("Result")
 
 
 class StalledPosition(NamedTuple):
-    """A partition's first unprocessed record, and the monotonic time at which it became the first."""
+    """A partition's first unprocessed record, and when it became the first (in monotonic seconds)."""
 
     since_s: float
     partition: TopicPartition

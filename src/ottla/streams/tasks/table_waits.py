@@ -28,8 +28,8 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.lanes import Lanes
 
 _WAIT_MAX_S: Final = 1
-"""How long to wait for the target. This is long enough for a committed transaction's markers to arrive, but
-is bounded so that an open transaction can't stop the join."""
+"""How long to wait for the table to be read up to its end offset. This is long enough for a committed
+transaction's markers to arrive, but is bounded so that an open transaction can't stop the join."""
 
 
 class _Target(NamedTuple):

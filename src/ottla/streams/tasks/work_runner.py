@@ -53,7 +53,7 @@ class WorkRunner:
         self.dropped_records = 0
         """How many records were late, lacked a key or value, or were skipped after an error."""
         self.lost_records = 0
-        """How many records were late for a step that doesn't handle late records or set `late="drop"`."""
+        """How many records were late for a step that neither handles them nor sets `late="drop"`."""
         self.late_cause = ""
         """The most recent `TaskClock.explain_late` result that hasn't been logged yet."""
         self._last_late: dict[str, Work] = {}

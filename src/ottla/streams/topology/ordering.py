@@ -1,4 +1,7 @@
-"""Decides which repartition topics are ordered, meaning that readers merge them by timestamp."""
+"""Decides which repartition topics are ordered.
+
+A task that reads an ordered topic merges the records from the topic's writers by timestamp.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 from functools import partial

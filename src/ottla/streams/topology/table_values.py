@@ -104,7 +104,7 @@ class SourceValues:
 
 
 class ComputedValues:
-    """Values that a function computes from another table. A result of None omits the key."""
+    """Values that a function computes from another table. If the result is None, the key is omitted."""
 
     def __init__(self, parent: Values, function: UserFunction) -> None:
         self._parent = parent
