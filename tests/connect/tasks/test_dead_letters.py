@@ -50,7 +50,7 @@ def test_a_defaulted_required_field_round_trips_with_its_schema() -> None:
     "data", [b'{"$decimal":"x"}', b'{"$date":1}', b'{"$map":[[[],1]]}', b"[" * 9_999], ids=len
 )
 def test_a_corrupt_dead_letter_is_an_invalid_value(data: bytes) -> None:
-    with pytest.raises(ValueError, match="damaged"):
+    with pytest.raises(ValueError, match="corrupt"):
         Formats(worker_config()).decode("json", data)
 
 
