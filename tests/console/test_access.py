@@ -209,7 +209,7 @@ def test_deleting_a_user_without_a_password_is_not_reported_as_a_success(visitor
     assert "The user nobody has no password." in visitor.post("/access/delete", name="nobody").text
 
 
-def test_a_logout_and_a_wrong_password_in_a_header_are_audited(stranger: Visitor, audit: Audit) -> None:
+def test_logouts_and_failed_basic_authentication_are_audited(stranger: Visitor, audit: Audit) -> None:
     logged_in(stranger, "ana").post("/logout")
     stranger.get("/topics", {"Authorization": Credentials("root", "guess").authorization or ""})
     assert [(each["action"], each.get("name", each["user"])) for each in audit()] == [

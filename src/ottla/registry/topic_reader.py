@@ -40,7 +40,9 @@ class TopicReader:
 
     @asynccontextmanager
     async def reading(self) -> AsyncIterator[None]:
-        """Read the topic within the block, creating it if needed. Raises ConfigException or KafkaError.
+        """Create the topic if needed, and keep reading it until the block exits.
+
+        Raises ConfigException or KafkaError if that fails.
 
         If the cluster is restored from a backup, the block is interrupted with ClusterRestored, because our
         state may include schemas that were lost.

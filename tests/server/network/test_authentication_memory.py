@@ -30,7 +30,7 @@ def test_the_number_of_idle_connections_is_limited() -> None:
     assert len(strangers.open) == 2_048
 
 
-def test_a_large_slow_login_survives_a_flood_from_another_address() -> None:
+def test_a_slow_login_with_a_large_request_survives_a_flood_from_another_address() -> None:
     strangers = Strangers()
     honest = strangers.connect("honest", sent_bytes=100_000)
     for _ in range(2_000):

@@ -64,7 +64,7 @@ def reject_json_with_prompt(*, as_json: bool, **waivers: bool) -> None:
 
 
 FILE = click.Path(readable=False)
-"""A parameter type that shells complete as a path. Errors are left to the code that opens the file."""
+"""A parameter type with shell completion for paths. Errors are left to the code that opens the file."""
 _CONFIG_HELP = "Client properties: addresses, TLS and SASL."
 config_option = click.option(
     "--command-config", type=FILE, metavar="FILE", help=f"{_CONFIG_HELP} Default: $OTTLA_COMMAND_CONFIG."

@@ -1,4 +1,4 @@
-"""Limits the memory, and so the number, of unauthenticated and unauthorized connections.
+"""Limits the memory used by unauthenticated and unauthorized connections, and therefore their number.
 
 When the limit is exceeded, the node finds the address that is using the most memory, and closes that
 address's longest-idle connection. An address's large and small connections are counted separately. This way,

@@ -236,7 +236,7 @@ async def retry_during_outages(work: Callable[[], Awaitable[None]]) -> None:
 
 
 class RegistryWait:
-    """Retries work for as long as the schema registry is unavailable."""
+    """Keeps retrying an operation while the schema registry is unavailable."""
 
     def __init__(self) -> None:
         self.reason = ""

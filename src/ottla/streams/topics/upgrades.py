@@ -117,7 +117,7 @@ def removed_repartitions(
     committed: Mapping[TopicPartition, CommittedOffset],
     suffixes: tuple[str, ...] = ("-repartition",),
 ) -> set[str]:
-    """Return the repartition topics that only earlier versions read."""
+    """Return the repartition topics that were only used by earlier versions of the application."""
     read = {topology.topic(topic) for subtopology in topology.subtopologies() for topic in subtopology.topics}
     own = {topic for topic, _ in committed if topic.startswith(f"{topology.application_id}-")}
     return {topic for topic in own - read if topic.endswith(suffixes)}

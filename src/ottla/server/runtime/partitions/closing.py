@@ -33,7 +33,7 @@ async def close_logs(logs: Iterable[PartitionLog]) -> None:
             await wait_for_one()
             closing -= 1
         if count % CLOSING_LOGS_MAX == 0:
-            await asyncio.sleep(0)  # unchanged logs never wait, so yield explicitly
+            await asyncio.sleep(0)  # closing an unchanged log never awaits, so yield explicitly
 
     for _ in range(closing):
         await wait_for_one()
