@@ -16,7 +16,6 @@ MYSQL_RULES: Final[KeyRules] = {
     **ignored(["uselegacydatetimecode", "usejdbccomplianttimezoneshift", "createdatabaseifnotexist"]),
     **ignored(["zerodatetimebehavior=converttonull", "zerodatetimebehavior=convert_to_null"]),
     **refused("Use db.timezone", "servertimezone", "connectiontimezone"),
-    **ignored(["zerodatetimebehavior=converttonull", "zerodatetimebehavior=convert_to_null"]),
     **ignored(["servertimezone=utc", "servertimezone=gmt", "connectiontimezone=utc"]),
 }
 _MODES: Final = {
