@@ -13,5 +13,5 @@ pytestmark = pytest.mark.needs("mariadb-install-db")
 def test_use_ssl_never_falls_back_to_an_unprotected_connection(mariadb: MariaDb) -> None:
     keys = mariadb.jdbc_keys()
     keys["connection.url"] += "?useSSL=true"
-    with pytest.raises(ConnectError, match="TLS has failed"):
+    with pytest.raises(ConnectError, match="TLS failed"):
         SinkDriver(SqlSink, keys, timeout_ms=60_000)

@@ -34,7 +34,7 @@ def test_the_warning_lasts_through_a_snapshot_request_until_the_standby_is_remov
 
             request(source, "snapshot", "public.beds")
             wait_for_warning(source, SETTING)
-            assert source.activity == "A snapshot begins."
+            assert source.activity == "Starting a snapshot."
 
             server.configure(synchronized_standby_slots="")
             assert summary(source.read(2)) == [("c", 1, 0), ("r", 1, 0)]

@@ -91,7 +91,9 @@ class Reporter:
             with self._steps.step("Kafka's acknowledgement of reports"):
                 await asyncio.gather(*(self._send(topic.name, record, value, headers) for record in records))
         except ApiError as error:
-            raise ConnectError(f"The topic {topic.name} refuses a report: {explain(error)}") from error
+            raise ConnectError(
+                f"The topic {topic.name} rejected an error report: {explain(error)}"
+            ) from error
 
     async def _send(self, topic: str, record: RawRecord, value: bytes, headers: RawHeaders) -> None:
         parts = ("offset", "timestamp", "partition", "topic")

@@ -169,7 +169,7 @@ class Watcher:
         except KafkaError as error:
             self.error = str(error)
         except Exception as error:  # noqa: BLE001  # the next poll may succeed
-            _log.exception("A poll of the cluster has failed.")
+            _log.exception("Polling the cluster failed.")
             self.error = type(error).__name__
 
     @staticmethod

@@ -207,7 +207,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 await self.task.advance(self._events.partition, progress.offset())
             if stored is None or progress.table_oid is not None:
                 if progress.table_oid is not None:
-                    self.task.report("A snapshot begins.")
+                    self.task.report("Starting a snapshot.")
                 reader = None if progress.table_oid is None else session
                 position = await create_slot(self, is_temporary=stored is not None, reader=reader)
                 if stored is None:  # so that the next task recognizes the slot as its own

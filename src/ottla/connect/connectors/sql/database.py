@@ -112,7 +112,7 @@ class Database:
             if self.dialect == "postgresql":
                 raise connection_error(error.orig or error) from None
             if any(sign in str(error.orig) for sign in ("CERTIFICATE_VERIFY_FAILED", "SSL is required")):
-                raise ConnectError(f"TLS has failed: {error.orig}. Check sslMode and sslrootcert.") from None
+                raise ConnectError(f"TLS failed: {error.orig}. Check sslMode and sslrootcert.") from None
             meaning = translated(error, self.dialect)
             kind = Retry if isinstance(meaning, Retry) else ConnectError
             raise kind(f"{meaning} Check connection.url and the credentials.") from None
