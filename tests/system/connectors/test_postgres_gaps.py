@@ -240,7 +240,7 @@ def test_other_tables_continue_while_one_is_broken_and_the_suggested_sql_fixes_i
             database.execute(table)
             records += drain(source, database)
         assert records == []
-        while found := re.search(r"public\.t .*?[Rr]un: ([^`]*?;)( Copies|$)", source.warning or ""):
+        while found := re.search(r"public\.t .*?[Rr]un: ([^`]*?;)( These tables|$)", source.warning or ""):
             database.execute(found[1])
             records += drain(source, database)
         assert summary(records) == [("r", 1)]

@@ -166,7 +166,7 @@ def test_a_large_slow_upload_outlasts_stalled_clients(clients: Clients) -> None:
 
 def test_every_listening_module_is_covered_by_a_port_kind() -> None:
     package = ROOT / "src/ottla"
-    listens = re.compile(r"\.(start|create)_(unix_)?server\b|[ .(]serving\(|await bind\(")
+    listens = re.compile(r"\.(start|create)_(unix_)?server\b|[ .(]serve_(http|rest_api)\(|await bind\(")
     found = {
         str(path.relative_to(package)) for path in package.rglob("*.py") if listens.search(path.read_text())
     }
