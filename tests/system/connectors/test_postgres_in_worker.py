@@ -78,7 +78,7 @@ def test_the_outbox_recipe_publishes_only_committed_events_in_order(
     exec(outbox.text, recipe)
     for bed in range(7):  # for the snapshot
         recipe["admit"]("ana", bed)
-    keys = EXAMPLE | ADDITIONS[-1] | database.capture_keys() | JSON
+    keys = EXAMPLE | ADDITIONS[-1] | database.capture_keys() | JSON | {"slot.name": "outbox_recipe"}
     deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
     recipe["admit"]("ana", 7)
     assert deployment.kafka.read("outbox.event.admission", 1, timeout_ms=120_000)[0].header("id")
