@@ -432,6 +432,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             async def bill(record):
                 await producer.enqueue("bills", record.value, key=record.key)
 
+
             await consumer.process_in_transactions(bill, producer)
             ```
         """

@@ -43,6 +43,7 @@ class Serde(Protocol[T]):
             def deserialize(self, data):
                 return None if data is None else data.decode("latin-1")
 
+
         notes = Topic("notes", value=Latin1())
         ```
     """

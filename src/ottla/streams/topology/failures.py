@@ -48,6 +48,7 @@ class Failure(NamedTuple):
         def skip_undecodable(failure: Failure) -> Literal["continue", "fail"]:
             return "continue" if failure.kind == "deserialization" else "fail"
 
+
         app = App("ward", error_handler=skip_undecodable, retry_delays_ms=[])
         ```
     """
