@@ -28,7 +28,7 @@ from dataclasses import dataclass, field
 from enum import IntFlag
 from heapq import merge
 from itertools import takewhile
-from operator import attrgetter, itemgetter
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -252,5 +252,5 @@ def _split(records: Sequence[RawRecord]) -> dict[int, Sequence[RawRecord]]:
 
 
 def _size_of(records: Sequence[RawRecord]) -> int:
-    value_of = itemgetter(5)  # `ConsumerRecord.value`
-    return sum(map(len, filter(None, map(value_of, records))))
+    values = map(attrgetter("value"), records)
+    return sum(map(len, filter(None, values)))

@@ -21,10 +21,14 @@ def registration_change(
     Passing None leaves a field unchanged. A controlled shutdown can't be cleared this way; that takes a new
     registration.
     """
+    fencing_change = 0
+    if fenced is not None:
+        fencing_change = 1 if fenced else -1
+
     change = BrokerRegistrationChangeRecord(
         broker_id=broker.id,
         broker_epoch=broker.epoch,
-        fenced={None: 0, True: 1, False: -1}[fenced],
+        fenced=fencing_change,
         in_controlled_shutdown=int(in_controlled_shutdown),
         log_dirs=list(log_dirs),
         cordoned_log_dirs=None if cordoned_log_dirs is None else list(cordoned_log_dirs),
