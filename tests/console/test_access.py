@@ -41,13 +41,13 @@ def guarded() -> Iterator[Guarded]:
 
 
 @pytest.fixture
-def stranger(guarded: Guarded, tmp_path: Path) -> Iterator[Visitor]:
+def anonymous(guarded: Guarded, tmp_path: Path) -> Iterator[Visitor]:
     with console("", {**guarded[1], "audit.file": str(tmp_path / "audit")}) as running:
         yield running
 
 
-def logged_in(stranger: Visitor, name: str) -> Visitor:
-    visitor = Visitor(stranger.url)
+def logged_in(anonymous: Visitor, name: str) -> Visitor:
+    visitor = Visitor(anonymous.url)
     assert visitor.post("/login", name=name, password="secret").status == 303
     return visitor
 
@@ -65,32 +65,34 @@ def allow(root: Visitor, operation: str, topic: str, type_: str = "TOPIC") -> No
     )
 
 
-def test_every_page_requires_a_cluster_login(stranger: Visitor) -> None:
-    assert {status_of(stranger, each) for each in _PRIVATE} == {401}
+def test_every_page_requires_a_cluster_login(anonymous: Visitor) -> None:
+    assert {status_of(anonymous, each) for each in _PRIVATE} == {401}
 
 
-def test_a_user_without_permissions_gets_no_server_error(stranger: Visitor) -> None:
-    ana = logged_in(stranger, "ana")
+def test_a_user_without_permissions_gets_no_server_error(anonymous: Visitor) -> None:
+    ana = logged_in(anonymous, "ana")
     assert [each.path for each in _PRIVATE if status_of(ana, each) >= 500] == []
 
 
-def test_a_user_without_permissions_sees_no_false_alarms(stranger: Visitor) -> None:
-    assert "No active controller is responding" not in logged_in(stranger, "ana").get("/").text
+def test_a_user_without_permissions_sees_no_false_alarms(anonymous: Visitor) -> None:
+    assert "No active controller is responding" not in logged_in(anonymous, "ana").get("/").text
 
 
-def test_a_user_sees_only_the_topics_that_kafka_allows(stranger: Visitor, guarded: Guarded) -> None:
+def test_a_user_sees_only_the_topics_that_kafka_allows(anonymous: Visitor, guarded: Guarded) -> None:
     own, foreign = guarded[0].topic(), guarded[0].topic()
-    allow(root := logged_in(stranger, "root"), "DESCRIBE", own)
+    allow(root := logged_in(anonymous, "root"), "DESCRIBE", own)
     assert foreign in root.get("/topics").text
-    ana = logged_in(stranger, "ana")
+    ana = logged_in(anonymous, "ana")
     for path in ("/", "/topics", "/map"):
         assert [name for name in (own, foreign) if name in ana.get(path).html] == [own]
 
 
-def test_viewing_messages_requires_read_permission(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
+def test_viewing_messages_requires_read_permission(
+    anonymous: Visitor, guarded: Guarded, audit: Audit
+) -> None:
     guarded[0].produce(topic := guarded[0].topic(), b"private")
-    allow(logged_in(stranger, "root"), "DESCRIBE", topic)
-    ana, path = logged_in(stranger, "ana"), f"/topics/{topic}"
+    allow(logged_in(anonymous, "root"), "DESCRIBE", topic)
+    ana, path = logged_in(anonymous, "ana"), f"/topics/{topic}"
     pages = [ana.get(f"{path}/messages"), ana.get(f"{path}/messages/0/0"), ana.post(f"{path}/export")]
     assert [each.status for each in pages] == [403, 403, 403]
     assert all("Kafka permissions: Read (Topic)" in each.text for each in pages)
@@ -98,29 +100,29 @@ def test_viewing_messages_requires_read_permission(stranger: Visitor, guarded: G
 
 
 def test_a_lag_of_one_is_flagged_as_uncertain_without_read_permission(
-    stranger: Visitor, guarded: Guarded
+    anonymous: Visitor, guarded: Guarded
 ) -> None:
     guarded[0].produce(topic := guarded[0].topic(), b"private")
     with Admin(bootstrap_servers=guarded[0].bootstrap) as admin:
         admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 0})
-    allow(root := logged_in(stranger, "root"), "DESCRIBE", topic)
+    allow(root := logged_in(anonymous, "root"), "DESCRIBE", topic)
     allow(root, "DESCRIBE", topic, "GROUP")
-    assert "just be a transaction marker" in logged_in(stranger, "ana").get(f"/groups/{topic}").text
+    assert "just be a transaction marker" in logged_in(anonymous, "ana").get(f"/groups/{topic}").text
     assert "just be a transaction marker" not in root.get(f"/groups/{topic}").text
 
 
 def test_a_change_runs_with_the_permissions_of_its_user(
-    stranger: Visitor, guarded: Guarded, audit: Audit
+    anonymous: Visitor, guarded: Guarded, audit: Audit
 ) -> None:
     topic = guarded[0].topic()
-    assert logged_in(stranger, "ana").post(f"/topics/{topic}/delete", name=topic).status == 403
+    assert logged_in(anonymous, "ana").post(f"/topics/{topic}/delete", name=topic).status == 403
     assert (
         audit()[-1].items() >= {"user": "ana", "topic": topic, "error": "TOPIC_AUTHORIZATION_FAILED"}.items()
     )
 
 
 def test_a_reprocess_request_requires_write_permission_on_the_state_topic(
-    stranger: Visitor, guarded: Guarded
+    anonymous: Visitor, guarded: Guarded
 ) -> None:
     guarded[0].produce(topic := guarded[0].topic(), b"private")
     with Admin(bootstrap_servers=guarded[0].bootstrap) as admin:
@@ -129,35 +131,35 @@ def test_a_reprocess_request_requires_write_permission_on_the_state_topic(
     with Producer(bootstrap_servers=guarded[0].bootstrap) as producer:
         registration = json.dumps({"reader": f"group:{topic}", "at_ms": 1})
         producer.send(states, registration, key=f"reader group:{topic}", partition=0)
-    allow(root := logged_in(stranger, "root"), "DESCRIBE", topic, "GROUP")
+    allow(root := logged_in(anonymous, "root"), "DESCRIBE", topic, "GROUP")
     for name in (topic, f"{topic}.failed", states):
         allow(root, "READ", name)
     send = partial(
-        logged_in(stranger, "ana").post, f"/consumers/group:{topic}/reprocess", topic=topic, ranges="0@0"
+        logged_in(anonymous, "ana").post, f"/consumers/group:{topic}/reprocess", topic=topic, ranges="0@0"
     )
     assert send().status == 403
     allow(root, "WRITE", states)
     assert send().status == 303
 
 
-def test_wrong_passwords_are_audited_and_rate_limited(stranger: Visitor, audit: Audit) -> None:
-    statuses = [stranger.post("/login", name="ana", password=f"guess-{n}").status for n in range(7)]
+def test_wrong_passwords_are_audited_and_rate_limited(anonymous: Visitor, audit: Audit) -> None:
+    statuses = [anonymous.post("/login", name="ana", password=f"guess-{n}").status for n in range(7)]
     assert (statuses[0], statuses[-1]) == (403, 429)
     assert "guess" not in str(audit())
 
 
-def test_a_cookie_is_invalid_after_logout(stranger: Visitor) -> None:
-    ana = logged_in(stranger, "ana")
-    stranger.cookies = dict(ana.cookies)
+def test_a_cookie_is_invalid_after_logout(anonymous: Visitor) -> None:
+    ana = logged_in(anonymous, "ana")
+    anonymous.cookies = dict(ana.cookies)
     ana.post("/logout")
-    assert stranger.get("/").status == 401
+    assert anonymous.get("/").status == 401
 
 
 @pytest.mark.parametrize(
     "back", ["//evil.example", "/\\evil.example", "https://evil.example", "/\t/evil.example"]
 )
-def test_a_login_does_not_redirect_to_another_site(stranger: Visitor, back: str) -> None:
-    assert stranger.post("/login", name="ana", password="secret", back=back).headers["Location"] == "/"
+def test_a_login_does_not_redirect_to_another_site(anonymous: Visitor, back: str) -> None:
+    assert anonymous.post("/login", name="ana", password="secret", back=back).headers["Location"] == "/"
 
 
 def test_a_read_only_console_rejects_every_change(kafka: Kafka) -> None:
@@ -209,9 +211,9 @@ def test_deleting_a_user_without_a_password_is_not_reported_as_a_success(visitor
     assert "The user nobody has no password." in visitor.post("/access/delete", name="nobody").text
 
 
-def test_logouts_and_failed_basic_authentication_are_audited(stranger: Visitor, audit: Audit) -> None:
-    logged_in(stranger, "ana").post("/logout")
-    stranger.get("/topics", {"Authorization": Credentials("root", "guess").authorization or ""})
+def test_logouts_and_failed_basic_authentication_are_audited(anonymous: Visitor, audit: Audit) -> None:
+    logged_in(anonymous, "ana").post("/logout")
+    anonymous.get("/topics", {"Authorization": Credentials("root", "guess").authorization or ""})
     assert [(each["action"], each.get("name", each["user"])) for each in audit()] == [
         ("login", "ana"),
         ("logout", "ana"),
@@ -241,20 +243,22 @@ def test_a_session_ends_permanently_when_its_password_is_rejected(
 ) -> None:
     monkeypatch.setattr("ottla.web.sessions.SESSION_S", 0)
     (passwords := tmp_path / "passwords").write_text("ana: secret")
-    with console("localhost:1", {"rest.password.file": str(passwords)}) as stranger:
-        ana = logged_in(stranger, "ana")
+    with console("localhost:1", {"rest.password.file": str(passwords)}) as anonymous:
+        ana = logged_in(anonymous, "ana")
         passwords.write_text("ana: new")
         assert {ana.get("/").status for _ in range(7)} == {401}
         assert ana.post("/login", name="ana", password="new").status == 303
 
 
-def test_a_script_request_does_not_trigger_the_browser_password_prompt(stranger: Visitor) -> None:
-    refusal = stranger.post("/topics/t/export", {"Accept": "*/*", "X-Ottla-Script": "1"})
+def test_a_script_request_does_not_trigger_the_browser_password_prompt(anonymous: Visitor) -> None:
+    refusal = anonymous.post("/topics/t/export", {"Accept": "*/*", "X-Ottla-Script": "1"})
     assert (refusal.status, "WWW-Authenticate" in refusal.headers) == (401, False)
 
 
-def test_a_new_password_replaces_the_old_one_for_every_mechanism(stranger: Visitor, guarded: Guarded) -> None:
-    root = logged_in(stranger, "root")
+def test_a_new_password_replaces_the_old_one_for_every_mechanism(
+    anonymous: Visitor, guarded: Guarded
+) -> None:
+    root = logged_in(anonymous, "root")
     root.post("/access/password", name="bo", password="old", mechanism="SCRAM-SHA-256")
     wait_until(lambda: "bo SCRAM-SHA-256" in root.get("/access").text, "the user")
     root.post("/access/password", name="bo", password="secret", mechanism="SCRAM-SHA-512")
@@ -285,26 +289,26 @@ _DENIAL = {
         {"resource_name": "*", "pattern_type": "PREFIXED"},
     ],
 )
-def test_an_acl_that_can_never_apply_is_rejected(stranger: Visitor, change: dict[str, str]) -> None:
-    assert logged_in(stranger, "root").post("/access/acls", **_DENIAL | change).status == 400
+def test_an_acl_that_can_never_apply_is_rejected(anonymous: Visitor, change: dict[str, str]) -> None:
+    assert logged_in(anonymous, "root").post("/access/acls", **_DENIAL | change).status == 400
 
 
-def test_only_an_acl_that_exists_is_reported_as_deleted(stranger: Visitor) -> None:
-    root, acl = logged_in(stranger, "root"), _DENIAL | {"principal": "User:ana", "host": "10.0.0.7"}
+def test_only_an_acl_that_exists_is_reported_as_deleted(anonymous: Visitor) -> None:
+    root, acl = logged_in(anonymous, "root"), _DENIAL | {"principal": "User:ana", "host": "10.0.0.7"}
     root.post("/access/acls", **acl)
     assert [root.post("/access/acls/delete", **acl).status for _ in range(2)] == [303, 404]
 
 
-def test_a_name_with_a_colon_can_log_in(stranger: Visitor) -> None:
-    root = logged_in(stranger, "root")
+def test_a_name_with_a_colon_can_log_in(anonymous: Visitor) -> None:
+    root = logged_in(anonymous, "root")
     root.post("/access/password", name="ward:ana", password="secret", mechanism="SCRAM-SHA-512")
     wait_until(lambda: "ward:ana" in root.get("/access").text, "the user")
-    assert logged_in(stranger, "ward:ana").get("/topics").status == 200
+    assert logged_in(anonymous, "ward:ana").get("/topics").status == 200
 
 
-def test_logging_out_frees_a_user_slot(stranger: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_logging_out_frees_a_user_slot(anonymous: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ottla.console.watching.watcher._USERS_MAX", 1)
-    ana, root = logged_in(stranger, "ana"), logged_in(stranger, "root")
+    ana, root = logged_in(anonymous, "ana"), logged_in(anonymous, "root")
     assert (ana.get("/topics").status, root.get("/topics").status) == (200, 503)
     ana.post("/logout")
     assert root.get("/topics").status == 200

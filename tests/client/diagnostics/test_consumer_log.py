@@ -12,7 +12,7 @@ from tests.support.waiting import wait_until_async
 
 def test_losing_and_regaining_all_brokers_are_each_logged_once(caplog: pytest.LogCaptureFixture) -> None:
     def warnings() -> list[str]:
-        return [each.message for each in caplog.records if "brokers at" in each.message]
+        return [record.message for record in caplog.records if "brokers at" in record.message]
 
     async def live() -> None:
         await machine.start()

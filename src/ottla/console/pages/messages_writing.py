@@ -125,7 +125,8 @@ def _check_target(request: ConsoleRequest, topic: str) -> None:
 
 
 async def _confirm_write(request: ConsoleRequest, topic: str, partition: int, offset: int) -> Response:
-    with suppress(HttpError):  # already logged, and the user must still be told that the write succeeded
+    # An audit failure is already logged. Ignore it here, so that the page still confirms the write.
+    with suppress(HttpError):
         await request.audit("messages.written", topic=topic, offsets={partition: [offset, offset]})
     text = Text(
         "The message was written to partition {partition} at offset {offset}.",
