@@ -2,6 +2,8 @@
 
 import pytest
 
+from ottla.cli.java.exceptions import JavaException
+from ottla.cli.shared.registered_json import RegisteredJson
 from ottla.cli.toolkit.addresses import REGISTRY, resolve_target
 
 
@@ -23,3 +25,9 @@ def test_the_default_registry_is_used_only_with_default_addresses(
     options: dict[str, str], registry: str | None
 ) -> None:
     assert resolve_target(dict(options)).find(REGISTRY) == registry
+
+
+def test_formatters_and_readers_have_no_default_registry_if_they_have_a_login() -> None:
+    RegisteredJson({})
+    with pytest.raises(JavaException, match=r"Missing required configuration .schema\.registry\.url"):
+        RegisteredJson({"basic.auth.user.info": "own:key"})

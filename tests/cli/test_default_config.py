@@ -92,10 +92,18 @@ def test_an_empty_variable_counts_as_unset(monkeypatch: pytest.MonkeyPatch) -> N
     assert resolve_target({}).bootstrap == "localhost:9092"
 
 
-def test_the_local_worker_is_the_default_but_does_not_count_as_explicitly_set() -> None:
+def test_an_address_in_the_file_counts_even_if_it_equals_the_default() -> None:
     target = resolve_target({})
-    assert (target.find(CONNECT), target.names(CONNECT)) == ("http://localhost:8083", False)
-    assert resolve_target({"connect": "localhost:8083"}).names(CONNECT)
+    assert (target.find(CONNECT), target.names(CONNECT)) == ("http://localhost:8083", True)
+
+
+@pytest.mark.parametrize("options", [[], ["--connect=http://localhost:8083"]])
+def test_the_error_for_a_missing_address_says_which_line_to_add(
+    options: list[str], file: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file.write_text("bootstrap.servers=localhost:9092\nsecurity.protocol=SASL_SSL\n")
+    assert run(["connect", *options]) != 0
+    assert " connect.url=http://localhost:8083 to " in capsys.readouterr().err
 
 
 def test_services_ignore_the_variable() -> None:

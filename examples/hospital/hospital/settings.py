@@ -29,8 +29,12 @@ KAFKA = _client_properties()
 HOST_NAMES = ["localhost", "127.0.0.1", "admissions", "board"]
 """The host names that the web services accept. Rejecting all others prevents DNS rebinding attacks."""
 
+_registry_url = KAFKA.get("schema.registry.url") or os.environ.get("SCHEMA_REGISTRY_URL")
+if not _registry_url and "sasl.password" in KAFKA:  # anyone could be listening on the default port
+    raise SystemExit("Set SCHEMA_REGISTRY_URL, because a password is never sent to a default address.")
+
 registry = SchemaRegistry(
-    KAFKA.get("schema.registry.url") or os.environ.get("SCHEMA_REGISTRY_URL", "http://localhost:8081"),
+    _registry_url or "http://localhost:8081",
     username=KAFKA.get("sasl.username"),
     password=KAFKA.get("sasl.password"),
 )

@@ -30,7 +30,6 @@ def test_an_old_file_is_updated_with_new_settings_and_ports(file: Path) -> None:
         "linger.ms": "5",
         "bootstrap.servers": "localhost:9192",
         "schema.registry.url": "https://localhost:8181",
-        "connect.url": "http://localhost:8083",
         "basic.auth.credentials.source": "SASL_INHERIT",
         "schema.registry.ssl.truststore.type": "PEM",
         "schema.registry.ssl.truststore.location": f"{file.parent}/authority.pem",
@@ -42,7 +41,7 @@ def test_an_old_file_is_updated_with_new_settings_and_ports(file: Path) -> None:
 def test_edited_addresses_and_settings_are_preserved(file: Path) -> None:
     start(file, 9092)
     edited = file.read_text().replace("=none", "=https://localhost:1").replace("SASL_INHERIT", "URL")
-    file.write_text(edited.replace(":8083", ":8084"))
+    file.write_text(f"{edited}connect.url=http://localhost:8084\n")
 
     for port in (9192, 9292):
         properties = start(file, port, "https://localhost:8081")
@@ -52,7 +51,7 @@ def test_edited_addresses_and_settings_are_preserved(file: Path) -> None:
         assert properties["basic.auth.credentials.source"] == "URL"
 
 
-@pytest.mark.parametrize("key", ["basic.auth.credentials.source", "connect.url", "schema.registry.url"])
+@pytest.mark.parametrize("key", ["basic.auth.credentials.source", "schema.registry.url"])
 def test_a_setting_that_the_user_has_commented_out_is_not_added_again(file: Path, key: str) -> None:
     start(file, 9092, "https://localhost:8081")
     file.write_text(file.read_text().replace(f"\n{key}=", f"\n# {key}="))
@@ -66,7 +65,6 @@ def test_no_password_is_added_for_a_registry_that_the_user_configured(file: Path
         "schema.registry.url": "https://registry.example",
         "client.id": "a",
         "bootstrap.servers": "localhost:9092",
-        "connect.url": "http://localhost:8083",
     }
 
 

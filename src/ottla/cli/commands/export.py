@@ -96,4 +96,5 @@ def _optional(section: str, service: Service, target: TargetCluster) -> Iterator
     ) as error:
         if target.names(service):
             raise click.ClickException(str(error)) from None
-        click.echo(f"The {section} were skipped. To export them, add {service.flag} URL.", err=True)
+        advice = target.describe_how_to_name(service)
+        click.echo(f"The {section} were skipped. To export them, {advice}.", err=True)

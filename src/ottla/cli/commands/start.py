@@ -268,11 +268,10 @@ def _open_services(start_arguments: StartArguments, brokers: list[str], director
     if start_arguments.secure:
         _update_client_file(directory, brokers[0], registry)
 
-    connect = "http://localhost:8083" if uses_defaults and not start_arguments.secure else "none"
-    audit = f"--override=audit.file={directory}/console-audit.log"
-    console = serve(
-        "console", console_port, f"--registry={registry or 'none'}", f"--connect={connect}", audit
-    )
+    options = [f"--registry={registry or 'none'}", f"--override=audit.file={directory}/console-audit.log"]
+    if not start_arguments.secure:  # otherwise, the user can name a worker in the client file
+        options.append(f"--connect={'http://localhost:8083' if uses_defaults else 'none'}")
+    console = serve("console", console_port, *options)
     return "".join(f"  {name}  {url}\n" for name, url in (("console", console), ("schemas", registry)) if url)
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 from ottla.cli.java.exceptions import JavaException
+from ottla.cli.shared.logins import has_login
 from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.parsed import Kind
 
@@ -38,7 +39,8 @@ class RegisteredJson:
         # Imported lazily, because it needs optional packages.
         from ottla.client.schemas import SchemaRegistry, as_json
 
-        self._properties = {"schema.registry.url": "http://localhost:8081", **properties}
+        default = {} if has_login(properties) else {"schema.registry.url": "http://localhost:8081"}
+        self._properties = {**default, **properties}
         self._as_json = as_json
         with _as_failure("Invalid configuration"):
             self._registry = SchemaRegistry.from_properties(self._properties)

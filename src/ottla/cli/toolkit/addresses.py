@@ -2,7 +2,8 @@
 
 Each address is taken from its command-line option, the `--command-config` file or its environment variable,
 in that order. The localhost defaults apply only if no other address is given, so that a command never mixes
-two installations.
+two installations. HTTP services have no default if there is a login, because any user of the machine could
+be listening on their ports.
 
 `OTTLA_COMMAND_CONFIG` names a default file. Because it is easy to forget that the variable is set, the
 credentials in the default file are only sent to the addresses listed in that same file.
@@ -19,6 +20,7 @@ from typing import Any, Final, NamedTuple
 import click
 
 from ottla.cli.shared.files import UnreadableFile, read_bytes
+from ottla.cli.shared.logins import has_login
 from ottla.cli.toolkit.options import Callback
 from ottla.client.configuring.properties import environment_properties, without_other_services
 from ottla.config.config_exception import ConfigException
@@ -51,7 +53,7 @@ class Service(NamedTuple):
         text = (
             f"{self.description}. If omitted, it is read from {self.key} in the --command-config file, "
             f"then from ${self.variable}. Defaults to {self.local}, but only if you haven't set an address "
-            "for any other service."
+            f"for any other service{'' if self is BROKERS else ', and have no login'}."
         )
         if self is BROKERS:
             return click.option("-b", self.flag, metavar="LIST", help=text)(callback)
@@ -97,9 +99,8 @@ class TargetCluster:
     _named: Mapping[Service, str]
     _properties: Mapping[str, str] = field(repr=False)
     command_config: str | None
-    _has_default_worker: bool = False
-    """Whether the file's Connect address is just the local default, where a worker may or may not be
-    running."""
+    has_login: bool
+    """Whether there are credentials that an HTTP service could receive."""
 
     @property
     def is_local_default(self) -> bool:
@@ -107,8 +108,6 @@ class TargetCluster:
 
     def names(self, service: Service) -> bool:
         """Return whether the user has specified an address for a service."""
-        if service is CONNECT and self._has_default_worker:
-            return False
         return self._named.get(service, NONE) != NONE
 
     @property
@@ -117,7 +116,8 @@ class TargetCluster:
 
     def find(self, service: Service) -> str | None:
         """Return a service's broker list or URL, or None if the command must not use that service."""
-        address = self._named.get(service) or (self._local(service) if self.is_local_default else NONE)
+        has_default = self.is_local_default and (service is BROKERS or not self.has_login)
+        address = self._named.get(service) or (self._local(service) if has_default else NONE)
         if address == NONE:
             return None
         return address if service is BROKERS or "://" in address else f"http://{address}"
@@ -140,13 +140,20 @@ class TargetCluster:
 
     def address(self, service: Service) -> str:
         """Return the address of a required service, raising UsageError if the service has no address."""
-        if (address := self.find(service)) is None:
-            raise click.UsageError(
-                f"Add {service.flag}, or {service.key} in the --command-config file, or set "
-                f"{service.variable}. The default {service.local} applies only if no other address is "
-                "specified."
-            )
-        return address
+        if (address := self.find(service)) is not None:
+            return address
+
+        reason = f"The default {service.local} applies only if no other address is specified."
+        if self.has_login and service is not BROKERS:
+            reason = "A login is never sent to a default address."
+        raise click.UsageError(f"{reason} Specify the address: {self.describe_how_to_name(service)}.")
+
+    def describe_how_to_name(self, service: Service) -> str:
+        """Return the line or the option that gives a service an address, as part of a sentence."""
+        example = service.local if service is BROKERS else f"http://{service.local}"
+        if self.command_config is None:
+            return f"add an option such as {service.flag} {example}, or set {service.variable}"
+        return f"add a line such as {service.key}={example} to {self.command_config}"
 
     def announce(self, service: Service = BROKERS) -> None:
         """Print the address of the service that the command is about to change."""
@@ -192,11 +199,6 @@ def resolve_target(
     else:
         properties = {} if path is None else _read_command_config(path)
 
-    has_default_worker = (
-        options.get(CONNECT.parameter) is None
-        and CONNECT.key in properties
-        and not CONNECT.is_elsewhere(properties[CONNECT.key].strip())
-    )
     named = dict(configured or {})
     for service in _SERVICES:
         if (given := options.pop(service.parameter, None)) is not None:
@@ -211,7 +213,9 @@ def resolve_target(
         # Use the environment's credentials only with the environment's brokers, so that they are never sent
         # to another cluster.
         properties = environment_properties() | properties
-    return TargetCluster(variables | named, properties, path, has_default_worker)
+    return TargetCluster(
+        variables | named, properties, path, bool(options.get("user")) or has_login(properties)
+    )
 
 
 def _read_default_file(path: str) -> dict[str, str]:
@@ -238,9 +242,13 @@ def _check_addresses_are_in_file(
         if others := _addresses_in(given) - _addresses_in(properties.get(service.key, "")):
             source = service.variable if option is None else "The command"
             shown = _without_logins(given) if "@" in given else min(others)
+            advice = f"Pass the matching file with --command-config, or unset {_DEFAULT_FILE}."
+            if not _addresses_in(properties.get(service.key, "")):
+                line = f"{service.key}={_without_logins(given)}"
+                advice += f" If the address belongs to this cluster, add the line {line} to the file."
             raise click.ClickException(
                 f"{source} specifies {shown}, but {service.key} in {path} ({_DEFAULT_FILE}) doesn't contain "
-                f"that address. Pass the matching file with --command-config, or unset {_DEFAULT_FILE}."
+                f"that address. {advice}"
             )
 
 

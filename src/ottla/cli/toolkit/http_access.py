@@ -50,8 +50,9 @@ def endpoint_options(service: Service, *, is_change: bool = False) -> Decorator:
         @_user_option
         @config_option
         @wraps(callback)
-        def with_endpoint(user: str | None, **options: Any) -> Any:
+        def with_endpoint(**options: Any) -> Any:
             target = resolve_target(options)
+            user = options.pop("user")
             if is_change:
                 target.announce(service)
             return callback(HttpEndpoint(target, service, user), **options)

@@ -6,11 +6,13 @@ import socket
 import sys
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, suppress
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 import click
 
 from ottla.cli.shared.connect.files import read_properties
+from ottla.cli.shared.logins import has_login
 from ottla.cli.toolkit.addresses import (
     BROKERS,
     CONNECT,
@@ -65,7 +67,8 @@ def service_target(
     """
     own = properties | dict(options["overrides"])
     configured = {service: own[key].strip() or NONE for service, key in keys.items() if key in own}
-    return resolve_target(dict(options), configured, is_service=True)
+    target = resolve_target(dict(options), configured, is_service=True)
+    return replace(target, has_login=True) if has_login(own) else target
 
 
 class ServiceCommand(NamedTuple):

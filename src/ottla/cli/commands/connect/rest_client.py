@@ -73,8 +73,8 @@ async def _run(endpoint: HttpEndpoint, work: Callable[[WorkerClient], Awaitable[
 @asynccontextmanager
 async def worker_client(endpoint: HttpEndpoint) -> AsyncIterator[WorkerClient]:
     properties = endpoint.target.properties()
-    login = await _login(endpoint, properties)
     url = _url(endpoint.url)
+    login = await _login(endpoint, properties)
     async with aclosing(
         HttpClient(peer_context(tls_settings(properties, "")), allows_plain=not login)
     ) as peers:

@@ -25,7 +25,6 @@ def update_client_file(path: str, *, bootstrap: str, registry_url: str) -> None:
 
     text = _with_address(before, "bootstrap.servers", bootstrap)
     text = _with_address(text, "schema.registry.url", registry_url)
-    text = _with_defaults(text, {"connect.url": "http://localhost:8083"})
 
     # If the user has chosen another registry, don't send the password to that registry or require it to use
     # our CA.
