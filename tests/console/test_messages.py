@@ -48,9 +48,9 @@ def test_every_record_access_is_audited_without_its_content(
     visitor.post(f"{path}/new", key_format="text", key="Quixote", value_format="text", value="Quixote")
     visitor.post(f"{path}/0/0/copy", to=topic)
     visitor.get(path)
-    visitor.get(path, q="Quixote")
+    visitor.search(path, q="Quixote")
     visitor.get(f"{path}/0/1")
-    visitor.get(f"{path}/0/1/download")
+    visitor.post(f"{path}/0/1/download")
     visitor.post(f"/topics/{topic}/export")
     visitor.get("/topics/missing/messages")
     assert [(each["action"].removeprefix("messages."), each.get("offsets")) for each in audit()] == [
@@ -71,7 +71,8 @@ def test_every_record_access_is_audited_without_its_content(
 def test_no_page_reveals_a_masked_value(masked: tuple[Visitor, str]) -> None:
     visitor, path = masked
     pages = [visitor.get(path), visitor.post(path.replace("messages", "export"))]
-    pages += [visitor.get(f"{path}/0/{at}{end}") for at in (0, 1) for end in ("", "/download")]
+    pages += [visitor.get(f"{path}/0/{at}") for at in (0, 1)]
+    pages += [visitor.post(f"{path}/0/{at}/download") for at in (0, 1)]
     assert all(each.status == 200 and "Quixote" not in each.html for each in pages)
 
 
@@ -79,8 +80,8 @@ def test_a_search_for_a_masked_value_looks_like_any_search_without_matches(
     masked: tuple[Visitor, str],
 ) -> None:
     visitor, path = masked
-    assert visitor.get(path, q="Quixote").text == visitor.get(path, q="Sancho").text
-    assert "1 message" in visitor.get(path, q="72").text
+    assert visitor.search(path, q="Quixote").text == visitor.search(path, q="Sancho").text
+    assert visitor.search(path, q="72").row_count == 1
 
 
 def test_raw_bytes_from_a_masked_topic_cannot_be_copied_or_downloaded(
@@ -88,7 +89,7 @@ def test_raw_bytes_from_a_masked_topic_cannot_be_copied_or_downloaded(
 ) -> None:
     (visitor, path), other = masked, kafka.topic()
     assert visitor.post(f"{path}/0/0/copy", to=other).status == 403
-    assert visitor.get(f"{path}/0/0/download", bytes="").status == 403
+    assert visitor.post(f"{path}/0/0/download?bytes").status == 403
     assert kafka.read(other) == []
 
 
@@ -107,13 +108,16 @@ def test_the_field_allowlist_applies_on_every_page(kafka: Kafka) -> None:
         for path in (f"/topics/{topic}/messages", f"/topics/{letters}/messages"):
             live = Cursor.from_text(_cursor(visitor.get(path, order="live").html), 1)
             live.ranges[0].low = 0
-            pages = [visitor.get(path + end) for end in ("", "/0/0", "/0/0/download")]
+            pages = [visitor.get(path), visitor.get(f"{path}/0/0"), visitor.post(f"{path}/0/0/download")]
             pages += [visitor.post(path.replace("messages", "export"))]
             pages += [visitor.post(f"{path}?order=live", cursor=live.to_text())]
             assert all("pulse" in each.html and "Quixote" not in each.html for each in pages)
             for name in ("q", "key", "value", "header"):
-                assert visitor.get(path, **{name: "Quixote"}).text == visitor.get(path, **{name: "Zu"}).text
-            refused = [visitor.get(f"{path}/0/0/edit"), visitor.get(f"{path}/0/0/download", bytes="")]
+                assert (
+                    visitor.search(path, **{name: "Quixote"}).text
+                    == visitor.search(path, **{name: "Zu"}).text
+                )
+            refused = [visitor.get(f"{path}/0/0/edit"), visitor.post(f"{path}/0/0/download?bytes")]
             refused += [visitor.post(f"{path}/0/0/copy", to=topic)]
             assert all(each.status == 403 and "Quixote" not in each.html for each in refused)
 
@@ -167,7 +171,7 @@ def test_each_format_in_the_form_produces_the_expected_bytes(visitor: Visitor, k
 )
 def test_an_invalid_url_is_explained(masked: tuple[Visitor, str], query: dict[str, str], text: str) -> None:
     visitor, path = masked
-    assert text in visitor.get(path, **query).text
+    assert text in visitor.search(path, **query).text
 
 
 @pytest.mark.parametrize("header", ["__connect.errors.topic", "__streams.errors.topic", "__dlq.errors.topic"])
@@ -178,11 +182,11 @@ def test_a_dead_letter_inherits_the_mask_of_its_original_topic(
     visitor.post("/topics", name=f"dead{header}", partitions=1, replicas=1)
     origin = f"{header}={masked[1].split('/')[2]}"
     visitor.post(f"{path}/new", key_format="null", value_format="json", value=SECRET.decode(), headers=origin)
-    pages = [visitor.get(path + end) for end in ("", "/0/0", "/0/0/download")]
+    pages = [visitor.get(path), visitor.get(f"{path}/0/0"), visitor.post(f"{path}/0/0/download")]
     assert all("pulse" in each.html and "Quixote" not in each.html for each in pages)
-    assert visitor.get(path, q="Quixote").text == visitor.get(path, q="Sancho").text
+    assert visitor.search(path, q="Quixote").text == visitor.search(path, q="Sancho").text
     assert visitor.get(f"{path}/0/0/edit").status == 403
-    assert visitor.get(f"{path}/0/0/download", bytes="").status == 403
+    assert visitor.post(f"{path}/0/0/download?bytes").status == 403
     assert visitor.post(f"{path}/0/0/copy", to=kafka.topic()).status == 403
 
 

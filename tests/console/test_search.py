@@ -20,14 +20,6 @@ from tests.support.guarded import guarded_broker
 pytestmark = pytest.mark.integration
 
 
-def whole_search(visitor: Visitor, query: str) -> str:
-    """Request every step, as the page's script does, and return their text."""
-    pages = [visitor.get(f"/search?{query}")]
-    while cursor := re.search('data-cursor="([^"]*)" data-remaining="1"', pages[-1].html):
-        pages.append(visitor.post(f"/search?{query}", cursor=cursor[1]))
-    return " ".join(page.text for page in pages)
-
-
 def test_a_search_shows_the_last_hour_across_topics(visitor: Visitor, kafka: Kafka) -> None:
     orders, failed = kafka.topic(), kafka.topic()
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
@@ -35,11 +27,38 @@ def test_a_search_shows_the_last_hour_across_topics(visitor: Visitor, kafka: Kaf
         producer.send(orders, "ordered", key="p-hour")
         producer.send(orders, "another patient", key="p-hour2")
         producer.send(failed, "rejected", key='"p-hour"', headers={"__connect.errors.topic": orders})
-    text = whole_search(visitor, f"topics={orders},{failed}&key=p-hour")
+    text = visitor.search("/search", topics=f"{orders},{failed}", key="p-hour").text
     assert f"{orders} p-hour ordered" in text
     assert re.search(f"{failed} .*Dead letter rejected", text)
     assert not re.search("too old|another patient", text)
     assert '"p-hour"' in visitor.get(f"/dead-letters/{failed}").text
+
+
+@pytest.mark.parametrize("page", ["/search", "/topics/{}/messages"])
+def test_a_get_with_a_filter_reads_no_records(
+    visitor: Visitor, kafka: Kafka, audit: Audit, page: str
+) -> None:
+    kafka.produce(topic := kafka.topic(), b"first", b"second")
+    cursor = Cursor(b"", False, True, {0: Range(0, 2)}, 2)
+    resumed = (TimelineCursor(0, {topic: cursor}) if page == "/search" else cursor).to_text()
+    filters = dict.fromkeys(("word", "q", "key", "value", "header", "fields"), "first")
+    filters |= {"where": "a=1", "since": "1h", "until": "1m", "partition": "0", "offset": "1"}
+
+    for name, value in filters.items():
+        for position in ("", "start", resumed):
+            shown = visitor.get(page.format(topic), cursor=position, **{name: value})
+            assert (shown.status, shown.row_count) == (200, 0)
+            assert f'data-cursor="{position or "start"}" data-remaining="1"' in shown.html
+    assert audit() == []
+
+
+def test_a_search_without_parameters_reads_nothing_but_one_without_a_term_does(
+    visitor: Visitor, kafka: Kafka, audit: Audit
+) -> None:
+    kafka.produce(topic := kafka.topic(), b"anything")
+    assert "Type an id and choose a period." in visitor.search("/search").text
+    assert audit() == []
+    assert visitor.search("/search", topics=topic).row_count == 1
 
 
 def test_every_link_for_an_old_message_finds_that_message(visitor: Visitor, kafka: Kafka) -> None:
@@ -48,16 +67,16 @@ def test_every_link_for_an_old_message_finds_that_message(visitor: Visitor, kafk
     links = re.findall(r'href="(/search\?.*?)"', visitor.get(f"/topics/{topic}/messages/0/0").html)
     assert len(links) == 3
     for link in links:
-        assert "1 message" in visitor.get(f"{html.unescape(link)}&topics={topic}").text
+        assert visitor.search(f"{html.unescape(link)}&topics={topic}").row_count == 1
 
 
 def test_an_hl7_row_shows_a_summary_or_the_chosen_columns(visitor: Visitor, kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(), HL7, HL7_JSON)
     path = f"/topics/{topic}/messages"
     assert visitor.get(path).text.count("MSH-9 ORU^R01 MSH-10 c7 PID-3.1 P-42") == 2
-    assert visitor.get(path, fields="OBX-3.2", where="PID-3.1=77").text.count("Potassium , Sodium") == 2
-    assert "0 messages" in visitor.get(f"{path}?where=PID-3.1=7&where=PID-3.1=77").text
-    assert "No scanned message contains the field ward." in visitor.get(path, where="ward=A").text
+    assert visitor.search(path, fields="OBX-3.2", where="PID-3.1=77").text.count("Potassium , Sodium") == 2
+    assert visitor.search(f"{path}?where=PID-3.1=7&where=PID-3.1=77").row_count == 0
+    assert "No scanned message contains the field ward." in visitor.search(path, where="ward=A").text
     assert visitor.get("/search", where="a[0]=1").status == 400
 
 
@@ -69,8 +88,8 @@ def test_the_main_search_box_highlights_a_word_wherever_it_appears(visitor: Visi
         for value in (HL7, b"\xff\x02P-42", json.dumps({"scan": "a" * 30_000, "note": "\nP-42"}), "P-420"):
             producer.send(topic, value)
 
-    page = visitor.get("/search", topics=topic, word=" P-42 ")
-    assert "5 messages" in page.text
+    page = visitor.search("/search", topics=topic, word=" P-42 ")
+    assert page.row_count == 5
     assert page.html.count("<mark>P-42</mark>") == 5
 
 
@@ -80,13 +99,13 @@ def test_topics_are_counted_for_the_period_and_can_be_excluded(visitor: Visitor,
         for topic in ("ward-vitals", "ward-vitals", "ward-vitals-alarms", "ward-bills"):
             producer.send(topic, f"from {topic}")
 
-    page = visitor.get("/search", topics="ward-*", exclude="ward-vitals*")
+    page = visitor.search("/search", topics="ward-*", exclude="ward-vitals*")
     assert "ward-vitals 2 ward-bills 1 ward-vitals-alarms 1" in page.text
     assert re.findall(r'value="(ward-\S+)" checked', page.html) == ["ward-bills"]
     assert "Excluded topics: ward-vitals, ward-vitals-alarms." in page.text
     assert re.findall(r"from (ward\S+)", page.text) == ["ward-bills"]
-    assert "ward-vitals 3" in visitor.get("/search", topics="ward-*", period="24h").text
-    assert "ward-vitals 1" in visitor.get("/search", topics="ward-*", period="24h", until=T0).text
+    assert "ward-vitals 3" in visitor.search("/search", topics="ward-*", period="24h").text
+    assert "ward-vitals 1" in visitor.search("/search", topics="ward-*", period="24h", until=T0).text
 
 
 @pytest.mark.parametrize(
@@ -126,10 +145,12 @@ def test_a_hidden_key_is_neither_listed_nor_found(kafka: Kafka) -> None:
         producer.send(failed := kafka.topic(), HL7, key="Quixote", headers={"__connect.errors.topic": "lab"})
     with console(kafka.bootstrap, {f"show.{failed}": "*,key", "show.lab": "MSH-9"}) as visitor:
         for path in (f"/dead-letters/{failed}", f"/search?topics={failed}"):
-            page = visitor.get(path)
+            page = visitor.search(path)
             assert "•••" in page.text
             assert not re.search("Quixote|>P-42", page.html)
-        right, wrong = (visitor.get("/search", topics=failed, key=key).text for key in ("Quixote", "Sancho"))
+        right, wrong = (
+            visitor.search("/search", topics=failed, key=key).text for key in ("Quixote", "Sancho")
+        )
         assert right == wrong
 
 
@@ -147,7 +168,7 @@ def test_a_search_runs_with_user_permissions_and_audits_each_topic(tmp_path: Pat
         allow(root, "READ", "unmatched")
         allow(root, "DESCRIBE", "described")
         ana = logged_in(anonymous, "ana")
-        text = whole_search(ana, "word=Quixote") + whole_search(ana, "word=Quixote&exclude=con*")
+        text = ana.search("/search?word=Quixote").text + ana.search("/search?word=Quixote&exclude=con*").text
         forged = {f"forged-{at}": Cursor(b"", False, True, {0: Range(0, 1)}, 0) for at in range(200)}
         ana.post("/search", cursor=TimelineCursor(0, forged).to_text())
     assert "readable Quixote" in text

@@ -25,6 +25,11 @@ class Shown(NamedTuple):
         """The words of the page, with single spaces."""
         return " ".join(html.unescape(re.sub(r"<[^>]*>", " ", self.html)).split())
 
+    @property
+    def row_count(self) -> int:
+        """The number of messages in the list."""
+        return self.html.count('<tr class="row')
+
 
 class Visitor:
     """Keeps cookies, and follows no redirect."""
@@ -34,6 +39,14 @@ class Visitor:
 
     def get(self, path: str, headers: Mapping[str, str] | None = None, /, **query: object) -> Shown:
         return self._request("GET", path + (f"?{urlencode(query)}" if query else ""), None, headers or {})
+
+    def search(self, path: str, /, **query: object) -> Shown:
+        """Open a message list and request every step, as its script does. Return all their HTML."""
+        address = path + (f"?{urlencode(query)}" if query else "")
+        pages = [self.get(address)]
+        while cursor := re.search('data-cursor="([^"]*)" data-remaining="1"', pages[-1].html):
+            pages.append(self.post(address, cursor=cursor[1]))
+        return pages[-1]._replace(html="".join(page.html for page in pages))
 
     def post(self, path: str, headers: Mapping[str, str] | None = None, /, **form: object) -> Shown:
         return self._request("POST", path, urlencode(form), headers or {})

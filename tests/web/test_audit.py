@@ -54,7 +54,9 @@ NO_CHANGES = {
     "POST /preferences",
     "POST /search",
     "POST /topics/{topic}/messages",
+    "POST /topics/{topic}/messages/{partition}/{offset}/download",
     "POST /topics/{topic}/export",
+    "POST /dead-letters/{topic}",
 }
 """All other routes count as changes, unless their method is GET."""
 

@@ -219,7 +219,7 @@ class Page(NamedTuple):
     is_public: bool = False
     """Whether the page works without authentication and without the cluster."""
     only_reads: bool = False
-    """Whether the page changes nothing, and uses POST only because its parameters may not fit in a URL."""
+    """Whether the page changes nothing. It uses POST so that other sites can't trigger it through a link."""
 
     @property
     def is_change(self) -> bool:

@@ -71,16 +71,16 @@ def test_reading_starts_at_an_offset_or_a_local_time(page: Page, url: str, topic
 
 @pytest.mark.slow
 def test_a_long_search_shows_its_progress_and_can_be_stopped(page: Page, url: str, topic: str) -> None:
-    """The first step is short, and the second one gets no response."""
+    """The first step gets no response."""
     page.route("**/messages?*", lambda route: None if route.request.method == "POST" else route.fallback())
-    page.goto(f"{url}/topics/{topic}/messages?q=pulse&limit=3")
+    page.goto(f"{url}/topics/{topic}/messages?q=pulse")
     expect(page.get_by_role("progressbar")).to_be_visible()
     check_page(page, "messages-searching")
     page.get_by_role("button", name="Stop").click()
     expect(page.get_by_role("progressbar")).to_be_hidden()
     page.unroute_all()
     page.get_by_role("link", name="Search further").click()
-    expect(page.locator(".row")).to_have_count(53)
+    expect(page.locator(".row")).to_have_count(50)
 
 
 @pytest.mark.slow
@@ -111,6 +111,15 @@ def test_an_export_contains_all_matches(page: Page, url: str, topic: str) -> Non
     lines = Path(download.value.path()).read_text().splitlines()
     assert [json.loads(each)["value"] for each in lines] == [json.loads(vitals(each)) for each in range(115)]
     check_page(page, "messages-export")
+
+
+def test_a_message_can_be_downloaded_from_its_row(page: Page, url: str, topic: str) -> None:
+    page.goto(f"{url}/topics/{topic}/messages?partition=1&value=monitor")
+    page.locator(".toggle").click()
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Download the value's bytes").click()
+    assert download.value.suggested_filename == f"{topic}-1-1.bin"
+    assert Path(download.value.path()).read_bytes() == b"monitor restarted"
 
 
 def test_a_message_can_be_produced_with_a_schema_and_then_resent(

@@ -174,7 +174,7 @@ def test_the_name_of_an_erased_patient_is_absent_from_all_files_on_the_running_s
             equals=200,
         )
         wait_until(lambda: [bed for bed in hospital.beds() if bed["name"] == name and bed["pulses"]])
-        assert name in Visitor(hospital.console).get("/topics/patients/messages", value=name).text
+        assert Visitor(hospital.console).search("/topics/patients/messages", value=name).row_count
         holders = {path.relative_to(hospital.directory).parts[0] for path in files_with_the_name()}
         assert holders >= {"admissions", "board", "node-1", "node-2", "node-3"}
         with closing(sqlite3.connect(hospital.directory / "admissions/admissions.db")) as database:

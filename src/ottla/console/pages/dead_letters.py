@@ -44,6 +44,9 @@ async def list_topics(request: ConsoleRequest) -> Response:
 async def list_letters(request: ConsoleRequest) -> Response:
     name = request.parts["topic"]
     reader = request.query.get("consumer") or None
+    if reader and request.http.method == "GET":  # as in `message_filters`, only a POST may filter records
+        return request.render("dead_letters.html", topic=name, listing=None)
+
     request.audited = "dead-letters.read", {"topic": name}  # so that a rejected request is audited too
 
     topic = await request.watcher.dead_letters.open(name)
@@ -161,6 +164,7 @@ def _masked(letter: OpenLetter) -> OpenLetter:
 PAGES: Final = [
     Page("GET", "/dead-letters", list_topics),
     Page("GET", "/dead-letters/{topic}", list_letters),
+    Page("POST", "/dead-letters/{topic}", list_letters, only_reads=True),
     Page("GET", "/topics/{topic}/messages/{partition}/{offset}/consumers", list_deliveries),
     Page("POST", "/dead-letters/{topic}/replay", replay_letters),
     Page("POST", "/dead-letters/{topic}/discard", discard_letters),

@@ -1,6 +1,11 @@
-"""The filters and result rendering shared by a topic's Messages tab and the Search page."""
+"""The filters and result rendering shared by a topic's Messages tab and the Search page.
 
-from collections.abc import Callable, Iterable
+A GET with a filter must never read records. Any site can open such a URL in the user's browser and time the
+response, which would reveal whether a patient is in a topic. Instead, the page loads without results, and its
+script requests them with a POST, which the `Origin` check protects.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC
 from functools import partial
 from typing import Final, NamedTuple, TypeVar
@@ -170,7 +175,7 @@ async def render_results(
     is_live: bool,
     **values: object,
 ) -> Response:
-    """Render the full page with its first rows, or just the next rows for a request from its script."""
+    """Render the full page, or just the next rows for a request from its script."""
 
     def render_rows() -> str:
         return request.templates.render_part(
@@ -204,14 +209,14 @@ def render_errors(request: ConsoleRequest, page: str, error: InvalidFields, **va
     if request.http.method == "POST":
         raise error
 
-    values |= {
-        "request": request,
-        "reading": None,
-        "filters": used_filters(request),
-        "errors": error.field_errors,
-        "conditions_max": _LIST_MAX,
-    }
-    return request.console.render(request.http.headers, request.here(), page, error.status, values)
+    return render_form(request, page, errors=error.field_errors, **values)._replace(status=error.status)
+
+
+def render_form(request: ConsoleRequest, page: str, errors: Mapping[str, str], **values: object) -> Response:
+    """Render the page with only its filters, so that its script doesn't request any results."""
+    return request.render(
+        page, reading=None, filters=used_filters(request), errors=errors, conditions_max=_LIST_MAX, **values
+    )
 
 
 def offset_ranges(records: Iterable[DisplayRecord]) -> dict[int, list[int]]:

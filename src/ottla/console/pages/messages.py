@@ -45,7 +45,7 @@ _JSON_LINES: Final = "application/x-ndjson"
 
 
 async def list_messages(request: ConsoleRequest) -> Response:
-    """Return the page with its first rows, or just the next rows for a request from its script."""
+    """Return the page, or just the next rows for a request from its script."""
     is_live = request.query.get("order") == "live"
     topic = request.parts["topic"]
     is_search = any(map(request.query_values, SEARCHES))
@@ -159,15 +159,12 @@ async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bo
 
     cursor_text = cursor_parameter(request)
     leaders = await Leaders.of(request.cluster, topic)
-    if (
-        not cursor_text
-        and len(leaders.topic.partitions) > _PARTITIONS_AT_ONCE
-        and request.http.method == "GET"
-    ):
-        return Reading([], [], None, search)
+    partition_count = len(leaders.topic.partitions)
+    cursor = None if cursor_text in ("", START) else Cursor.from_text(cursor_text, partition_count)
+    if request.http.method == "GET" and (used_filters(request) or partition_count > _PARTITIONS_AT_ONCE):
+        return Reading([], [], cursor, search)  # the page's script continues with a POST
 
-    if cursor_text and cursor_text != START:
-        cursor = Cursor.from_text(cursor_text, len(leaders.topic.partitions))
+    if cursor is not None:
         backlog_max = None if search.has_filters else ROWS
         notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
         if not cursor.remaining:
@@ -192,5 +189,5 @@ PAGES: Final = [
     Page("POST", "/topics/{topic}/messages", list_messages, only_reads=True),
     Page("POST", "/topics/{topic}/export", export_messages, only_reads=True),
     Page("GET", "/topics/{topic}/messages/{partition}/{offset}", show_message),
-    Page("GET", "/topics/{topic}/messages/{partition}/{offset}/download", download_message),
+    Page("POST", "/topics/{topic}/messages/{partition}/{offset}/download", download_message, only_reads=True),
 ]

@@ -1,6 +1,6 @@
 """The Search page: a timeline of matching messages across topics.
 
-As on a topic's Messages tab, each request reads one step and returns a cursor for `messages.js`.
+As on a topic's Messages tab, each POST reads one step and returns a cursor for `messages.js`.
 """
 
 from typing import Final
@@ -14,6 +14,7 @@ from ottla.console.pages.message_filters import (
     offset_ranges,
     parse_filters,
     render_errors,
+    render_form,
     render_results,
     row_limit,
     used_filters,
@@ -30,8 +31,6 @@ from ottla.overview.text import Text
 from ottla.web.messages import Response
 
 _DEFAULTS: Final = {"topics": "*", "period": "1h", "order": "oldest"}
-_TOPICS_AT_ONCE: Final = 50
-"""If there are more topics than this, the page loads empty and its script requests the first step."""
 _AUDITED_DENIALS_MAX: Final = 50
 """The maximum number of denied topics to list in an audit entry, since a forged cursor could contain
 thousands."""
@@ -40,6 +39,9 @@ thousands."""
 async def search_messages(request: ConsoleRequest) -> Response:
     for name, default in _DEFAULTS.items():
         request.query[name] = request.query.get(name, "").strip() or default
+
+    if request.http.method == "GET" and not request.http.parameters:
+        return render_form(request, "search.html", errors={})
 
     try:
         return await (_start(request) if cursor_parameter(request) in ("", START) else _continue(request))
@@ -53,7 +55,7 @@ async def _start(request: ConsoleRequest) -> Response:
     filters = _parse_filters(request, cursor)
     search = filters.search
     topics = await _resolve_topics(request, filters)
-    if len(topics.names) > _TOPICS_AT_ONCE and not cursor_parameter(request):
+    if request.http.method == "GET":
         return await _render(request, Reading([], [], None, search), topics=topics, counts=[])
 
     async with request.watcher.readers:
@@ -68,7 +70,11 @@ async def _start(request: ConsoleRequest) -> Response:
 
 async def _continue(request: ConsoleRequest) -> Response:
     cursor = await run_in_thread(TimelineCursor.from_text, cursor_parameter(request))
-    reading = await _read(request, cursor, _parse_filters(request, cursor), new_topics=[])
+    filters = _parse_filters(request, cursor)
+    if request.http.method == "GET":
+        reading = Reading([], [], cursor, filters.search)
+    else:
+        reading = await _read(request, cursor, filters, new_topics=[])
     return await _render(request, reading, topics=None, counts=[])
 
 

@@ -1,4 +1,4 @@
-// Pages are fully rendered on the server. This script keeps them up to date, and submits forms without losing input.
+// Pages are rendered on the server. This script keeps them up to date, and submits forms without losing input.
 
 const UPDATE_MS = 5000;
 const updates = document.getElementById("updates");
@@ -54,6 +54,17 @@ async function update(isAsked) {
     part.replaceChildren(...fresh.childNodes);
     part.querySelectorAll(".scroll").forEach((box, at) => (box.scrollLeft = scrolled[at] ?? 0));
   }
+}
+
+/** Replace a placeholder with content that the server only returns for a POST, and update the page's heading. */
+async function loadDeferred(placeholder) {
+  const body = new URLSearchParams(location.search);
+  const { page, error } = await load(location.href, { method: "POST", body }).catch(() => ({
+    error: document.body.dataset.offline,
+  }));
+  if (error) return placeholder.replaceWith(note(error));
+  document.querySelector(".top").replaceWith(page.querySelector(".top"));
+  placeholder.replaceWith(page.getElementById(placeholder.id));
 }
 
 function isInUse(part) {
@@ -158,6 +169,7 @@ document.addEventListener("keydown", (event) => {
 
 addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
 localize(document);
+document.querySelectorAll("[data-deferred]").forEach(loadDeferred);
 if (updates) {
   updates.checked = !sessionStorage.paused;
   setTimeout(keepCurrent, UPDATE_MS);

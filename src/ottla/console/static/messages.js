@@ -128,6 +128,20 @@ async function exportAll({ url, name }) {
   }
 }
 
+/** Download one message. This is a POST rather than a link, so that other sites can't trigger it. */
+async function downloadMessage(button) {
+  byId("refusal")?.remove();
+  const refuse = (text) => button.parentElement.before(Object.assign(note(text), { id: "refusal" }));
+  try {
+    const response = await request(button.dataset.download, { method: "POST", headers: { "X-Ottla-Script": "1" } });
+    if (!response.ok) return refuse((await response.json()).message);
+    const [, name] = response.headers.get("Content-Disposition").match(/filename="(.*)"/);
+    download([await response.blob()], name);
+  } catch {
+    refuse(offline().error);
+  }
+}
+
 function download(parts, name) {
   const href = URL.createObjectURL(new Blob(parts));
   Object.assign(document.createElement("a"), { href, download: name }).click();
@@ -159,6 +173,7 @@ function prepareSearch(form) {
   });
 }
 
+document.addEventListener("click", ({ target }) => target.dataset.download && downloadMessage(target));
 if (byId("search")) prepareSearch(byId("search"));
 if (byId("messages")) {
   const pageRows = Number(byId("messages").dataset.rows);
