@@ -31,6 +31,16 @@ def test_empty_cells_are_null_only_on_request(
     assert {field.optional for field in record.value_schema.fields.values()} == {empty is None}
 
 
+def test_quotes_are_ordinary_characters_on_request(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text('id|size|"ward"\n1|"|A\n2|small|B\n3|2"|C\n')
+    with watching(tmp_path, **CSV, **{"csv.delimiter": "|", "csv.ignore.quotations": "true"}) as source:
+        assert values(source) == [
+            {"id": "1", "size": '"', '"ward"': "A"},
+            {"id": "2", "size": "small", '"ward"': "B"},
+            {"id": "3", "size": '2"', '"ward"': "C"},
+        ]
+
+
 def test_the_first_row_is_a_record_if_there_is_no_header(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("ana,1\ntoo,many,fields\nluis,2\n")
     with watching(tmp_path, **CSV, **NO_HEADER, **TOLERANT) as source:
@@ -89,6 +99,7 @@ def test_the_error_for_an_overlong_skipped_line_names_the_limit(tmp_path: Path) 
         ({"csv.null.field.indicator": "EMPTY_QUOTES"}, "NEITHER, BOTH"),
         ({"csv.skip.lines": "-1"}, "at least 0"),
         ({"csv.skip.lines": "1", "format": "lines"}, "format=csv"),
+        ({"csv.ignore.quotations": "true", "format": "json"}, "format=csv"),
     ],
 )
 def test_contradictory_csv_settings_are_rejected(config: dict[str, str], reason: str, tmp_path: Path) -> None:

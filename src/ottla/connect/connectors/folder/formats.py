@@ -31,6 +31,15 @@ class Lines:
         """Parse a record's line or lines into its value, raising DataError if they are invalid."""
         return text.rstrip("\r\n")
 
+    def is_blank(self, text: str) -> bool:
+        """Return whether `text` can follow a record on its line without changing the record."""
+        return not text.strip("\r\n")
+
+    def is_complete(self, text: str) -> bool:
+        """Return whether a line without a line break is certain to contain its whole record."""
+        del text
+        return False
+
 
 class JsonLines(Lines):
     """Parses each non-blank line as JSON."""
@@ -47,19 +56,34 @@ class JsonLines(Lines):
         except (ValueError, ArithmeticError, RecursionError):
             raise DataError("The line is not JSON.") from None
 
+    def is_blank(self, text: str) -> bool:
+        return not text.strip()
+
+    def is_complete(self, text: str) -> bool:
+        if not text.rstrip(" \t").endswith(("}", "]")):  # a number, for example, could get more digits
+            return False
+        try:
+            self.parse(text)
+        except DataError:
+            return False
+        return True
+
 
 class Csv(Lines):
     """Parses each row as a struct of strings. Without `columns`, the first row supplies the field names."""
 
-    def __init__(self, delimiter: str, columns: Sequence[str], *, is_empty_null: bool) -> None:
+    def __init__(
+        self, delimiter: str, columns: Sequence[str], *, is_empty_null: bool, ignores_quotes: bool
+    ) -> None:
         self._delimiter = delimiter
+        self._quoting: Final = csv.QUOTE_NONE if ignores_quotes else csv.QUOTE_MINIMAL
         self._is_empty_null = is_empty_null
         self._named_by = "csv.columns" if columns else "the header"
         self.schema = self._struct_of(columns) if columns else None
 
     def parse(self, text: str) -> Any:
         try:
-            row = next(csv.reader([text], delimiter=self._delimiter, strict=True))
+            row = next(csv.reader([text], delimiter=self._delimiter, quoting=self._quoting, strict=True))
         except csv.Error as error:
             if "unexpected end of data" in str(error):
                 raise Incomplete("A quoted field is missing its closing quote.") from None

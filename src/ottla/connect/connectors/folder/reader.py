@@ -34,8 +34,16 @@ class Reader:
     """Reads one open file. A byte order mark, if present, overrides the configured encoding."""
 
     def __init__(
-        self, descriptor: int, format_: Lines, *, encoding: str, record_bytes_max: int, skipped_lines: int
+        self,
+        descriptor: int,
+        format_: Lines,
+        *,
+        encoding: str,
+        record_bytes_max: int,
+        skipped_lines: int,
+        needs_line_break: bool,
     ) -> None:
+        self._needs_line_break = needs_line_break
         self._descriptor = descriptor
         self._skipped_lines = skipped_lines
         self._format = format_
@@ -97,7 +105,8 @@ class Reader:
             yield ParsedRange(data, rejection="The line is longer than record.max.bytes.", is_in_line=True)
             return
 
-        is_last = is_finished and not is_full
+        starts_line = bool(lines) or not is_in_line
+        is_last = not is_full and (is_finished or (starts_line and self._is_complete(rest)))
         lines += [rest] if rest and is_last else []
         if is_in_line and lines:
             yield self._rest_of_line(lines.pop(0), is_in_line=bool(rest) and is_last and not lines)
@@ -119,9 +128,13 @@ class Reader:
                 if self._format.schema is not None or position >= end:
                     return
 
+    def _is_complete(self, line: bytes) -> bool:
+        text = line.decode(self._encoding, errors="replace")
+        return not self._needs_line_break and self._format.is_complete(text)
+
     def _rest_of_line(self, data: bytes, *, is_in_line: bool) -> ParsedRange:
-        is_blank = not data.decode(self._encoding, errors="replace").strip("\r\n")
-        reason = "This is the rest of a line that was too long, or that came after last.line.wait.ms."
+        is_blank = self._format.is_blank(data.decode(self._encoding, errors="replace"))
+        reason = "This is the rest of a line that was too long, or that had already been read."
         return ParsedRange(data, rejection=None if is_blank else reason, is_in_line=is_in_line)
 
     def _parse(self, lines: list[bytes], start: int, *, may_grow: bool) -> tuple[ParsedRange | None, int]:

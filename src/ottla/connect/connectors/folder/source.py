@@ -81,6 +81,8 @@ class FolderSource(Source, PatientKey):
     """The field names, in order, for files without a header."""
     csv_skip_lines: int = setting(default=0, at_least=0)
     """The number of lines to ignore at the start of each file, before the header or the first row."""
+    csv_ignore_quotations: bool = False
+    """Whether `"` is an ordinary character, for files that never quote their fields."""
     csv_null_field_indicator: Literal["NEITHER", "BOTH"] = "NEITHER"
     """Whether an empty cell becomes an empty string (`NEITHER`) or null (`BOTH`).
 
@@ -93,7 +95,8 @@ class FolderSource(Source, PatientKey):
     last_line_wait_ms: int = setting(default=60_000, at_least=-1)
     """How long a file must stay unchanged before a final line that lacks a line break is read.
 
-    With -1, such a line is never read.
+    With `format=json`, a complete object or array is read at once. With -1, a line is never read without its
+    line break.
     """
     record_max_bytes: int = setting(default=1_000_000, at_least=1024, at_most=2**28)
     """The maximum line length in bytes. Longer lines are treated as invalid records."""
@@ -110,6 +113,8 @@ class FolderSource(Source, PatientKey):
             raise ConfigException("csv.columns is required with csv.first.row.as.header=false.")
         if self.format != "csv" and (self.csv_columns or self.csv_skip_lines or self._is_empty_null):
             raise ConfigException("csv.columns, csv.skip.lines and csv.null.field.indicator need format=csv.")
+        if self.format != "csv" and self.csv_ignore_quotations:
+            raise ConfigException("csv.ignore.quotations needs format=csv.")
 
     @property
     def _is_empty_null(self) -> bool:
@@ -204,7 +209,7 @@ class FolderSource(Source, PatientKey):
             )
             file.edges = file.read_edges(descriptor)
 
-            if self.format in ("csv", "json"):
+            if self.format == "csv":
                 # Don't wait for a growing file: it may never be finished, and would block the others.
                 is_waiting = file.position < seen.st_size and self.last_line_wait_ms >= 0 and not has_waited
                 self._unfinished = file if is_waiting and file not in self._growing else None
@@ -260,10 +265,16 @@ class FolderSource(Source, PatientKey):
             encoding=self.encoding,
             record_bytes_max=self.record_max_bytes,
             skipped_lines=self.csv_skip_lines,
+            needs_line_break=self.last_line_wait_ms < 0,
         )
 
     def _new_format(self) -> Lines:
         if self.format == "csv":
             delimiter = "\t" if self.csv_delimiter == "tab" else self.csv_delimiter
-            return Csv(delimiter, self.csv_columns, is_empty_null=self._is_empty_null)
+            return Csv(
+                delimiter,
+                self.csv_columns,
+                is_empty_null=self._is_empty_null,
+                ignores_quotes=self.csv_ignore_quotations,
+            )
         return JsonLines() if self.format in ("json", "hl7") else Lines()
