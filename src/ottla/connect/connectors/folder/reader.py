@@ -57,13 +57,15 @@ class Reader:
 
     def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[ParsedRange]:
         """Yield the ranges from `position` on. A finished file's last line doesn't need a line break."""
+        size = os.fstat(self._descriptor).st_size
         start = self._find_content()
         if start is None:
+            if is_finished:  # the file ends within the skipped lines
+                yield from self._skip(position, size)
             return
 
-        while position < start and (data := self._read_up_to(start, position)):
-            yield ParsedRange(data)
-            position += len(data)
+        yield from self._skip(position, start)
+        position = max(position, start)
 
         if position > start and self._needs_header:
             self._read_header(start, position)
@@ -89,11 +91,18 @@ class Reader:
             remaining -= len(lines)
         return position
 
-    def _read_up_to(self, end: int, position: int) -> bytes:
-        return os.pread(self._descriptor, min(end - position, self._bytes_max), position)
+    def _skip(self, position: int, end: int) -> Iterator[ParsedRange]:
+        while position < end and (
+            data := os.pread(self._descriptor, min(end - position, self._bytes_max), position)
+        ):
+            yield ParsedRange(data)
+            position += len(data)
 
     def _ranges(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[ParsedRange]:
         data = os.pread(self._descriptor, self._bytes_max, position)
+        if is_finished and data == PADDING:  # `padding_size` leaves these bytes in case more NULs follow
+            yield ParsedRange(data, is_in_line=is_in_line)
+            return
         if not is_in_line and (size := padding_size(data, self._encoding)):
             yield ParsedRange(data[:size])
             return

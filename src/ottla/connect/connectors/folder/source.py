@@ -19,6 +19,7 @@ from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.folder.formats import SKIP, Csv, JsonLines, Lines
 from ottla.connect.connectors.folder.hl7_reader import Hl7Reader
+from ottla.connect.connectors.folder.mover import Mover
 from ottla.connect.connectors.folder.reader import Reader
 from ottla.connect.connectors.folder.tracker import TrackedFile, Tracker, is_unchanged
 from ottla.connect.connectors.hl7.patient_key import PatientKey
@@ -51,8 +52,8 @@ def _check_columns(names: list[str]) -> None:
 class FolderSource(Source, PatientKey):
     """Reads each file in a directory once, following files that grow or are rotated.
 
-    Files are never modified. Each record carries a `file.name` header. Subdirectories, links and names that
-    start with a dot are skipped.
+    Files are never modified, and are only moved if you set `finished.path`. Each record carries a `file.name`
+    header. Subdirectories, links and names that start with a dot are skipped.
     """
 
     class_name = "ottla.connect.FolderSource"
@@ -98,6 +99,12 @@ class FolderSource(Source, PatientKey):
     With `format=json`, a complete object or array is read at once. With -1, a line is never read without its
     line break.
     """
+    finished_path: Path | None = None
+    """An existing directory to move each file to, once all its records are stored in Kafka.
+
+    The file must also have been unchanged for `last.line.wait.ms`. The directory must be on the same file
+    system as `folder`. Don't use this setting for files that their writer keeps open or reopens.
+    """
     record_max_bytes: int = setting(default=1_000_000, at_least=1024, at_most=2**28)
     """The maximum line length in bytes. Longer lines are treated as invalid records."""
 
@@ -116,6 +123,11 @@ class FolderSource(Source, PatientKey):
         if self.format != "csv" and self.csv_ignore_quotations:
             raise ConfigException("csv.ignore.quotations needs format=csv.")
 
+        if self.finished_path is not None and self.last_line_wait_ms < 0:
+            raise ConfigException("finished.path needs a last.line.wait.ms of 0 or more.")
+        if self.finished_path == self.folder:
+            raise ConfigException("finished.path is the same directory as folder. Use a subdirectory.")
+
     @property
     def _is_empty_null(self) -> bool:
         return self.csv_null_field_indicator == "BOTH"
@@ -129,18 +141,27 @@ class FolderSource(Source, PatientKey):
 
         Newer files must not overtake this file.
         """
+        self._was_unread: set[TrackedFile] = set()
+        """The files that had unread bytes at the last scan."""
         self._growing: set[TrackedFile] = set()
         """The files that changed while they still had unread bytes."""
         self._changed_s: dict[TrackedFile, tuple[os.stat_result, float]] = {}
-        """When each file with unread bytes was last seen to change.
+        """When each non-empty file was last seen to change.
 
         The file's mtime is not used for this, because it may come from another machine's clock.
         """
+
+        self._mover = None
+        if self.finished_path is not None:
+            self._mover = Mover(self.folder, self.finished_path, self.task.allows)
+            self._tracker.forget_moved(self._mover.recover)
 
     async def poll(self) -> list[SourceRecord]:
         now_s = current_ports().wall_s()
         if not self._unread:
             await asyncio.to_thread(self._scan, now_s)
+            if self._mover is not None:
+                await self._move_delivered(self._mover, now_s)
             for partition, offset in self._tracker.pop_changes(now_s):
                 await self.task.advance(partition, offset)
         return await asyncio.to_thread(self._next_records, now_s) if self._unread else []
@@ -155,12 +176,28 @@ class FolderSource(Source, PatientKey):
     def _scan(self, now_s: float) -> None:
         self._unread += self._tracker.scan(self._is_wanted, now_s)
         before = self._changed_s
-        self._changed_s = {file: self._last_change(file, now_s) for file in self._unread}
+        files = [*self._unread, *self._tracker.fully_read()]
+        self._changed_s = {file: self._last_change(file, now_s) for file in files}
+
+        still_unread = self._was_unread.intersection(self._unread)
         self._growing = {
-            file
-            for file, change in self._changed_s.items()
-            if file in self._growing or before.get(file, change) != change
+            file for file in still_unread if file in self._growing or before[file] != self._changed_s[file]
         }
+        self._was_unread = set(self._unread)
+
+    async def _move_delivered(self, mover: Mover, now_s: float) -> None:
+        delivered = [
+            file
+            for file in self._tracker.fully_read()
+            if self._has_waited(file, now_s) and self.task.stored_offset(file.partition) == file.offset
+        ]
+        moved = await asyncio.to_thread(mover.move, delivered)
+        self._tracker.forget_moved(lambda file: file in moved)
+        self.task.warn(mover.warning)
+
+    def _has_waited(self, file: TrackedFile, now_s: float) -> bool:
+        _, changed_s = self._changed_s[file]
+        return 0 <= self.last_line_wait_ms <= (now_s - changed_s) * 1000
 
     def _next_records(self, now_s: float) -> list[SourceRecord]:
         """Read the next records from the oldest file that has an unread record."""
@@ -184,7 +221,7 @@ class FolderSource(Source, PatientKey):
 
     def _read(self, file: TrackedFile, now_s: float) -> list[SourceRecord]:
         path = self.folder / file.name
-        (seen, changed_s) = self._changed_s[file]
+        seen, _ = self._changed_s[file]
 
         try:
             descriptor = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
@@ -203,7 +240,7 @@ class FolderSource(Source, PatientKey):
                     "To ignore compressed files, set a pattern that doesn't match them."
                 )
 
-            has_waited = 0 <= self.last_line_wait_ms <= (now_s - changed_s) * 1000
+            has_waited = self._has_waited(file, now_s)
             records = self._parse_records(
                 file, descriptor, is_finished=has_waited and is_unchanged(seen, status)
             )
@@ -224,10 +261,12 @@ class FolderSource(Source, PatientKey):
         records = []
         headers = (Header("file.name", file.printable_name, Schema(Type.STRING)),)
         reader = self._new_reader(descriptor, format_)
+        is_skipped = False
 
         for parsed in reader.read(file.position, is_in_line=file.is_in_line, is_finished=is_finished):
             file.advance(parsed.data, is_in_line=parsed.is_in_line)
-            if parsed.rejection is not None or parsed.value is not SKIP:
+            is_skipped = parsed.rejection is None and parsed.value is SKIP
+            if not is_skipped:
                 key = None
                 value = parsed.value
                 if isinstance(value, Message):
@@ -246,6 +285,9 @@ class FolderSource(Source, PatientKey):
                         original=parsed.data if self.format == "hl7" else None,
                     )
                 )
+
+        if is_skipped:  # the last range was a header or a blank line, for example
+            self._tracker.mark_changed(file)
 
         is_waiting = isinstance(reader, Hl7Reader) and reader.has_open_message and self.last_line_wait_ms >= 0
         self._unfinished = file if is_waiting else None

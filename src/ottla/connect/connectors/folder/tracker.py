@@ -72,6 +72,9 @@ class TrackedFile:
         self.checksum = crc32(data, self.checksum)
         self.is_in_line = is_in_line
 
+    def is_as_seen(self, status: os.stat_result) -> bool:
+        return self.seen is not None and is_unchanged(self.seen, status)
+
     def read_edges(self, descriptor: int) -> bytes:
         size = min(self.position, _EDGE_BYTES)
         return os.pread(descriptor, size, 0) + os.pread(descriptor, size, self.position - size)
@@ -95,7 +98,7 @@ class Tracker:
             if "checksum" in offset
         ]
         self._changed: set[TrackedFile] = set()
-        """The files that were renamed, disappeared or reappeared since `pop_changes` was last called."""
+        """The files whose offsets have changed without a record since `pop_changes` was last called."""
         self._forgotten: list[TrackedFile] = []
         """The files whose offsets the next `pop_changes` call will delete."""
         self._uploading_since_s: dict[str, float] = {}
@@ -126,8 +129,21 @@ class Tracker:
         unread.sort(key=lambda name: (listed[name].st_mtime_ns, name))
         return [files_by_name[name] for name in unread]
 
+    def fully_read(self) -> list[TrackedFile]:
+        """Return the non-empty files that had no unread bytes at the last scan."""
+        return [file for file in self._files if file.seen and 0 < file.position == file.seen.st_size]
+
+    def mark_changed(self, file: TrackedFile) -> None:
+        """Make `pop_changes` return a file's offset, because no record carries it."""
+        self._changed.add(file)
+
+    def forget_moved(self, has_moved: Callable[[TrackedFile], bool]) -> None:
+        """Forget the files that have moved to `finished.path`, along with the versions that they replaced."""
+        self._forget_replaced()
+        self._forget(set(filter(has_moved, self._files)))
+
     def pop_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
-        """Return the offsets that changed even though no data was read.
+        """Return the offsets that changed even though no record was read.
 
         An offset of None means that the stored offset must be deleted.
         """
@@ -264,7 +280,7 @@ class Tracker:
     ) -> TrackedFile | None:
         """Return the matching candidate with the highest read position."""
         for file in candidates:
-            if file.seen is not None and is_unchanged(file.seen, status):
+            if file.is_as_seen(status):
                 return file
             # If no bytes were read, only the inode identifies the file. A new file can reuse an inode, so the
             # name must match too.
