@@ -26,7 +26,7 @@ def settings(text: str) -> dict[str, str]:
 def test_the_table_holds_the_latest_row_per_patient_and_invalid_rows_become_dead_letters(
     database: Database, tmp_path: Path
 ) -> None:
-    export, table, source, sink = (block.text for block in blocks(ROOT / "docs/connectors/files.md"))
+    export, table, source, sink, *_ = (block.text for block in blocks(ROOT / "docs/connectors/files.md"))
     database.execute(table)
     exports = tmp_path / settings(source)["folder"]
     exports.mkdir(parents=True)
