@@ -10,6 +10,10 @@ from ottla.overview.records.leaders import Leaders, unavailable_notices
 from ottla.overview.text import Text
 
 LEFT_OUT: Final = Text("Messages arrive faster than they can be shown, so some are skipped.")
+_HELD_BACK: Final = Text(
+    "Newer messages are waiting on an open transaction. Include uncommitted ones to see them."
+)
+_POLL_S: Final = 0.05
 
 
 class Selection(NamedTuple):
@@ -24,31 +28,56 @@ class Selection(NamedTuple):
     """Whether to skip aborted and open transactions, like a `read_committed` consumer."""
 
 
-async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, list[Text]]:
-    """Return a cursor over the topic's current records, plus notices about any that are missing.
+class LogEnds(NamedTuple):
+    """A topic's high watermarks when a read began. The read should cover every record below them."""
+
+    offsets: dict[int, int]
+    time_ms: int
+    deadline_s: float
+    """The event loop time until which to wait for transactions that are open below these offsets."""
+
+
+async def fetch_log_ends(leaders: Leaders, selection: Selection, wait_s: float = 0) -> LogEnds:
+    """Look up the high watermarks, and give open transactions `wait_s` from now to end.
 
     Raises ReadRefused or ApiError.
     """
+    time_ms = wall_ms()
+    found = await leaders.offsets(_partitions(leaders, selection), LATEST)
+    offsets = {partition: result.offset for partition, result in found.items()}
+    return LogEnds(offsets, time_ms, asyncio.get_running_loop().time() + wait_s)
+
+
+async def open_cursor(
+    leaders: Leaders, selection: Selection, log_ends: LogEnds | None = None
+) -> tuple[Cursor, list[Text]]:
+    """Return a cursor over the topic's current records, plus notices about any that are missing.
+
+    Without `log_ends`, this doesn't wait for open transactions.
+    Raises ReadRefused or ApiError.
+    """
     partitions = _partitions(leaders, selection)
-    opened_ms = wall_ms()
+    log_ends = log_ends or await fetch_log_ends(leaders, selection)
     is_committed_only = selection.is_committed_only
     since_ms = selection.since_ms
-    ends = await leaders.offsets(partitions, LATEST, is_committed_only=is_committed_only)
+    ends = await _stable_ends(leaders, log_ends) if is_committed_only else log_ends.offsets
     starts = await leaders.offsets(ends, EARLIEST if since_ms is None else max(since_ms, 0))
 
     ranges = {}
     for partition, start in starts.items():
-        end = ends[partition].offset
+        end = ends[partition]
         ranges[partition] = Range(end if start.offset < 0 else min(start.offset, end), end)
     notices = unavailable_notices([partition for partition in partitions if partition not in ranges])
     if selection.offset is not None:
         notices += _start_at(ranges, selection.offset)
+    if any(end < log_ends.offsets[partition] for partition, end in ends.items()):
+        notices.append(_HELD_BACK)
 
-    cursor = Cursor(leaders.topic.id, selection.is_backwards, is_committed_only, ranges, opened_ms)
+    cursor = Cursor(leaders.topic.id, selection.is_backwards, is_committed_only, ranges, log_ends.time_ms)
     cursor.total = cursor.remaining
     cursor.partitions = len(leaders.topic.partitions)
-    held, _ = await asyncio.gather(_held_back(leaders, cursor), _estimate_times(leaders, cursor, selection))
-    return cursor, notices + held
+    await _estimate_times(leaders, cursor, selection)
+    return cursor, notices
 
 
 def cursor_at_end(cursor: Cursor) -> Cursor:
@@ -126,15 +155,14 @@ async def _estimate_times(leaders: Leaders, cursor: Cursor, selection: Selection
             cursor.ranges[partition].next_ms = result.timestamp if result.offset >= 0 else None
 
 
-async def _held_back(leaders: Leaders, cursor: Cursor) -> list[Text]:
-    """Return a notice if an open transaction hides records that existed when the cursor was opened."""
-    if not cursor.is_committed_only:
-        return []
-    ends = await leaders.offsets(cursor.ranges, LATEST)
-    ahead = [partition for partition, end in ends.items() if end.offset > cursor.ranges[partition].high]
-    stable = await leaders.offsets(ahead, LATEST, is_committed_only=True)
-    if any(last_stable.offset < ends[partition].offset for partition, last_stable in stable.items()):
-        return [
-            Text("Newer messages are waiting on an open transaction. Include uncommitted ones to see them.")
-        ]
-    return []
+async def _stable_ends(leaders: Leaders, ends: LogEnds) -> dict[int, int]:
+    """Return the last stable offsets, once they have reached `ends` or its deadline has passed."""
+    stable: dict[int, int] = {}
+    behind = list(ends.offsets)
+    while True:
+        found = await leaders.offsets(behind, LATEST, is_committed_only=True)
+        stable |= {partition: result.offset for partition, result in found.items()}
+        behind = [partition for partition in found if stable[partition] < ends.offsets[partition]]
+        if not behind or asyncio.get_running_loop().time() >= ends.deadline_s:
+            return stable
+        await asyncio.sleep(_POLL_S)

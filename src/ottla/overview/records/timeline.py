@@ -14,7 +14,7 @@ from ottla.overview.records.decoding import Decoder, DisplayRecord
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.masking import DisplayMasks
 from ottla.overview.records.merge import merge_step
-from ottla.overview.records.opening import Selection, extend, open_cursor
+from ottla.overview.records.opening import Selection, extend, fetch_log_ends, open_cursor
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Matcher, Search
 from ottla.overview.records.threads import run_in_thread
@@ -25,6 +25,8 @@ from ottla.protocol.errors import AuthorizationFailed
 _BUFFERED_RECORDS_MAX: Final = 20_000
 """The number of fetched matches to buffer. The limit is shared among all partitions, so that a step has room
 for some matches from each partition."""
+_TRANSACTION_WAIT_S = 2
+"""How long to wait for open transactions. Even a brief one hides the acknowledged records that follow it."""
 _NO_MASKS: Final = DisplayMasks({})
 
 
@@ -71,9 +73,16 @@ class Timeline:
 
     async def open(self, topics: Iterable[str], selection: Selection) -> None:
         """Start a search over the records that the topics currently contain."""
-        for topic, leaders in (await self._find_leaders(topics)).items():
+        # Look up all the ends first, so that the waits for each topic's transactions overlap.
+        leaders = await self._find_leaders(topics)
+        log_ends = {}
+        for topic in leaders:
             with self._guard(topic):
-                self.cursors[topic], notices = await open_cursor(leaders, selection)
+                log_ends[topic] = await fetch_log_ends(leaders[topic], selection, _TRANSACTION_WAIT_S)
+
+        for topic, ends in log_ends.items():
+            with self._guard(topic):
+                self.cursors[topic], notices = await open_cursor(leaders[topic], selection, ends)
                 self._add_notices(topic, notices)
 
     def seek(self, cursors: dict[str, Cursor]) -> None:
