@@ -1,10 +1,19 @@
 """Tests for the tables that the overview commands print."""
 
+from uuid import UUID
+
 import pytest
 
+from ottla.cli.commands import transactions
 from ottla.cli.commands.status.cluster import as_json, screen
+from ottla.cli.commands.topics import show as topics
 from ottla.cli.toolkit.output import format_size, render, styled, table
+from ottla.cli.toolkit.search_summary import describe_skipped_topics
+from ottla.client.core.admin.topics import DescribedPartition
 from ottla.ottla_command import ottla_command
+from ottla.overview.topics import PartitionState, TopicsState
+from ottla.overview.transactions import HeldPartition, OpenTransaction, TransactionsState
+from ottla.protocol.ids import TopicPartition
 from tests.overview.states import cluster
 
 
@@ -46,3 +55,49 @@ def test_the_json_output_includes_the_findings() -> None:
     output = as_json(cluster(leader=None, isr=()))
     assert output["partitions"]["offline"] == ["orders-0"]
     assert output["findings"][0]["severity"] == "critical"
+
+
+def test_only_healthy_topics_that_start_with_an_underscore_are_folded() -> None:
+    def partitions(name: str, leader: int | None) -> list[PartitionState]:
+        described = DescribedPartition(0, leader, (1,), (1,), None, None)
+        return [PartitionState(TopicPartition(name, 0), described, start=0, end=1, size=70)]
+
+    leaders = {"__consumer_offsets": 1, "_offline": None, "_schemas": 1, "ward-changelog": 1}
+    state = TopicsState(
+        "a:9092", {name: partitions(name, leader) for name, leader in leaders.items()}, is_one=False
+    )
+
+    _, *rows, _, count = render(topics.screen(state)).splitlines()
+    assert [row.split()[0] for row in rows] == ["_offline", "ward-changelog"]
+    assert count == "Not shown: 2 healthy topics whose names start with _. --json lists all topics."
+    assert list(topics.as_json(state)) == list(leaders)
+
+
+@pytest.mark.parametrize(
+    ("names", "text"),
+    [
+        (["_a"], "1 whose name starts with _"),
+        (["_a", "__b", "c-changelog", "mm2-d"], "c-changelog, mm2-d, and 2 whose names start with _"),
+    ],
+)
+def test_a_search_only_counts_skipped_topics_that_start_with_an_underscore(
+    names: list[str], text: str
+) -> None:
+    assert describe_skipped_topics(names).startswith(f"Skipped internal topics: {text}. ")
+
+
+def test_transactions_with_long_ids_and_many_partitions_fit_in_80_columns() -> None:
+    held = [
+        HeldPartition(TopicPartition("ward-monitor-pulses-changelog", n), 1_234_567, 12) for n in range(6)
+    ]
+    name = f"ward-monitor-{UUID(int=0)}-1"
+    transaction = OpenTransaction(name, 1, "PrepareCommit", 65_000, 900_000, tuple(held))
+
+    lines = render(transactions.screen(TransactionsState([transaction], "a:9092"))).splitlines()
+    assert lines[:3] == [
+        name,
+        "  PrepareCommit for 1 min 5 s (timeout: 15 min 0 s)",
+        "  blocks ward-monitor-pulses-changelog-0 from offset 1,234,567 (12 records)",
+    ]
+    assert len(lines) == 8
+    assert max(map(len, lines)) <= 80

@@ -13,6 +13,7 @@ from ottla.cli.catalogue import (
     TOOL_MODULES,
     summary,
 )
+from ottla.cli.toolkit.options import ConnectionOption
 from ottla.ottla_command import ottla_command
 
 if TYPE_CHECKING:
@@ -23,6 +24,7 @@ class _Root(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name in OWN_MODULES:
             command: click.Command = import_module(OWN_MODULES[cmd_name]).command
+            _list_connection_options_last(command)
             return command
 
         from difflib import get_close_matches
@@ -47,6 +49,12 @@ class _Root(click.Group):
 
         names = [name for name in OWN_MODULES | TOOL_MODULES if name.startswith(incomplete)]
         return [CompletionItem(name, help=summary(name)) for name in names if name not in HIDDEN_COMMANDS]
+
+
+def _list_connection_options_last(command: click.Command) -> None:
+    command.params.sort(key=lambda parameter: isinstance(parameter, ConnectionOption))
+    for subcommand in command.commands.values() if isinstance(command, click.Group) else ():
+        _list_connection_options_last(subcommand)
 
 
 ROOT = _Root(

@@ -11,14 +11,21 @@ import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.default_group import DefaultGroup
+from ottla.cli.toolkit.hints import hint_command
 from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.options import combined, confirm, json_option, reject_json_with_prompt, yes_option
+from ottla.cli.toolkit.options import (
+    combined,
+    confirm,
+    filter_option,
+    json_option,
+    reject_json_with_prompt,
+    yes_option,
+)
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, format_local_time, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.dead_letter import LetterId
 from ottla.client.dead_letters.states import State
-from ottla.ottla_command import ottla_command
 from ottla.overview.dead_letters import (
     DISCARD_WARNING,
     ORDER_WARNING,
@@ -30,7 +37,7 @@ from ottla.overview.dead_letters import (
 )
 
 _NONE_OPEN: Final = "No open dead letters."
-_consumer_option = click.option(
+_consumer_option = filter_option(
     "--consumer", "reader", metavar="NAME", help="Filter by consumer, such as group:billing."
 )
 _selection_options = combined(
@@ -100,7 +107,7 @@ def replay(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **sel
             _print_result(target, topic, {"requested": accepted, "refused": reasons})
         else:
             if accepted:
-                progress = ottla_command("dead-letters", topic, target.bootstrap)
+                progress = hint_command("dead-letters", topic, target.bootstrap)
                 print(f"Replays requested: {accepted}. To see which are still open: {progress}")
             for reason, number in refused.items():
                 print(f"Not replayed: {number}. {reason}")

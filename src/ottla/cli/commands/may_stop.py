@@ -8,6 +8,7 @@ from typing import Any, Final
 import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.toolkit.hints import format_hint
 from ottla.cli.toolkit.options import json_option, node_id_of
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, format_suggestion, render, styled
 from ottla.client.connecting.attempt import CallTimedOut
@@ -86,7 +87,7 @@ def _screen(node_id: int, blockers: list[StopBlocker], *, may_stop: bool) -> Scr
     lines: Screen = [styled(f"Node {node_id} {verdict}.", "green" if may_stop else "red")]
     for blocker in blockers:
         lines.append(styled("! ", "yellow", blocker.what))
-        lines += [f"  {format_suggestion(blocker.suggestion)}"] if blocker.suggestion else []
+        lines += [f"  {format_hint(blocker.suggestion)}"] if blocker.suggestion else []
     if not may_stop and all(blocker.is_permanent for blocker in blockers):
         lines.append("Waiting won't help. To stop the node anyway, add --accept-outage.")
     return lines

@@ -16,11 +16,12 @@ import click
 from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_topics
+from ottla.cli.toolkit.options import filter_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS
 from ottla.cli.toolkit.permissions import explaining_denial
 from ottla.cli.toolkit.record_output import FieldTable, as_blocks, as_json, as_values
 from ottla.cli.toolkit.record_schemas import record_schemas
-from ottla.cli.toolkit.search_summary import SearchSummary
+from ottla.cli.toolkit.search_summary import SearchSummary, describe_skipped_topics
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
@@ -71,16 +72,16 @@ _time: Final = _parser(lambda text: parse_time(text, wall_ms(), None))
 @cluster_options("TOPICS", complete_topics)
 @REGISTRY.option
 @click.option("--json", is_flag=True, help="Print each whole record as one line of JSON.")
-@click.option(
+@filter_option(
     "--fields", type=_parser(parse_paths), metavar="PATH,...", help="Print these fields as columns."
 )
 @click.option("--values-only", is_flag=True, help="Print only values, or only --fields separated by tabs.")
 @click.option("--follow/--no-follow", default=True, help="Wait for new records.")
 @click.option("-n", "--last", type=_NUMBER, metavar="COUNT", help="Start at the last COUNT matches (10).")
 @click.option("--from-beginning", is_flag=True, help="Start at the oldest record.")
-@click.option("--offset", type=_NUMBER, metavar="OFFSET", help="Start at this offset of each partition.")
-@click.option("--since", type=_time, metavar="TIME", help="Start at this time.")
-@click.option(
+@filter_option("--offset", type=_NUMBER, metavar="OFFSET", help="Start at this offset of each partition.")
+@filter_option("--since", type=_time, metavar="TIME", help="Start at this time.")
+@filter_option(
     "--until",
     type=_time,
     metavar="TIME",
@@ -94,13 +95,13 @@ _time: Final = _parser(lambda text: parse_time(text, wall_ms(), None))
     metavar="TOPICS",
     help="Skip these topics, such as 'vitals,wave*'.",
 )
-@click.option(
+@filter_option(
     "--word",
     help="Find a whole word, such as an id, in keys, values and headers. It is case-sensitive. 44 also finds "
     "36.44, so use --where to match one field.",
 )
-@click.option("--grep", default="", help="Find a substring in keys, values and headers, ignoring case.")
-@click.option("--key", help="Show only records with exactly this key.")
+@filter_option("--grep", default="", help="Find a substring in keys, values and headers, ignoring case.")
+@filter_option("--key", help="Show only records with exactly this key.")
 @click.option(
     "--where",
     type=_parser(parse_condition),
@@ -109,9 +110,9 @@ _time: Final = _parser(lambda text: parse_time(text, wall_ms(), None))
     help="Show only records with exactly this field value. An HL7 field also matches by its first component. "
     "If repeated, all must match.",
 )
-@click.option("--value", default="", help="Like --grep, but only in values.")
-@click.option("--header", default="", metavar="NAME[=TEXT]", help="Show only records with this header.")
-@click.option("--partition", type=_NUMBER, metavar="NUMBER", help="Read only this partition.")
+@filter_option("--value", default="", help="Like --grep, but only in values.")
+@filter_option("--header", default="", metavar="NAME[=TEXT]", help="Show only records with this header.")
+@filter_option("--partition", type=_NUMBER, metavar="NUMBER", help="Read only this partition.")
 @click.option("--uncommitted", is_flag=True, help="Include records of aborted and open transactions.")
 def command(target: TargetCluster, topics: str, from_beginning: bool, **flags: Any) -> int:
     """Show or search the records of one or more topics, and follow them until Ctrl+C.
@@ -242,7 +243,7 @@ class _Tail:
         topics = await resolve_topics(self._cluster, self._options.topics, exclusions)
         self._report_gaps(topics.notices)
         if topics.internal:
-            self._report([topics.internal_hint])
+            self._report([describe_skipped_topics(topics.internal)])
         if topics.excluded:
             self._report([topics.excluded_hint])
         return topics

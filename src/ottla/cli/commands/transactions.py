@@ -5,9 +5,11 @@ from typing import Any
 import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
-from ottla.cli.toolkit.output import Screen, format_suggestion, styled, table
+from ottla.cli.toolkit.hints import format_hint
+from ottla.cli.toolkit.output import Screen, styled, wrap_paragraph
 from ottla.cli.toolkit.overview import Overview, view_options
-from ottla.overview.transactions import TransactionsState, fetch_transactions, findings
+from ottla.overview.text import fill
+from ottla.overview.transactions import OpenTransaction, TransactionsState, fetch_transactions, findings
 
 
 @click.command()
@@ -23,30 +25,31 @@ def command(target: TargetCluster, **view: Any) -> int:
 
 def screen(state: TransactionsState) -> Screen:
     if not state.transactions:
-        return [finding.what for finding in findings(state)] or ["No open transactions."]
+        return [_wrapped(finding.what) for finding in findings(state)] or ["No open transactions."]
 
-    rows = [
-        (
-            transaction.transactional_id or styled("(unknown)", "red"),
-            transaction.state if transaction.state != "Hanging" else styled(transaction.state, "red"),
-            _format_duration(transaction.duration_ms),
-            None if transaction.timeout_ms is None else _format_duration(transaction.timeout_ms),
-            ", ".join(
-                f"{partition.topic_partition} from {partition.start_offset:,}"
-                + (
-                    ""
-                    if partition.records is None
-                    else f" ({partition.records:,} record{'s' if partition.records != 1 else ''})"
-                )
-                for partition in transaction.partitions
-            ),
-        )
-        for transaction in state.transactions
+    lines: Screen = [line for transaction in state.transactions for line in (*_describe(transaction), "")]
+    for finding in findings(state):
+        lines += [_wrapped(finding.what), format_hint(finding.suggestion, separator="\n  "), ""]
+    return lines[:-1]
+
+
+def _wrapped(paragraph: str) -> str:
+    return "\n".join(wrap_paragraph(paragraph, "", width=80))
+
+
+def _describe(transaction: OpenTransaction) -> Screen:
+    """Describe a transaction on several lines, because ids and topic names are often too long for a table."""
+    timing = f" for {_format_duration(transaction.duration_ms)}"
+    if transaction.timeout_ms is not None:
+        timing += f" (timeout: {_format_duration(transaction.timeout_ms)})"
+    lines: Screen = [
+        styled(transaction.transactional_id or "(unknown id)", "bold"),
+        styled(f"  {transaction.state}", "red" if transaction.state == "Hanging" else "", timing),
     ]
 
-    lines: Screen = [table(("TRANSACTIONAL ID", "STATE", "DURATION", "TIMEOUT", "BLOCKS CONSUMERS OF"), rows)]
-    for finding in findings(state):
-        lines += ["", f"{finding.what} " + format_suggestion(finding.suggestion, separator="\n  ")]
+    for partition, start_offset, records in transaction.partitions:
+        count = "" if records is None else fill(" ({n} record)| ({n:,} records)", {"n": records})
+        lines.append(f"  blocks {partition} from offset {start_offset:,}{count}")
     return lines
 
 

@@ -11,6 +11,7 @@ from ottla.cli.toolkit.acl_display import acls_json, acls_table
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.confirmation import Confirmation, change_options
 from ottla.cli.toolkit.default_group import DefaultGroup
+from ottla.cli.toolkit.hints import cluster_command
 from ottla.cli.toolkit.name_completion import complete_users
 from ottla.cli.toolkit.options import interruptible_prompt, json_option
 from ottla.cli.toolkit.output import Screen, render, table
@@ -73,7 +74,7 @@ def create(target: TargetCluster, name: str, *, mechanisms: Iterable[ScramMechan
         if name in await export_users(cluster):
             raise click.ClickException(
                 f"User {name} already exists. "
-                f"To change the password: {target.command('users', 'set-password', name)}"
+                f"To change the password: {cluster_command(target, 'users', 'set-password', name)}"
             )
 
         iterations = dict.fromkeys(mechanisms, ITERATIONS_MIN)
@@ -140,7 +141,7 @@ def delete(target: TargetCluster, name: str, **flags: bool) -> None:
 
         effect: Screen = [f"Deletes user {name} with {' and '.join(mechanisms)}."]
         if acls := await _user_acls(cluster, name):
-            cleanup = target.command("acls", "delete", f"User:{name}")
+            cleanup = cluster_command(target, "acls", "delete", f"User:{name}")
             effect += ["These ACLs remain:", acls_table(acls), f"To delete them: {cleanup}"]
         await Confirmation(target, **flags).carry_out(
             delete_passwords,
@@ -159,7 +160,9 @@ async def _changeable_credentials(
     await require_cluster_permission(cluster, Operation.ALTER)
     credentials = (await cluster.call(describe_credentials([name]))).get(name)
     if credentials is None:
-        raise click.ClickException(f"User {name} does not exist. To list users: {target.command('users')}")
+        raise click.ClickException(
+            f"User {name} does not exist. To list users: {cluster_command(target, 'users')}"
+        )
     if isinstance(credentials, ErrorCode):
         raise ApiError(credentials)
     return {
@@ -173,7 +176,7 @@ def _lockout_error(
     target: TargetCluster, name: str, reason: str, changes: Iterable[str]
 ) -> click.ClickException:
     """Return an error that explains how to make the changes anyway, with Kafka's own tool."""
-    commands = [target.command("configs", "--alter", f"--user={name}", change) for change in changes]
+    commands = [cluster_command(target, "configs", "--alter", f"--user={name}", change) for change in changes]
     lines = [f"{reason} Nothing was changed.", "If you are sure, use Kafka's tool instead:", *commands]
     return click.ClickException("\n".join(lines))
 

@@ -21,17 +21,16 @@ import click
 
 from ottla.cli.shared.files import UnreadableFile, read_bytes
 from ottla.cli.shared.logins import has_login
-from ottla.cli.toolkit.options import Callback
+from ottla.cli.toolkit.options import Callback, ConnectionOption
 from ottla.client.configuring.properties import environment_properties, without_other_services
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.config.providers import resolve_variables
 from ottla.host.health_socket import is_in_container
-from ottla.ottla_command import ottla_command
 
 NONE: Final = "none"
 """A special address that disables a service."""
-_DEFAULT_FILE: Final = "OTTLA_COMMAND_CONFIG"
+DEFAULT_FILE_VARIABLE: Final = "OTTLA_COMMAND_CONFIG"
 
 
 class Service(NamedTuple):
@@ -56,8 +55,8 @@ class Service(NamedTuple):
             f"for any other service{'' if self is BROKERS else ', and have no login'}."
         )
         if self is BROKERS:
-            return click.option("-b", self.flag, metavar="LIST", help=text)(callback)
-        return click.option(self.flag, metavar="URL", help=text)(callback)
+            return click.option("-b", self.flag, cls=ConnectionOption, metavar="LIST", help=text)(callback)
+        return click.option(self.flag, cls=ConnectionOption, metavar="URL", help=text)(callback)
 
     def is_elsewhere(self, address: str) -> bool:
         """Return whether an address points to an installation other than the local default."""
@@ -159,11 +158,6 @@ class TargetCluster:
         """Print the address of the service that the command is about to change."""
         click.echo(f"{service.title}: {_without_logins(self.address(service))}", err=True)
 
-    def command(self, *words: str) -> str:
-        """Build an `ottla` command line that uses the same cluster and credentials."""
-        config = () if self.command_config is None else ("--command-config", self.command_config)
-        return ottla_command(*words, BROKERS.flag, self.bootstrap, *config)
-
     def properties(self) -> dict[str, str]:
         """Return the properties for Kafka clients, without the addresses."""
         properties = without_other_services(self._properties)
@@ -193,8 +187,8 @@ def resolve_target(
             unset variable.
     """
     path = options.pop("command_config", None)
-    if path is None and not is_service and (path := os.environ.get(_DEFAULT_FILE) or None):
-        properties = _read_default_file(path)
+    if path is None and not is_service and (path := os.environ.get(DEFAULT_FILE_VARIABLE) or None):
+        properties = read_default_file(path)
         _check_addresses_are_in_file(options, properties, path)
     else:
         properties = {} if path is None else _read_command_config(path)
@@ -218,16 +212,19 @@ def resolve_target(
     )
 
 
-def _read_default_file(path: str) -> dict[str, str]:
+def read_default_file(path: str) -> dict[str, str]:
+    """Read the file that `OTTLA_COMMAND_CONFIG` names. Raises ClickException."""
     try:
         properties = _read_command_config(path)
     except click.ClickException as error:
-        raise click.ClickException(f"{error.message}\nCorrect the file, or unset {_DEFAULT_FILE}.") from None
-
-    if not _addresses_in(properties.get(BROKERS.key, "")):
         raise click.ClickException(
-            f"{_DEFAULT_FILE} points to {path}, which doesn't contain {BROKERS.key}. Add that setting, or "
-            "pass the file with --command-config."
+            f"{error.message}\nCorrect the file, or unset {DEFAULT_FILE_VARIABLE}."
+        ) from None
+
+    if not addresses_in(properties.get(BROKERS.key, "")):
+        raise click.ClickException(
+            f"{DEFAULT_FILE_VARIABLE} points to {path}, which doesn't contain {BROKERS.key}. Add that "
+            "setting, or pass the file with --command-config."
         )
     return properties
 
@@ -239,20 +236,20 @@ def _check_addresses_are_in_file(
     for service in _SERVICES:
         option = options.get(service.parameter)
         given = os.environ.get(service.variable, "") if option is None else option
-        if others := _addresses_in(given) - _addresses_in(properties.get(service.key, "")):
+        if others := addresses_in(given) - addresses_in(properties.get(service.key, "")):
             source = service.variable if option is None else "The command"
             shown = _without_logins(given) if "@" in given else min(others)
-            advice = f"Pass the matching file with --command-config, or unset {_DEFAULT_FILE}."
-            if not _addresses_in(properties.get(service.key, "")):
+            advice = f"Pass the matching file with --command-config, or unset {DEFAULT_FILE_VARIABLE}."
+            if not addresses_in(properties.get(service.key, "")):
                 line = f"{service.key}={_without_logins(given)}"
                 advice += f" If the address belongs to this cluster, add the line {line} to the file."
             raise click.ClickException(
-                f"{source} specifies {shown}, but {service.key} in {path} ({_DEFAULT_FILE}) doesn't contain "
-                f"that address. {advice}"
+                f"{source} specifies {shown}, but {service.key} in {path} ({DEFAULT_FILE_VARIABLE}) "
+                f"doesn't contain that address. {advice}"
             )
 
 
-def _addresses_in(text: str) -> set[str]:
+def addresses_in(text: str) -> set[str]:
     """Return the addresses in a comma-separated list, in a comparable form and without credentials."""
     # Unlike `_without_logins`, strip only what a client would treat as credentials, so that no host is
     # overlooked.

@@ -14,15 +14,14 @@ from ottla.cli.shared.cluster_connection import resolve_bootstrap
 from ottla.cli.shared.files import UnreadableFile
 from ottla.cli.toolkit.addresses import BROKERS, resolve_target
 from ottla.cli.toolkit.addresses import TargetCluster as TargetCluster
+from ottla.cli.toolkit.hints import format_hint, hint_command
 from ottla.cli.toolkit.options import Callback, Decorator, config_option
-from ottla.cli.toolkit.output import format_suggestion
 from ottla.client.administering.groups import NodesUnknown
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE
 from ottla.config.config_exception import ConfigException
 from ottla.net.channel import Disconnected
-from ottla.ottla_command import ottla_command
 from ottla.overview.findings import NotFound
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.wire.primitives import UnsupportedVersion
@@ -92,12 +91,10 @@ def reporting_failures(target: TargetCluster) -> Iterator[None]:
     except (CallTimedOut, Disconnected, NodesUnknown):
         raise click.ClickException(
             f"No broker is responding at {target.bootstrap}. To use a different one, add HOST:PORT.\nTo "
-            f"find out why: {ottla_command('status', target.bootstrap.partition(',')[0])}"
+            f"find out why: {hint_command('status', target.bootstrap.partition(',')[0])}"
         ) from None
     except NotFound as error:
-        raise click.ClickException(
-            f"{error} " + "\n".join(map(format_suggestion, error.suggestions))
-        ) from None
+        raise click.ClickException(f"{error} " + "\n".join(map(format_hint, error.suggestions))) from None
     except UnreadableFile as error:
         raise click.ClickException(error.sentence) from None
     except (KafkaError, ConfigException, UnsupportedVersion) as error:

@@ -28,8 +28,8 @@ class DefaultGroup(click.Group):
         return ["[COMMAND]", *self._default.collect_usage_pieces(ctx)]
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        self._default.format_options(ctx, formatter)
         self.format_commands(ctx, formatter)
+        self._default.format_options(ctx, formatter)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         if incomplete.startswith("-"):

@@ -9,10 +9,11 @@ from typing import Any, NamedTuple
 import click
 
 from ottla.cli.toolkit.addresses import CONNECT, REGISTRY, Service, TargetCluster, resolve_target
-from ottla.cli.toolkit.options import Callback, Decorator, combined, config_option
+from ottla.cli.toolkit.options import Callback, ConnectionOption, Decorator, combined, config_option
 
 _user_option = click.option(
     "--user",
+    cls=ConnectionOption,
     metavar="NAME",
     help="Log in as this user. Set OTTLA_PASSWORD, or enter the password when prompted.",
 )

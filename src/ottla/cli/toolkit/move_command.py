@@ -11,6 +11,7 @@ from typing import Final
 import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
+from ottla.cli.toolkit.hints import hint_command
 from ottla.cli.toolkit.options import combined, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import Screen, render
 from ottla.cli.toolkit.plan_display import ProgressDisplay, moves_screen, plan_json, plan_screen
@@ -22,7 +23,6 @@ from ottla.operations.mover.mover import Mover
 from ottla.operations.mover.permissions import move_permission_error
 from ottla.operations.planner.layout import Goal, Layout, Move, PlanningError
 from ottla.operations.planner.plan import moves_in_progress, plan_moves
-from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import join_with_and
 from ottla.protocol.errors import KafkaError
 
@@ -164,7 +164,7 @@ async def _fetch_layout(cluster: Cluster) -> Layout:
     try:
         return await fetch_layout(cluster)
     except CallTimedOut:
-        overview = ottla_command("status", cluster.address)
+        overview = hint_command("status", cluster.address)
         raise PlanningError(
             f"The brokers or the controllers are not responding. To see which: {overview}"
         ) from None

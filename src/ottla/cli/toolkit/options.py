@@ -13,6 +13,10 @@ Callback = Callable[..., Any]
 Decorator = Callable[[Callback], Callback]
 
 
+class ConnectionOption(click.Option):
+    """An option for an address or for credentials. The help lists these after a command's own options."""
+
+
 def combined(*decorators: Decorator) -> Decorator:
     """Combine several option decorators into one, keeping the options in the given order."""
     return lambda callback: reduce(lambda inner, decorate: decorate(inner), reversed(decorators), callback)
@@ -29,6 +33,19 @@ def pairs_option(*names: str, help: str) -> Decorator:  # noqa: A002
     return click.option(
         *names, multiple=True, metavar="KEY=VALUE", callback=split, help=f"{help} Repeatable."
     )
+
+
+def filter_option(*names: str, default: str | None = None, **attributes: Any) -> Decorator:
+    """Create a single-valued option that rejects repetition, where click would keep only the last value."""
+
+    def only_value(_: click.Context, option: click.Parameter, values: tuple[object, ...]) -> object:
+        if len(values) > 1:
+            raise click.UsageError(
+                f"{max(option.opts, key=len)} takes a single value. Run the command once for each value."
+            )
+        return values[0] if values else default
+
+    return click.option(*names, multiple=True, callback=only_value, **attributes)
 
 
 def node_id_of(argument: str) -> int:
@@ -67,9 +84,15 @@ FILE = click.Path(readable=False)
 """A parameter type with shell completion for paths. Errors are left to the code that opens the file."""
 _CONFIG_HELP = "Client properties: addresses, TLS and SASL."
 config_option = click.option(
-    "--command-config", type=FILE, metavar="FILE", help=f"{_CONFIG_HELP} Default: $OTTLA_COMMAND_CONFIG."
+    "--command-config",
+    cls=ConnectionOption,
+    type=FILE,
+    metavar="FILE",
+    help=f"{_CONFIG_HELP} Default: $OTTLA_COMMAND_CONFIG.",
 )
-explicit_config_option = click.option("--command-config", type=FILE, metavar="FILE", help=_CONFIG_HELP)
+explicit_config_option = click.option(
+    "--command-config", cls=ConnectionOption, type=FILE, metavar="FILE", help=_CONFIG_HELP
+)
 """The variant of `config_option` for services and health checks, which ignore `OTTLA_COMMAND_CONFIG`."""
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 override_option = pairs_option("--override", "overrides", help="Set a property, overriding FILE.")

@@ -46,11 +46,11 @@ def styled(text: str, style: str, rest: str = "") -> "Text":
     return Text.assemble((escape_control_chars(text), style), escape_control_chars(rest))
 
 
-def wrap_paragraph(paragraph: str, prefix: str) -> list[str]:
+def wrap_paragraph(paragraph: str, prefix: str, width: int = 100) -> list[str]:
     """Format a paragraph after `prefix`, wrapping and indenting it only if the output is a terminal."""
     return textwrap.wrap(
         escape_control_chars(paragraph),
-        100 if sys.stdout.isatty() else _UNLIMITED,
+        width if sys.stdout.isatty() else _UNLIMITED,
         initial_indent=prefix,
         subsequent_indent=" " * len(prefix),
         break_long_words=False,

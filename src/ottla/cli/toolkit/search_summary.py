@@ -1,10 +1,19 @@
-"""The summary that `tail` prints after a search, which says whether its results are complete."""
+"""The notes that `tail` prints about a search, which say whether its results are complete."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from ottla.overview.records.search import Search
 from ottla.overview.records.timeline import Timeline
 from ottla.overview.text import fill
+
+
+def describe_skipped_topics(internal: Sequence[str]) -> str:
+    """List the internal topics that a search skips, but only count those that start with an underscore."""
+    names = [name for name in internal if not name.startswith("_")]
+    parts = [", ".join(names)] if names else []
+    if folded := len(internal) - len(names):
+        parts.append(fill("{n} whose name starts with _|{n:,} whose names start with _", {"n": folded}))
+    return f"Skipped internal topics: {', and '.join(parts)}. To read one, use its exact name."
 
 
 class SearchSummary:

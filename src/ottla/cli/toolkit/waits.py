@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from typing import Any
 
 from ottla.cli.toolkit.cluster_access import TargetCluster
+from ottla.cli.toolkit.hints import hint_command
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrap_paragraph
 from ottla.client.dead_letters.reader_entries import WaitReport
-from ottla.ottla_command import ottla_command
 from ottla.overview.readers import wait_finding
 
 
@@ -20,7 +20,7 @@ def describe_waits(reports: Iterable[WaitReport], target: TargetCluster) -> Scre
         lines += ["", *(styled(line, SEVERITY_STYLES[severity]) for line in wrap_paragraph(what, ""))]
         lines += wrap_paragraph(suggestion.text, "  ")
         if suggestion.command:
-            lines.append(styled(f"    {ottla_command(*suggestion.command, *config)}", "bold"))
+            lines.append(styled(f"    {hint_command(*suggestion.command, *config)}", "bold"))
     return lines
 
 

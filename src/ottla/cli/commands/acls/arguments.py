@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
-from ottla.cli.toolkit.options import combined
+from ottla.cli.toolkit.options import combined, filter_option
 from ottla.operations.apply.acls import acls_of, check_acl, operation_code, patterns_of, principal_of
 from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.declarations import AclRule
@@ -31,11 +31,11 @@ rule_options = combined(
     click.option("--user", multiple=True, metavar="NAME", help="A token owner, such as User:ana."),
     click.option("--cluster", is_flag=True, help="The cluster itself."),
     click.option("--literal", is_flag=True, help="Treat a * in a name as an ordinary character."),
-    click.option("--host", metavar="ADDRESS", help="The client's IP address or range. Default: any."),
+    filter_option("--host", metavar="ADDRESS", help="The client's IP address or range. Default: any."),
 )
 filter_options = combined(
     rule_options,
-    click.option("--permission", type=click.Choice(["allow", "deny"]), help="Only ACLs of this kind."),
+    filter_option("--permission", type=click.Choice(["allow", "deny"]), help="Only ACLs of this kind."),
 )
 
 

@@ -21,6 +21,7 @@ from ottla.cli.commands.acls.arguments import (
 from ottla.cli.toolkit.acl_display import acls_json, acls_table
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.confirmation import Confirmation, change_options
+from ottla.cli.toolkit.hints import cluster_command
 from ottla.cli.toolkit.name_completion import complete_users
 from ottla.cli.toolkit.options import combined, json_option
 from ottla.cli.toolkit.output import Screen, escape_control_chars, render
@@ -104,7 +105,9 @@ def delete(
     async def change(cluster: Cluster) -> None:
         existing = await _all_acls(cluster, Operation.ALTER)
         if not (acls := _matching(existing, filters)):
-            raise click.ClickException(f"No ACL matches. To list them: {target.command('acls', 'list')}")
+            raise click.ClickException(
+                f"No ACL matches. To list them: {cluster_command(target, 'acls', 'list')}"
+            )
         revoked = [acl for acl in acls if acl.permission_type == PermissionType.ALLOW]
         _check_lockout(cluster, revoked, existing)
 
@@ -144,7 +147,8 @@ def _create(
         if permission == "deny":
             raise
         consume, produce = (
-            target.command("acls", "allow", *words) for words in suggest_allow_commands(principal, options)
+            cluster_command(target, "acls", "allow", *words)
+            for words in suggest_allow_commands(principal, options)
         )
         raise click.UsageError(
             f"{error.message}\nTo allow consuming: {consume}\nTo allow producing: {produce}"

@@ -6,9 +6,9 @@ from urllib.parse import quote
 import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
+from ottla.cli.toolkit.hints import hint_command
 from ottla.cli.toolkit.http_access import HttpEndpoint
 from ottla.cli.toolkit.options import confirm, json_option, reject_json_with_prompt, yes_option
-from ottla.ottla_command import ottla_command
 
 
 @click.command("snapshot")
@@ -28,7 +28,7 @@ def snapshot(
     reject_json_with_prompt(as_json=as_json, yes=yes)
     if not yes:
         confirm("All consumers and sinks will receive these rows again. Take the snapshot?")
-    progress = ottla_command("connect", "--connect", endpoint.url)
+    progress = hint_command("connect", "--connect", endpoint.url)
     done = f"The snapshot was requested. See `{progress}`."
     return _request(endpoint, connector, "snapshot", tables, done=done, as_json=as_json)
 

@@ -7,6 +7,7 @@ import click
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.confirmation import Confirmation, change_options
 from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
+from ottla.cli.toolkit.options import filter_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, format_local_time, format_number, table
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import delete_group
@@ -31,8 +32,8 @@ group_options = cluster_options("GROUP", complete_groups, is_change=True)
 )
 @click.option("--to-offset", type=click.IntRange(0), metavar="OFFSET", help="Resume from this offset.")
 @click.option("--shift-by", type=int, metavar="COUNT", help="Skip this many records, or rewind if negative.")
-@click.option("--topic", shell_complete=complete_topics, metavar="TOPIC", help="Limit to this topic.")
-@click.option("--partition", type=click.IntRange(0), metavar="NUMBER", help="Limit to this partition.")
+@filter_option("--topic", shell_complete=complete_topics, metavar="TOPIC", help="Limit to this topic.")
+@filter_option("--partition", type=click.IntRange(0), metavar="NUMBER", help="Limit to this partition.")
 @change_options
 def reset_offsets(
     target: TargetCluster,

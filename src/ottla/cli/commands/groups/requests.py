@@ -11,7 +11,7 @@ import click
 from ottla.cli.commands.groups.changes import group_options
 from ottla.cli.toolkit.audit import audit_option, audit_request
 from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
-from ottla.cli.toolkit.options import combined, confirm, json_option, yes_option
+from ottla.cli.toolkit.options import combined, confirm, filter_option, json_option, yes_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, escape_control_chars
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.health import NO_OFFSET
@@ -49,7 +49,7 @@ _request_options: Final = combined(
 
 @click.command(epilog=_GROUP_HELP)
 @group_options
-@click.option("--at", required=True, metavar="POSITION", help="The record to skip, such as orders-0@17.")
+@filter_option("--at", required=True, metavar="POSITION", help="The record to skip, such as orders-0@17.")
 @_request_options
 def skip(
     target: TargetCluster,
@@ -86,11 +86,11 @@ def skip(
 
 @click.command(epilog=_GROUP_HELP)
 @group_options
-@click.option("--topic", required=True, metavar="TOPIC", help="A topic that GROUP reads.")
-@click.option("--partition", type=click.IntRange(0), metavar="N", help="Limit to this partition.")
-@click.option("--offsets", metavar="RANGE", help="An offset in --partition, or a range such as 17-20.")
-@click.option("--since", metavar="TIME", help="Start at this time, such as '2026-03-01 14:30' or 2h.")
-@click.option("--until", metavar="TIME", help="Stop before this time. Default: up to the newest record.")
+@filter_option("--topic", required=True, metavar="TOPIC", help="A topic that GROUP reads.")
+@filter_option("--partition", type=click.IntRange(0), metavar="N", help="Limit to this partition.")
+@filter_option("--offsets", metavar="RANGE", help="An offset in --partition, or a range such as 17-20.")
+@filter_option("--since", metavar="TIME", help="Start at this time, such as '2026-03-01 14:30' or 2h.")
+@filter_option("--until", metavar="TIME", help="Stop before this time. Default: up to the newest record.")
 @_request_options
 def reprocess(
     target: TargetCluster,

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from ottla.cli.toolkit.hints import format_hint
 from ottla.cli.toolkit.output import (
     SEVERITY_STYLES,
     Screen,
@@ -61,7 +62,7 @@ def finding_lines(found: Iterable[Finding]) -> Screen:
     lines: Screen = []
     for finding in found:
         lines.append(styled("! ", SEVERITY_STYLES[finding.severity], finding.what))
-        lines += [f"  {format_suggestion(finding.suggestion)}"] if finding.suggestion else []
+        lines += [f"  {format_hint(finding.suggestion)}"] if finding.suggestion else []
     return lines
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import Any, Final
 
+from ottla.cli.toolkit.hints import hint_command
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrap_paragraph
 from ottla.ottla_command import ottla_command
 from ottla.overview.explanations.explanation import Explanation
@@ -33,7 +34,7 @@ def _lines(explanation: Explanation, config: str | None) -> Screen:
     for text, command in explanation.suggestions:
         lines += wrap_paragraph(text, "    - ")
         if command:
-            lines.append(styled(f"        {_command_text(command, config)}", "bold"))
+            lines.append(styled(f"        {hint_command(*_with_config(command, config))}", "bold"))
     return lines
 
 
@@ -46,7 +47,7 @@ def as_json(explanations: Sequence[Explanation], config: str | None) -> Any:
             "answer": explanation.answer,
             "evidence": explanation.evidence,
             "nextSteps": [
-                {"text": text, "command": _command_text(command, config) if command else None}
+                {"text": text, "command": ottla_command(*_with_config(command, config)) if command else None}
                 for text, command in explanation.suggestions
             ],
         }
@@ -54,9 +55,9 @@ def as_json(explanations: Sequence[Explanation], config: str | None) -> Any:
     ]
 
 
-def _command_text(words: tuple[str, ...], config: str | None) -> str:
-    """Format a suggested command, placing `--command-config` before any Kafka tool subcommand."""
+def _with_config(words: tuple[str, ...], config: str | None) -> tuple[str, ...]:
+    """Add `--command-config` to a suggested command, before any Kafka tool subcommand."""
     if config is None:
-        return ottla_command(*words)
+        return words
     position = words.index("--bootstrap-server") if "--bootstrap-server" in words else len(words)
-    return ottla_command(*words[:position], "--command-config", config, *words[position:])
+    return (*words[:position], "--command-config", config, *words[position:])

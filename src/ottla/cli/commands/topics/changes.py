@@ -13,6 +13,7 @@ from ottla.cli.toolkit.options import json_option, pairs_option
 from ottla.cli.toolkit.output import styled
 from ottla.client.administering.topics import create_topic
 from ottla.client.connecting.cluster import Cluster
+from ottla.ottla_command import shell_command
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topic_changes import TopicChange, TopicPlanner
 from ottla.overview.topics import fetch_topics
@@ -65,12 +66,19 @@ def create(
         print(f"The topic {topic} exists." if if_not_exists else f"Created topic {topic}.")
 
 
+def _suggest_set(_: click.Context, __: click.Parameter, setting: str | None) -> None:
+    """Reject `--config`, which `create` accepts. click would suggest `--command-config` instead."""
+    if setting is not None:
+        raise click.UsageError(f"No such option '--config'. Did you mean {shell_command('--set', setting)}?")
+
+
 @click.command("alter-config")
 @_topic_options
 @pairs_option("--set", "values", help="A setting, such as retention.ms=30d or retention.bytes=10GB.")
 @click.option(
     "--unset", multiple=True, metavar="KEY", help="Reset a setting to the broker default. Repeatable."
 )
+@click.option("--config", hidden=True, expose_value=False, callback=_suggest_set)
 @change_options
 def alter_config(
     target: TargetCluster, topic: str, values: list[tuple[str, str]], unset: tuple[str, ...], **options: bool

@@ -6,13 +6,14 @@ from typing import Any, Final
 import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
+from ottla.cli.toolkit.hints import hint_command
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.output import Screen, format_number, format_size, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigEntry
-from ottla.ottla_command import ottla_command
+from ottla.overview.text import fill
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topics import PartitionState, TopicsState, create_command, fetch_topics
 from ottla.overview.units import with_unit
@@ -36,7 +37,10 @@ def show_any(target: TargetCluster, topic: str | None = None, **view: Any) -> in
 @cluster_options()
 @view_options
 def list_topics(target: TargetCluster, **view: Any) -> int:
-    """List all topics with their sizes."""
+    """List topics with their sizes.
+
+    Healthy topics whose names start with _ are only counted, unless you pass --json.
+    """
     fetch = partial(fetch_topics, name=None, copies=RemoteCopies())
     return Overview(screen, as_json).show_cluster(target, fetch, **view)
 
@@ -80,12 +84,18 @@ def _description_json(description: _Description) -> Any:
 
 def screen(state: TopicsState) -> Screen:
     if not state.partitions:
-        command = ottla_command(*create_command(state.bootstrap, "NAME"))
+        command = hint_command(*create_command(state.bootstrap, "NAME"))
         return [f"There are no topics yet. To create one: {command}"]
     return _partitions_table(state) if state.is_one else _topics_table(state)
 
 
 def _topics_table(state: TopicsState) -> Screen:
+    """List the topics, but only count the healthy ones whose names start with an underscore."""
+    shown = {
+        name: partitions
+        for name, partitions in state.partitions.items()
+        if not name.startswith("_") or any(partition.problem for partition in partitions)
+    }
     titles = _size_titles(state)
     rows = [
         (
@@ -96,9 +106,16 @@ def _topics_table(state: TopicsState) -> Screen:
             *_sizes(partitions, titles),
             styled(_problems_text(partitions), "red"),
         )
-        for name, partitions in state.partitions.items()
+        for name, partitions in shown.items()
     ]
-    return [table(("TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", *titles, ""), rows)]
+
+    lines: Screen = [table(("TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", *titles, ""), rows)]
+    if folded := len(state.partitions) - len(shown):
+        count = fill(
+            "{n} healthy topic whose name starts|{n:,} healthy topics whose names start", {"n": folded}
+        )
+        lines += ["", f"Not shown: {count} with _. --json lists all topics."]
+    return lines
 
 
 def _problems_text(partitions: list[PartitionState]) -> str:

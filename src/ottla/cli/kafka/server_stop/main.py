@@ -70,6 +70,9 @@ def run(arguments: list[str]) -> int:
                 "stop process and the start process are called in the same directory.\n"
             )
             return 1
+        if not chosen:
+            setting = f"node.id={node_id}" if node_id else f"process.roles={role}"
+            sys.stderr.write(f"Warning: nothing was stopped, because no running node's file has {setting}.\n")
 
     for node in chosen:
         os.kill(node.pid, getattr(signal, f"SIG{os.environ.get('SIGNAL', 'TERM').removeprefix('SIG')}"))
