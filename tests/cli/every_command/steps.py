@@ -210,6 +210,10 @@ CONNECT = [
     Step("connect dismiss lines --connect $URL [--json]", "Only change data capture", code=1),
     Step("connect confirm-offsets --yes --connect $URL [--json]", "was not restored", code=1),
     Step("connect show --connect $URL [--json]", "lines.*RUNNING", waits=True),
+    Step("connect pause lines --connect $URL [--json]", "PAUSED"),
+    Step("connect resume lines --connect $URL [--json]", "RUNNING"),
+    Step("connect restart lines --connect $URL [--json]", "RUNNING"),
+    Step("connect lines --connect $URL [--json]", "FileStreamSource"),
     Step("tail lines $B --no-follow", "one", waits=True),
 ]
 CONNECT_STANDALONE = [

@@ -1,8 +1,12 @@
 """Tests for `ottla connect` with a real worker."""
 
 import json
+import os
+import re
+import signal
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from urllib.parse import quote
 from uuid import uuid4
 
 import pytest
@@ -29,7 +33,7 @@ def shared_worker(files: Path, kafka: Kafka) -> Iterator[WorkerProcess]:
 def worker(shared_worker: WorkerProcess) -> Iterator[WorkerProcess]:
     yield shared_worker
     for name in shared_worker.request("GET", "/connectors")[1]:
-        shared_worker.request("DELETE", f"/connectors/{name}")
+        shared_worker.request("DELETE", f"/connectors/{quote(name)}")
 
 
 @pytest.fixture
@@ -190,3 +194,65 @@ def test_thousands_of_transformations_are_rejected(worker: WorkerProcess) -> Non
     keys = {"connector.class": "GeneratorSource", "topic": "t"}
     for many in ({"transforms": "a," * 2_000}, {f"transforms.{at}.type": "Filter" for at in range(2_000)}):
         assert "at most 500" in worker.request("PUT", "/connectors/a/config", keys | many)[1]
+
+
+def test_pause_resume_and_restart_return_once_the_tasks_are_in_the_new_state(
+    connect: Command, worker: WorkerProcess
+) -> None:
+    name = "ward 1"
+
+    def states() -> list[str]:
+        return [task["state"] for task in worker.tasks(quote(name))]
+
+    def starts() -> int:
+        return worker.log.count(f"Starting task {name}-0")
+
+    worker.put(quote(name), "GeneratorSource", topic="t", records_max=0)
+    worker.expect(states, equals=["RUNNING"])
+
+    assert connect("restart", name) == (0, "Restarted connector ward 1. It is RUNNING.\n")
+    assert (states(), starts()) == (["RUNNING"], 2)
+    assert connect("pause", name) == (0, "Paused connector ward 1. It is PAUSED.\n")
+    assert states() == ["PAUSED"]
+    assert connect("restart", name) == (0, "Restarted connector ward 1. It is PAUSED.\n")
+    assert json.loads(connect("resume", name, "--json")[1])["connectors"][0]["state"] == "RUNNING"
+    assert (states(), starts()) == (["RUNNING"], 3)
+
+
+def test_a_failing_connector_gives_code_3_only_to_the_commands_that_name_it(
+    connect: Command, worker: WorkerProcess, files: Path, kafka: Kafka
+) -> None:
+    worker.put("broken", "FileStreamSink", file=files / "missing/out", topics=kafka.topic())
+    worker.put("healthy", "GeneratorSource", topic="t", records_max=0)
+    worker.expect(lambda: worker.trace("broken") and worker.tasks("healthy"))
+
+    code, output = connect("restart", "broken")
+    assert code == 3
+    assert output.startswith("The connector broken did not reach the state RUNNING.")
+    assert "missing/out" in output
+
+    code, output = connect("healthy")
+    assert code == 0
+    assert re.search(
+        rf"healthy: source, GeneratorSource, RUNNING\n\nTASK .*\n +0  RUNNING  {worker.id}", output
+    )
+    assert "broken" not in output
+    assert connect("broken")[0] == 3
+    assert connect("healty") == (1, "ottla connect: There is no connector healty. Did you mean healthy?\n")
+
+
+def test_a_state_that_is_not_reached_in_time_gives_code_3(
+    connect: Command, worker: WorkerProcess, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("ottla.cli.commands.connect.lifecycle._TIMEOUT_S", 0)
+    worker.put("late", "GeneratorSource", topic="t", records_max=0)
+    worker.expect(lambda: worker.tasks("late"))
+    for pid in (stopped := worker.descendants()):
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        code, output = connect("pause", "late")
+    finally:
+        for pid in stopped:
+            os.kill(pid, signal.SIGCONT)
+    assert code == 3
+    assert "did not reach the state PAUSED" in output

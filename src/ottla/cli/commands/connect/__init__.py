@@ -1,6 +1,6 @@
 """`ottla connect`: inspect and manage connectors, or run a Connect worker."""
 
-from ottla.cli.commands.connect import apply, confirm_offsets, show, snapshot, start
+from ottla.cli.commands.connect import apply, confirm_offsets, lifecycle, show, snapshot, start
 from ottla.cli.toolkit.default_group import DefaultGroup
 
 command = DefaultGroup(
@@ -8,9 +8,13 @@ command = DefaultGroup(
         show.command,
         start.command,
         apply.command,
+        lifecycle.pause,
+        lifecycle.resume,
+        lifecycle.restart,
         snapshot.snapshot,
         snapshot.dismiss,
         confirm_offsets.command,
     ],
-    help="Inspect and manage connectors, or run a worker. The exit code is 3 if a connector has a problem.",
+    help="Inspect and manage connectors, or run a worker. Without COMMAND, show all connectors or the tasks "
+    "of NAME. The exit code is 3 if a connector has a problem.",
 )

@@ -1,44 +1,61 @@
-"""`ottla connect`: show the status of all connectors on one screen."""
+"""`ottla connect`: show the status of all connectors on one screen, or the tasks of one connector."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
+from difflib import get_close_matches
 from typing import Any, Final
 
 import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client
 from ottla.cli.toolkit.addresses import CONNECT
+from ottla.cli.toolkit.hints import hint_command
 from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
 from ottla.cli.toolkit.output import Screen, escape_control_chars, format_number, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.core.dead_letter import reader_name
-from ottla.ottla_command import ottla_command
+from ottla.operations.apply.change import ApplyRefused
 
 _SAMPLE_S: Final = 1.0
 """The interval between samples. Tasks report their progress once per second."""
 _TITLES: Final = ("CONNECTOR", "TYPE", "STATE", "TASKS", "RECORDS/S", "LAG", "INVALID")
+_TASK_TITLES: Final = ("TASK", "STATE", "WORKER", "RECORDS/S", "LAG", "INVALID")
 _COLOURS: Final = {"RUNNING": "green", "FAILED": "red", "STUCK": "red"}
 Json = dict[str, Any]
 
 
 @click.command("show")
+@click.argument("name", required=False)
 @endpoint_options(CONNECT)
 @view_options
-def command(endpoint: HttpEndpoint, **view: Any) -> int:
+def command(endpoint: HttpEndpoint, name: str | None, **view: Any) -> int:
     """Show connector rates, lag and last errors (the default)."""
-    overview = Overview(screen, lambda state: state, _has_problems)
-    return run_with_client(endpoint, lambda client: overview.show(_samples(client).__anext__, **view))
+    overview = Overview(screen if name is None else connector_screen, lambda state: state, _has_problems)
+    return run_with_client(endpoint, lambda client: overview.show(_samples(client, name).__anext__, **view))
 
 
-async def _samples(client: WorkerClient) -> AsyncIterator[Json]:
-    """Yield the state of all connectors, with their rates since the previous sample."""
+async def fetch_overview(client: WorkerClient, name: str | None) -> Json:
+    """Return the workers and all connectors, or only the named one. Raises ApplyRefused if it is missing."""
+    overview: Json = await client.call("GET", "/ottla/overview")
+    if name is None:
+        return overview
+
+    connectors = {connector["name"]: connector for connector in overview["connectors"]}
+    if name not in connectors:
+        similar = "".join(f" Did you mean {match}?" for match in get_close_matches(name, connectors, n=1))
+        raise ApplyRefused(escape_control_chars(f"There is no connector {name}.{similar}"))
+    return overview | {"connectors": [connectors[name]]}
+
+
+async def _samples(client: WorkerClient, name: str | None) -> AsyncIterator[Json]:
+    """Yield the state of the connectors, with their rates since the previous sample."""
     now_s = asyncio.get_running_loop().time
-    before = await client.call("GET", "/ottla/overview")
+    before = await fetch_overview(client, name)
     before_s = now_s()
 
     while True:
         await asyncio.sleep(before_s + _SAMPLE_S - now_s() if before["connectors"] else 0)
-        overview = await client.call("GET", "/ottla/overview")
+        overview = await fetch_overview(client, name)
         add_rates(overview, before, now_s() - before_s)
         before = overview
         before_s = now_s()
@@ -71,9 +88,24 @@ def screen(overview: Json) -> Screen:
         "",
     ]
     lines.append(table(_TITLES, map(_row, connectors)) if connectors else "No connectors.")
+    return lines + _notes(overview)
 
-    notes = [f"{worker['url']}: {worker['error']}" for worker in workers if worker["error"]]
-    for connector in connectors:
+
+def connector_screen(overview: Json) -> Screen:
+    """Show the only connector in `overview`, with a row for each task."""
+    [connector] = overview["connectors"]
+    lines: Screen = [
+        f"{connector['name']}: {connector['type']}, {connector['class']}, {connector['state']}",
+        "",
+    ]
+    rows = [_task_row(connector, task) for task in connector["tasks"]]
+    lines.append(table(_TASK_TITLES, rows) if rows else "No tasks.")
+    return lines + _notes(overview)
+
+
+def _notes(overview: Json) -> Screen:
+    notes = [f"{worker['url']}: {worker['error']}" for worker in overview["workers"] if worker["error"]]
+    for connector in overview["connectors"]:
         notes += (
             [f"{connector['name']}: {escape_control_chars(connector['trace'])}"] if connector["trace"] else []
         )
@@ -81,7 +113,7 @@ def screen(overview: Json) -> Screen:
             notes += (f"{connector['name']}, task {task['id']}: {note}" for note in _task_notes(task))
             for record in task.get("waiting_records") or ():
                 notes.append(_skip_hint(connector["name"], record, overview["bootstrap_servers"]))
-    return [*lines, *([""] if notes else []), *notes]
+    return ["", *notes] if notes else []
 
 
 def _task_notes(task: Json) -> Iterator[str]:
@@ -100,7 +132,7 @@ def _task_notes(task: Json) -> Iterator[str]:
 def _skip_hint(connector: str, record: Json, brokers: str) -> str:
     position = f"{record['topic']}-{record['partition']}@{record['offset']}"
     reader = reader_name("sink", connector)
-    command = ottla_command("groups", "skip", reader, f"--at={position}", "--bootstrap-server", brokers)
+    command = hint_command("groups", "skip", reader, f"--at={position}", "--bootstrap-server", brokers)
     return f"  If the sink has a dead-letter topic, you can skip that record: {command}"
 
 
@@ -113,16 +145,31 @@ def _row(connector: Json) -> tuple[object, ...]:
         return format_number(None if None in numbers else sum(numbers))
 
     running = sum(task["state"] == "RUNNING" for task in tasks)
-    has_lag = connector["type"] == "sink" and state not in ("PAUSED", "STOPPED")
     return (
         connector["name"],
         connector["type"],
         styled(state, _COLOURS.get(state, "yellow")),
         f"{running}/{len(tasks)}",
         total("records_per_second"),
-        total("lag") if has_lag else None,
+        total("lag") if _has_lag(connector, state) else None,
         total("failed_records"),
     )
+
+
+def _task_row(connector: Json, task: Json) -> tuple[object, ...]:
+    state = _task_state(task)
+    return (
+        task["id"],
+        styled(state, _COLOURS.get(state, "yellow")),
+        task["worker_id"],
+        format_number(task.get("records_per_second")),
+        format_number(task["lag"]) if _has_lag(connector, state) else None,
+        format_number(task["failed_records"]),
+    )
+
+
+def _has_lag(connector: Json, state: str) -> bool:
+    return connector["type"] == "sink" and state not in ("PAUSED", "STOPPED")
 
 
 def _state(connector: Json) -> str:
