@@ -19,9 +19,9 @@ class Proxies:
         self._thread = threading.Thread(target=self._loop.run_forever, name="proxies", daemon=True)
         self._thread.start()
 
-    def relay(self, port: int, to: int) -> None:
-        """Forward connections from `port` to the node at `to`."""
-        asyncio.run_coroutine_threadsafe(self._listen(port, to), self._loop).result()
+    def relay(self, port: int, to: int, delay_s: float = 0) -> None:
+        """Forward connections from `port` to the node at `to`, delaying the data to the node."""
+        asyncio.run_coroutine_threadsafe(self._listen(port, to, delay_s), self._loop).result()
 
     def block(self, to: int) -> None:
         """Hold back data to the node. Data from the node still passes."""
@@ -64,7 +64,7 @@ class Proxies:
         await asyncio.gather(*tasks, return_exceptions=True)
         await asyncio.sleep(0)  # let the closed transports finish
 
-    async def _listen(self, port: int, to: int) -> None:
+    async def _listen(self, port: int, to: int, delay_s: float) -> None:
         gate = self._open[to] = asyncio.Event()
         gate.set()
 
@@ -76,7 +76,7 @@ class Proxies:
                 return
             unblocked = asyncio.Event()
             unblocked.set()
-            for pump in (_pump(reader, node_writer, gate), _pump(node_reader, writer, unblocked)):
+            for pump in (_pump(reader, node_writer, gate, delay_s), _pump(node_reader, writer, unblocked)):
                 task = self._loop.create_task(pump)
                 self._tasks.add(task)
                 task.add_done_callback(self._tasks.discard)
@@ -84,10 +84,14 @@ class Proxies:
         self._servers.append(await asyncio.start_server(accept, "127.0.0.1", port))
 
 
-async def _pump(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, gate: asyncio.Event) -> None:
+async def _pump(
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, gate: asyncio.Event, delay_s: float = 0
+) -> None:
     try:
         with suppress(OSError):
             while data := await reader.read(_CHUNK):
+                if delay_s:
+                    await asyncio.sleep(delay_s)
                 await gate.wait()
                 writer.write(data)
                 await writer.drain()

@@ -7,8 +7,7 @@ was written earlier, so the later reading includes it.
 Invariants:
 
 - Group positions are read before the data, so a restored group is never ahead of its topics.
-- Connect's source offsets are read before the records, and the records before their schemas, provided that
-  the topics follow the naming rule below.
+- Connect's source offsets are read before the records, and the records before their schemas.
 - Each sample lies strictly between two readings of `__transaction_state`. This lets `recovery_line.py` tell
   whether a producer was committing while the sample was taken.
 
@@ -18,33 +17,38 @@ we read the data. After a restore, the group resumes at 100. It may repeat recor
 Reading everything concurrently could capture the topic at 100 and the group at 120, beyond the restored log's
 end. In the same way, a source connector could resume after records that the backup doesn't contain.
 
-The naming rule: Connect's offsets topics and schema topics are ordinary topics, so `_stage` recognizes them
-only by name, ignoring case. Topics whose name contains "offset" are read in the first stage, other topics
-whose name contains "schema" in the last, and all remaining topics in between. There is no order within a
-stage. Nothing detects a topic that the rule puts in the wrong stage:
+Connect's offsets topics and schema topics can have any name, so we recognize them by the keys that we have
+copied (`topic_contents.py`). That leaves the moment when such a topic receives its first record:
 
-- A Connect offsets topic without "offset" in its name is read together with the data, or even after it. The
-  restored offsets can then be ahead of the restored records, so a source connector skips the missing records.
-- A data topic with "offset" in its name is read together with Connect's offsets. A source connector that
-  writes to this topic can skip records in the same way.
-- A data topic with "schema" in its name is read together with the schemas, and a schema topic without that
-  word is read together with the data. In both cases, a restored record can refer to a schema that the restore
-  point doesn't contain.
+- A compacted topic that is still empty is read after the data. If a record uses the very first schema, the
+  cut then includes that schema.
+- If the records in a cut move a topic to another stage, the cut was read in the wrong order, and `series.py`
+  reads a new one.
 
-Only writes made while the ends are being read are at risk. Group positions don't depend on this rule, because
-their topics have fixed names.
+Reading all compacted topics first would be simpler. However, a source connector may write to a compacted
+topic too, which would then be read together with the connector's offsets.
 """
 
 import asyncio
-from collections.abc import Collection
-from itertools import groupby
+from collections.abc import Collection, Mapping, Set
+from enum import IntEnum, auto
 from typing import NamedTuple
 
 from ottla.backup.copying.leaders import Leaders
 from ottla.backup.copying.recovery_line import Offsets, Sample
-from ottla.backup.repository.manifest import POSITION_TOPICS
+from ottla.backup.repository.manifest import POSITION_TOPICS, Contents, Manifest, TopicCopy
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.topics import TRANSACTION_STATE_TOPIC
+from ottla.protocol.topics import TRANSACTION_STATE_TOPIC, is_internal
+
+
+class Stage(IntEnum):
+    """The order in which the topics' end offsets are read. There is no order within a stage."""
+
+    POSITIONS = auto()
+    SOURCE_OFFSETS = auto()
+    DATA = auto()
+    EMPTY_COMPACTED = auto()
+    SCHEMAS = auto()
 
 
 class Cut(NamedTuple):
@@ -57,9 +61,27 @@ class Cut(NamedTuple):
     ends: Offsets
 
 
+def topic_stages(manifest: Manifest, compacted: Set[str]) -> dict[str, Stage]:
+    """Return each topic's stage, judging by the records that have been copied so far."""
+    return {
+        name: _stage(name, topic, is_compacted=name in compacted) for name, topic in manifest.topics.items()
+    }
+
+
+def _stage(name: str, topic: TopicCopy, *, is_compacted: bool) -> Stage:
+    if name in POSITION_TOPICS:
+        return Stage.POSITIONS
+    if topic.contents is Contents.SOURCE_OFFSETS:
+        return Stage.SOURCE_OFFSETS
+    if topic.contents is Contents.SCHEMAS:
+        return Stage.SCHEMAS
+    return Stage.EMPTY_COMPACTED if is_compacted and topic.is_empty and not is_internal(name) else Stage.DATA
+
+
 async def read_cut(
     leaders: Leaders,
     partitions: Collection[TopicPartition],
+    stages: Mapping[str, Stage],
     busy: Collection[TopicPartition],
     sampling_s: float,
 ) -> Cut:
@@ -69,7 +91,7 @@ async def read_cut(
 
     1. the topics that store group positions,
     2. the samples, which show between which offsets each transaction was committed,
-    3. the ends of all data partitions.
+    3. the ends of all data partitions, in the order of their topics' `stages`.
     """
     states = [partition for partition in partitions if partition.topic == TRANSACTION_STATE_TOPIC]
     data = [partition for partition in partitions if partition.topic != TRANSACTION_STATE_TOPIC]
@@ -81,8 +103,8 @@ async def read_cut(
 
     ends = dict(state_ends)
     # Each stage must finish before the next one starts, so don't gather these requests.
-    for _, stage in groupby(sorted(data, key=_stage), _stage):
-        ends |= await leaders.offsets(stage)
+    for stage in Stage:
+        ends |= await leaders.offsets(partition for partition in data if stages[partition.topic] is stage)
     return Cut(positions, samples, ends)
 
 
@@ -120,17 +142,3 @@ async def _read_samples(
         for before, reading, after in zip(state_readings, data_readings, state_readings[1:], strict=False)
     ]
     return samples, last
-
-
-def _stage(partition: TopicPartition) -> int:
-    """Return the stage in which to read a partition's end, judging only by the topic's name.
-
-    Connect's source offsets refer to records, and records refer to schemas. A name that contains "offset" (in
-    any case) therefore goes first, and any other name that contains "schema" goes last. A misleading name
-    puts a topic in the wrong stage, so that a restored connector may skip records, or a restored record may
-    be missing its schema. See the module docstring for details.
-    """
-    name = partition.topic.lower()
-    if "offset" in name:
-        return 0
-    return 2 if "schema" in name else 1

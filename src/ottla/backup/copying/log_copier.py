@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from itertools import islice
 from typing import Final
 
@@ -13,11 +13,12 @@ from ottla.backup.copying.positions import track_position_topics
 from ottla.backup.copying.recovery_line import Offsets
 from ottla.backup.copying.series_history import SeriesHistory
 from ottla.backup.copying.series_writer import SeriesWriter
+from ottla.backup.copying.topic_contents import contents_of_batches
 from ottla.backup.copying.transactions import Window, track_transactions
 from ottla.backup.errors import UnstableCluster
 from ottla.backup.gathering import gather_all
 from ottla.backup.progress import ProgressCallback, no_progress
-from ottla.backup.repository.manifest import POSITION_TOPICS, Gap, PartitionCopy, TopicCopy
+from ottla.backup.repository.manifest import POSITION_TOPICS, Contents, Gap, PartitionCopy, TopicCopy
 from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import error_code
 from ottla.client.core.cluster_view import NO_LEADER
@@ -27,7 +28,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import BatchHeader, batches, validate
 from ottla.protocol.records.invalid_record import CorruptBatch
-from ottla.protocol.topics import TRANSACTION_STATE_TOPIC
+from ottla.protocol.topics import TRANSACTION_STATE_TOPIC, is_internal
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.protocol.wire.messages.fetch_response import PartitionData
 
@@ -59,12 +60,14 @@ class LogCopier:
         self._writer = writer
         self._manifest = writer.manifest
         self._delete_retention_ms: Mapping[str, int] = {}
+        self._compacted: Set[str] = frozenset()
         self._new_copies: set[int] = set()
         """The ids of copies that this process started and that haven't caught up yet."""
 
     async def catch_up(self, metadata: ClusterMetadata, progress: ProgressCallback) -> None:
         """Copy the topics in `metadata` up to their current ends, and forget all other topics."""
         self._delete_retention_ms = delete_retention_ms = metadata.delete_retention_ms
+        self._compacted = metadata.compacted
         view = self._leaders.view
         partitions = [
             TopicPartition(topic, index)
@@ -238,13 +241,18 @@ class LogCopier:
             if partition.topic in POSITION_TOPICS:
                 track_position_topics(self._manifest, partition, data[position:], header)
 
+        topic = self._manifest.topics[partition.topic]
+        is_candidate = partition.topic in self._compacted and not is_internal(partition.topic)
+        if is_candidate and topic.contents is Contents.DATA:
+            topic.contents = contents_of_batches(data, wanted)
+
         position, last = wanted[-1]
         copy.last_batch_epoch = last.leader_epoch
         producer_id = max(header.producer_id for _, header in wanted)
         self._manifest.producer_id_max = max(self._manifest.producer_id_max, producer_id)
 
         if not is_state:  # restores leave no transactions open, so states aren't stored
-            self._manifest.topics[partition.topic].add_step(self._manifest.number + 1)
+            topic.add_step(self._manifest.number + 1)
             self._writer.add(copy, data[: position + last.size])
 
     def _may_miss_tombstones(self, partition: TopicPartition) -> bool:

@@ -10,7 +10,7 @@ from typing import Final
 
 from ottla.backup.copying.clocks import Clocks
 from ottla.backup.copying.credentials import Credentials
-from ottla.backup.copying.cut import read_cut
+from ottla.backup.copying.cut import Stage, read_cut, topic_stages
 from ottla.backup.copying.leaders import Leaders, no_leader_error
 from ottla.backup.copying.log_copier import LogCopier
 from ottla.backup.copying.metadata import ClusterMetadata
@@ -98,13 +98,21 @@ class Series:
         self._check_may_lag(offline)
 
         window = Window(self.manifest)
-        cut = await read_cut(self._leaders, online, self._busy, self._sampling_s)
+        stages = topic_stages(self.manifest, self._metadata.compacted)
+        cut = await read_cut(self._leaders, online, stages, self._busy, self._sampling_s)
         time_ms = self._clocks.now_ms()
         await self._leaders.confirm()
         await self._copier.copy(cut.ends, window)
         self._check_may_lag(offline)  # the states just copied may involve them
+        if topic_stages(self.manifest, self._metadata.compacted) != stages:
+            raise UnstableCluster("A compacted topic is receiving its first records.")
 
-        markers = markers_to_roll_back(window.markers, window.commits, cut.samples)
+        # Our registry writes in transactions, but a record that uses a schema doesn't show that dependency.
+        # Keep every schema, because an unused one is harmless.
+        revocable = [
+            marker for marker in window.markers if stages[marker.partition.topic] is not Stage.SCHEMAS
+        ]
+        markers = markers_to_roll_back(revocable, window.commits, cut.samples)
         busy = {marker.partition for marker in window.markers} | {
             commit.partition for commit in window.commits
         }

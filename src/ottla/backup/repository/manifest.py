@@ -7,6 +7,7 @@ Times are in milliseconds since the Unix epoch.
 
 import zlib
 from collections.abc import Iterable, Iterator
+from enum import IntEnum
 from typing import Final, TypeVar
 
 from msgspec import Struct, field, msgpack
@@ -66,6 +67,15 @@ class PartitionCopy(Struct, array_like=True):
         return self.log_start_offset < self.start_offset
 
 
+class Contents(IntEnum):
+    """What a topic stores. This decides when the backup reads its end offsets (`copying/cut.py`)."""
+
+    DATA = 0
+    """Anything else, or not recognized yet."""
+    SOURCE_OFFSETS = 1
+    SCHEMAS = 2
+
+
 class TopicCopy(Struct, array_like=True):
     """A topic's id and its partition copies, ordered by partition number."""
 
@@ -74,6 +84,11 @@ class TopicCopy(Struct, array_like=True):
     steps: list[tuple[int, int]] = field(default_factory=list)
     """Inclusive ranges of manifest numbers. Together, the ranges cover all of the topic's batches, and all
     group positions that refer to the topic."""
+    contents: Contents = Contents.DATA
+
+    @property
+    def is_empty(self) -> bool:
+        return all(copy.start_offset == copy.end_offset for copy in self.partitions)
 
     def add_step(self, number: int) -> None:
         """Add a manifest to `steps`, merging the two closest ranges if there are too many."""
