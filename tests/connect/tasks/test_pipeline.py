@@ -1,9 +1,13 @@
 """Tests for converters and transformation chains."""
 
+from datetime import date
+from decimal import Decimal
+
 import pytest
 
 from ottla.client import ConsumerRecord
-from ottla.connect import ConfigException, Header, SourceRecord
+from ottla.connect import ConfigException, Header, Schema, SourceRecord, Type
+from ottla.connect.api.schema import DATE_SCHEMA, decimal_schema
 from ottla.connect.tasks.pipeline import Pipeline, StageError
 from tests.connect.tasks.running import Lines, configured, worker_config
 
@@ -105,3 +109,35 @@ def test_headers_of_the_wrong_type_are_a_plugin_bug_rather_than_an_invalid_recor
     with pytest.raises(StageError, match="must be a tuple of Header") as raised:
         pipeline(keys).encode(SourceRecord(topic="t", value="v").replace(headers=headers))
     assert not raised.value.is_invalid_record
+
+
+def type_headers_of(key_schema: Schema | None, key: object, **fields: tuple[Schema, object]) -> object:
+    """Return the headers that a source adds to a row that it writes as schemaless JSON."""
+    json = {"converter": "JsonConverter", "converter.schemas.enable": "false"}
+    chain = pipeline({f"{part}.{name}": value for part in ("key", "value") for name, value in json.items()})
+    record = SourceRecord(
+        topic="t",
+        key=key,
+        key_schema=key_schema,
+        value={name: value for name, (_, value) in fields.items()},
+        value_schema=Schema(Type.STRUCT, fields={name: schema for name, (schema, _) in fields.items()}),
+    )
+    encoded = chain.encode(record)
+    assert encoded is not None
+    return dict(encoded[3])
+
+
+def test_schemaless_json_gets_headers_that_list_only_the_logical_types() -> None:
+    born = date(1980, 2, 3)
+    assert type_headers_of(
+        DATE_SCHEMA,
+        born,
+        weight=(Schema(Type.STRING), "61.55"),
+        bed=(Schema(Type.INT32), 7),
+        price=(decimal_schema(2), Decimal("1.50")),
+        visits=(Schema(Type.ARRAY, value_schema=DATE_SCHEMA), [born]),
+    ) == {"__ottla.key.types": b"=date", "__ottla.value.types": b"price=decimal:2&visits=date[]"}
+
+
+def test_a_record_without_logical_types_gets_no_type_headers() -> None:
+    assert type_headers_of(Schema(Type.INT32), 7, weight=(Schema(Type.STRING), "61.55")) == {}

@@ -6,12 +6,16 @@ from pathlib import Path
 
 import pytest
 
+from ottla.config.properties_file import parse_properties
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
 from tests.support.postgres import Database
 from tests.system.connectors.deployment import deployed
 
 pytestmark = pytest.mark.needs("postgres")
+EXPORT, TABLE, SOURCE, SINK, LOCAL_FORMATS, *_ = (
+    block.text for block in blocks(ROOT / "docs/connectors/files.md")
+)
 NEXT_NIGHT = """Patient export, 12 February 2026
 id,name,born,discharged,weight_kg,isolation
 004713,Eva Sanz,17/05/1980,,,N
@@ -20,17 +24,16 @@ id,name,born,discharged,weight_kg,isolation
 
 
 def settings(text: str) -> dict[str, str]:
-    return dict(line.split("=", 1) for line in text.split())
+    return parse_properties(text.encode())
 
 
 def test_the_table_holds_the_latest_row_per_patient_and_invalid_rows_become_dead_letters(
     database: Database, tmp_path: Path
 ) -> None:
-    export, table, source, sink, *_ = (block.text for block in blocks(ROOT / "docs/connectors/files.md"))
-    database.execute(table)
-    exports = tmp_path / settings(source)["folder"]
+    database.execute(TABLE)
+    exports = tmp_path / settings(SOURCE)["folder"]
     exports.mkdir(parents=True)
-    (exports / "patients-2026-02-11.csv").write_text(export, encoding="utf-8")
+    (exports / "patients-2026-02-11.csv").write_text(EXPORT, encoding="utf-8")
 
     def rows() -> list[tuple[object, ...]]:
         return database.execute("select * from patients order by id")
@@ -41,7 +44,7 @@ def test_the_table_holds_the_latest_row_per_patient_and_invalid_rows_become_dead
 
     with deployed(tmp_path) as deployment:
         worker = deployment.worker
-        for config in (settings(source), settings(sink) | database.jdbc_keys()):
+        for config in (settings(SOURCE), settings(SINK) | database.jdbc_keys()):
             worker.put(config.pop("name"), config.pop("connector.class"), **config)
         worker.expect(rows, equals=[ana_row, (*luis, None, "N")])
 
@@ -51,3 +54,39 @@ def test_the_table_holds_the_latest_row_per_patient_and_invalid_rows_become_dead
         [dead_letter] = deployment.kafka.read("patients.failed", 1, timeout_ms=60_000)
 
     assert b"004713" in (dead_letter.value or b"")
+
+
+@pytest.mark.parametrize("has_offset", [False, True])
+def test_times_in_a_local_format_keep_their_time_zone(
+    database: Database, tmp_path: Path, has_offset: bool
+) -> None:
+    database.execute(TABLE)
+    source = settings(SOURCE) | settings(LOCAL_FORMATS)
+    if has_offset:
+        source = {name: value for name, value in source.items() if not name.startswith("transforms.local.")}
+        source["transforms"] = source["transforms"].removesuffix(",local")
+        source["transforms.parse.format"] += " Z"
+
+    exports = tmp_path / source["folder"]
+    exports.mkdir(parents=True)
+    (exports / "patients-2026-02-11.csv").write_text(
+        "Patient export\nid,born,discharged,weight_kg\n"
+        f"1,17/05/1980,11/02/2026 21:30{' +0100' * has_offset},61.555\n"
+        '2,,,"61,5"\n'
+        "3,,,\n"
+    )
+
+    with deployed(tmp_path) as deployment:
+        plain_json = {f"{part}.converter.schemas.enable": "false" for part in ("key", "value")}
+        for config in (source, settings(SINK) | database.jdbc_keys()):
+            deployment.worker.put(config.pop("name"), config.pop("connector.class"), **config | plain_json)
+        deployment.worker.expect(
+            lambda: database.execute("select born, discharged, weight_kg from patients order by id"),
+            equals=[
+                (date(1980, 5, 17), datetime(2026, 2, 11, 20, 30, tzinfo=UTC), Decimal("61.56")),
+                (None, None, None),
+            ],
+        )
+        [dead_letter] = deployment.kafka.read("patients.failed", 1, timeout_ms=60_000)
+
+    assert b"61,5" in (dead_letter.value or b"")

@@ -165,7 +165,8 @@ class Source(Connector):
     def type_headers(self, record: SourceRecord) -> tuple[Header, ...]:
         """Return headers that describe a record's types when the converter writes schemaless JSON.
 
-        This is called after the transformations, and must not block. By default, no headers are added.
+        This is called after the transformations, and must not block. If you don't override it, the task lists
+        the fields whose schema names a logical type, such as a date or a decimal.
         """
         del record
         return ()

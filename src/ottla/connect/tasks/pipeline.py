@@ -18,6 +18,7 @@ from ottla.connect.api.transformation import Predicate, Transformation
 from ottla.connect.config.connector_config import Configured, describe_internal_topic
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.connectors.typed_fields.type_header import logical_type_headers
 from ottla.connect.converters.json.converter import JsonConverter
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.topics import topic_name_error
@@ -122,7 +123,9 @@ class Pipeline:
             for converter in by_header.values()
         )
         source = configured.connector
-        self._type_headers = source.type_headers if drops_schemas and isinstance(source, Source) else None
+        self._type_headers = (
+            _type_headers_of(source) if drops_schemas and isinstance(source, Source) else None
+        )
         self._source_class = configured.connector.class_name
         self._internal_topics = worker.internal_topics
 
@@ -260,6 +263,11 @@ def create_converter(part: str, properties: Mapping[str, str], worker: WorkerCon
     if is_own:
         worker.check_paths(converter)
     return converter
+
+
+def _type_headers_of(source: Source) -> Callable[[SourceRecord], tuple[Header, ...]]:
+    has_own_headers = type(source).type_headers is not Source.type_headers
+    return source.type_headers if has_own_headers else logical_type_headers
 
 
 def _link(

@@ -96,6 +96,13 @@ def logical_type(schema: Schema) -> str:
     return _BY_SCHEMA_NAME.get(schema.name) or schema.type.lower()
 
 
+def is_logical(schema: Schema) -> bool:
+    """Return whether a schema names a logical type, rather than a plain one such as `string` or `int32`."""
+    if schema.type is Type.ARRAY and schema.value_schema is not None:
+        return is_logical(schema.value_schema)
+    return schema.name == DECIMAL_NAME or schema.name in _BY_SCHEMA_NAME
+
+
 def family(logical: str) -> str:
     """Return a logical type without its scale or unit, such as `timestamp` for `timestamp-us`."""
     return "array" if logical.endswith("[]") else logical.partition(":")[0].partition("-")[0]

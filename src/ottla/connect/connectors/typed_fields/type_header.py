@@ -1,8 +1,7 @@
 """A record header that preserves a row's logical types when schemaless JSON would lose them.
 
 In schemaless JSON, 1772323200000 could be milliseconds or microseconds, and "1234" could be a number or
-Base64. To remove the ambiguity, the database sources add a header such as `id=int32&seen=timestamp-ms` for
-sinks to read.
+Base64. To remove the ambiguity, sources add a header such as `id=int32&seen=timestamp-ms` for sinks to read.
 """
 
 import re
@@ -14,7 +13,7 @@ from urllib.parse import parse_qsl, urlencode
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.typed_fields.debezium import ENVELOPE
-from ottla.connect.connectors.typed_fields.logical_types import logical_type
+from ottla.connect.connectors.typed_fields.logical_types import is_logical, logical_type
 from ottla.connect.converters.values.schema_cache import SchemaCache
 
 Types = Mapping[str, str]
@@ -27,9 +26,19 @@ _CACHE_SIZE: Final = 1000
 
 
 def type_headers(record: Record) -> tuple[Header, ...]:
-    """Return the headers that describe the types in a record's key and row."""
+    """Return the headers that describe every field in a record's key and row."""
     key = () if record.key_schema is None else _KEY_HEADERS.get(record.key_schema)
     return key if record.value_schema is None else key + _VALUE_HEADERS.get(record.value_schema)
+
+
+def logical_type_headers(record: Record) -> tuple[Header, ...]:
+    """Return the headers that describe only the fields with a logical type, such as dates and decimals.
+
+    Sinks never round a typed value. If we listed a CSV file's cells as strings, a `numeric(4, 1)` column
+    would reject the weight 61.55.
+    """
+    key = () if record.key_schema is None else _LOGICAL_KEY_HEADERS.get(record.key_schema)
+    return key if record.value_schema is None else key + _LOGICAL_VALUE_HEADERS.get(record.value_schema)
 
 
 def field_types(record: Record, schema: Schema | None, header_name: str) -> Types:
@@ -55,16 +64,26 @@ def type_of_field(record: Record, path: str) -> str:
     return "" if schema is None else logical_type(schema)
 
 
-def _of_schema(schema: Schema) -> Types:
+def _fields(schema: Schema) -> Mapping[str, Schema]:
     is_event = schema.fields.keys() >= ENVELOPE and schema.fields["source"].type is Type.STRUCT
-    fields = (schema.fields["after"] if is_event else schema).fields or {WHOLE: schema}
-    return {name: logical_type(field) for name, field in fields.items()}
+    return (schema.fields["after"] if is_event else schema).fields or {WHOLE: schema}
+
+
+def _of_schema(schema: Schema) -> Types:
+    return {name: logical_type(field) for name, field in _fields(schema).items()}
 
 
 def _headers(name: str, schema: Schema) -> tuple[Header, ...]:
-    if schema.type is Type.STRING:
-        return ()
-    return (Header(name, urlencode(_of_schema(schema), safe=":[]"), _STRING),)
+    return () if schema.type is Type.STRING else (_header(name, _of_schema(schema)),)
+
+
+def _logical_headers(name: str, schema: Schema) -> tuple[Header, ...]:
+    types = {field: logical_type(type_) for field, type_ in _fields(schema).items() if is_logical(type_)}
+    return (_header(name, types),) if types else ()
+
+
+def _header(name: str, types: Types) -> Header:
+    return Header(name, urlencode(types, safe=":[]"), _STRING)
 
 
 @lru_cache(32)
@@ -75,3 +94,5 @@ def _parse(text: str) -> Types:
 _TYPES: Final = SchemaCache(_of_schema, _CACHE_SIZE)
 _KEY_HEADERS: Final = SchemaCache(partial(_headers, KEY_HEADER), _CACHE_SIZE)
 _VALUE_HEADERS: Final = SchemaCache(partial(_headers, VALUE_HEADER), _CACHE_SIZE)
+_LOGICAL_KEY_HEADERS: Final = SchemaCache(partial(_logical_headers, KEY_HEADER), _CACHE_SIZE)
+_LOGICAL_VALUE_HEADERS: Final = SchemaCache(partial(_logical_headers, VALUE_HEADER), _CACHE_SIZE)
