@@ -97,3 +97,24 @@ def test_bad_input_is_isolated_and_not_logged(deployment: Deployment, database: 
     worker.expect(lambda: database.execute("select note from copy"), equals=[("a",), ("b",)])
     assert len(deployment.kafka.read("failed")) == 2
     assert "hush" not in worker.log
+
+
+def test_the_status_shows_why_a_sink_is_waiting_as_soon_as_its_database_is_down(
+    deployment: Deployment, postgres: Postgres, database: Database
+) -> None:
+    worker = deployment.worker
+    deployment.kafka.produce("beds", b'{"bed": 7}')
+    worker.put("beds", "JdbcSinkConnector", topics="beds", auto_create=True, **database.jdbc_keys() | JSON)
+    worker.expect(lambda: rows(database, "select bed from beds"))
+
+    postgres.stop()
+    try:
+        deployment.kafka.produce("beds", b'{"bed": 8}', b'{"bed": 9}')
+        trace = worker.expect(lambda: worker.trace("beds"))
+    finally:
+        postgres.start()
+    assert trace.startswith("The task is waiting for the sink's write and will retry. ")
+    assert "is not available" in trace
+
+    worker.expect(lambda: worker.trace("beds"), equals="")
+    worker.request("DELETE", "/connectors/beds")

@@ -117,6 +117,8 @@ class SinkBacklog:
 
         The back-off delays records for at most `delay_ms_max` after this time.
         """
+        self.outage_error: Exception | None = None
+        """The error that last increased the shared back-off."""
         self._successes = 0
         """A counter that is incremented whenever records finish.
 
@@ -294,14 +296,14 @@ class SinkBacklog:
         # If other records have succeeded since this one last failed, the outage only affects this record.
         if decision.action is Action.WAIT and (previous is None or previous.successes == self._successes):
             self._sizes.shrink()
-            self._back_off(now_s)
+            self._back_off(error, now_s)
 
     def split(self, records: Sequence[RawRecord], error: Exception, now_s: float, *, is_outage: bool) -> None:
         """Handle a failed `write` of several records. This doesn't count as an attempt for any of them."""
         self._sizes.shrink(records)
         self._fail(records, error, now_s)
         if is_outage:
-            self._back_off(now_s)
+            self._back_off(error, now_s)
 
     def fail_flush(self, starts: Mapping[TopicPartition, int], error: Exception, began_s: float) -> None:
         """Handle a failed flush. The records at `starts` count as waiting since the flush began."""
@@ -410,7 +412,8 @@ class SinkBacklog:
     def _next_try_s(self) -> float:
         return min(self._backoff.next_try_s, self._failed_s + self._settings.delay_ms_max / 1000)
 
-    def _back_off(self, now_s: float) -> None:
+    def _back_off(self, error: Exception, now_s: float) -> None:
+        self.outage_error = error
         self._failed_s = now_s
         self._backoff.fail(self._backoff.start(now_s), now_s)
 

@@ -65,6 +65,8 @@ class TaskProgress:
     """When `step` began, by the task's event loop clock. Retries do not reset this time."""
     outage: str | None = None
     """The step that is being retried after an apparent outage, or None."""
+    outage_cause: str | None = None
+    """The last error of the step in `outage`, without record content."""
     waiting_records: tuple[WaitingRecord, ...] = ()
     """A sink's records that have been waiting for at least `task.stuck.timeout.ms`."""
     waiting_reason: str | None = None
@@ -79,6 +81,10 @@ class TaskProgress:
         """Any problems that need an operator's attention even though the task is still running."""
         returned = "The source's run has returned." if self.has_run_returned else None
         return " ".join(filter(None, (returned, self.thread_warning, self.connector_warning))) or None
+
+    def describe_wait(self, sentence: str) -> str:
+        """Return a sentence about what the task is waiting for, followed by the cause of any outage."""
+        return f"{sentence} {self.outage_cause}" if self.outage and self.outage_cause else sentence
 
     def set_waiting_records(self, records: tuple[WaitingRecord, ...]) -> None:
         """Update the waiting records.

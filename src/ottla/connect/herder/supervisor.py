@@ -76,9 +76,9 @@ class SupervisedTask:
             is_postponed = any(record.error_class == Postponed.__name__ for record in self.waiting_records)
             cause = self.progress.last_error if is_postponed else self.progress.waiting_reason
             return f"The task is stalled: {health.reason} {cause or ''}".rstrip()
-        return (
-            f"{stuck}: it is waiting for {self.progress.step}." if self._step_s * 1000 > timeout_ms else None
-        )
+        if self._step_s * 1000 > timeout_ms:
+            return self.progress.describe_wait(f"{stuck}: it is waiting for {self.progress.step}.")
+        return None
 
     @property
     def _has_run_long(self) -> bool:
@@ -227,7 +227,9 @@ class SupervisedTask:
             )
             trace = trace.rstrip()
         if trace is None and self.progress.is_started and self.progress.outage:
-            trace = f"The task is waiting for {self.progress.outage} and will retry."
+            trace = self.progress.describe_wait(
+                f"The task is waiting for {self.progress.outage} and will retry."
+            )
         if self.progress.activity:
             trace = f"{trace or ''}\n{ACTIVITY}{self.progress.activity}".lstrip()
 
@@ -241,7 +243,7 @@ class SupervisedTask:
         if state is not State.FAILED:
             step = f": it is waiting for {self.progress.step}" if self.progress.step else ""
             shown = state if state is State.RESTARTING else State.UNASSIGNED
-            self._set(shown, f"The task has not started yet{step}.")
+            self._set(shown, self.progress.describe_wait(f"The task has not started yet{step}."))
 
     def _set(self, state: State, trace: str | None = None) -> None:
         if (status := self._worker.status(self._id.connector, state, trace)) != self.status:

@@ -170,7 +170,7 @@ class SinkRunner(BaseRunner):
             if blocker := self._consumer_blocker():
                 self.progress.lag = None
                 with self._steps.step(blocker):
-                    self.progress.outage = blocker
+                    self._steps.report_outage(blocker)
                     while self._consumer_blocker() == blocker:
                         await self._tick()
                 continue

@@ -83,7 +83,7 @@ class SinkWriter:
                 await self._write_batch(batch)
 
         if self._backlog.is_backing_off:
-            self._steps.progress.outage = _STEP
+            self._steps.report_outage(_STEP, self._backlog.outage_error)
         elif self._steps.progress.outage == _STEP:
             self._steps.progress.outage = None
         return not self._backlog.has_failed

@@ -59,6 +59,11 @@ class PendingOperations:
         self.progress.last_error = text
         _log.warning("Task %s: %s", self.task, text)
 
+    def report_outage(self, name: str, cause: BaseException | None = None) -> None:
+        """Report that the step `name` is being retried because a system is unavailable."""
+        self.progress.outage = name
+        self.progress.outage_cause = None if cause is None else sentence(explain(cause))
+
     async def call_connector(self, name: str, attempt: Callable[[], Awaitable[Result]]) -> Result:
         """Call a connector method, retrying for as long as it raises Retry."""
         with self.step(name):
@@ -121,7 +126,7 @@ class PendingOperations:
                 await self._report_and_pause(name, error, delay_s)
 
     async def _report_and_pause(self, name: str, error: BaseException, delay_s: float) -> None:
-        self.progress.outage = name
+        self.report_outage(name, error)
         self.report_nonfatal_error(f"Waiting for {name}, which will be retried: {explain(error)}")
         await self._pause(delay_s)
 
