@@ -119,3 +119,29 @@ def test_timestamp_converter_misreads_hl7_times_as_the_page_warns() -> None:
 def test_cast_turns_a_flag_into_false_as_the_page_warns(flag: str) -> None:
     cast = Cast.from_properties({"spec": "boolean"})
     assert cast.apply(Record(topic="adt", value=flag)).value is False
+
+
+@pytest.mark.needs("postgres")
+def test_a_merged_id_keeps_its_bed_until_the_view_excludes_it(database: Database, sink: SinkDriver) -> None:
+    page = PAGE.read_text(encoding="utf-8")
+    [fields] = re.findall(r"`(old_id:.*?)`", page)
+    [condition] = re.findall(r"`(AND patient NOT IN .*?)`", page)
+    merge = adt("A40").replace(b"4711", b"4800") + b"MRG|4711\r"
+    sink.write(adt("A01", "ICU^2^7"), merge, adt("A03", "").replace(b"4711", b"4800"))
+    assert database.execute("SELECT patient FROM bed_census") == [("4711",)]
+
+    second_sink = settings(SINK) | database.jdbc_keys()
+    second_sink = {
+        name: value for name, value in second_sink.items() if not name.startswith("transforms.row.t")
+    }
+    second_sink |= {
+        "table.name.format": "patient_merges",
+        "auto.create": "true",
+        "pk.fields": "old_id",
+        "predicates.movement.pattern": "A40",
+        "transforms.row.type": "ExtractHl7Fields",
+        "transforms.row.fields": fields,
+    }
+    with SinkDriver(SqlSink, second_sink, timeout_ms=30_000) as merges:
+        merges.write(adt("A01", "ICU^2^7"), merge)
+    assert database.execute(f"SELECT patient FROM bed_census WHERE true {condition}") == []
