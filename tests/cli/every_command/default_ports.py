@@ -1,7 +1,8 @@
 """Listens on every default HTTP port, and runs the commands and the console with each kind of login.
 
 `test_default_ports.py` runs this program in a network namespace. It writes the requests that arrived to
-`requests.json`, as a list of `[login, command, port, Authorization header]`.
+`requests.json`, as a list of `[login, command, port, Authorization header]`, and each command's standard
+error to `errors/LOGIN/COMMAND`.
 """
 
 import json
@@ -10,7 +11,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, redirect_stderr, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from queue import Empty, SimpleQueue
@@ -85,7 +86,9 @@ def run_commands(login: Login) -> None:
             patch.setenv(name, value)
         for command in HTTP_COMMANDS:
             words = [f"export-{login.name}" if word == "cluster" else word for word in words_of(command)]
-            run([*words, *config, *login.options])
+            (errors := Path("errors", login.name)).mkdir(parents=True, exist_ok=True)
+            with (errors / command).open("w") as file, redirect_stderr(file):
+                run([*words, *config, *login.options])
             collect(login.name, command)
 
 

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -32,6 +33,10 @@ def test_credentials_are_sent_only_to_addresses_that_the_user_wrote(tmp_path: Pa
 
     leaks = {(login, command) for login, command, _, header in requests if header and login != "named"}
     assert sorted(leaks) == []
+
+    for command in HTTP_COMMANDS:
+        error = (tmp_path / "errors/SCRAM" / command).read_text()
+        assert re.search(r"add a line such as [a-z.]+url=http://localhost:808\d to login", error), command
 
     # These two show that every command gets as far as sending a request.
     assert {command for login, command, _, _ in requests if login == "none"} == {*HTTP_COMMANDS, "console"}

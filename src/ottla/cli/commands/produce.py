@@ -196,7 +196,8 @@ def _check_schemas(target: TargetCluster, topic: str, written: dict[str, _Serial
         raise click.ClickException(f"Can't check whether {topic} uses schemas: {error}\n{_REMEDY}") from None
 
     if parts := sorted(plain & registered):
-        raise click.ClickException(f"The newest {parts[-1]} in {topic} has a schema id.\n{_REMEDY}")
+        remedy = f"{_REMEDY} {target.explain_withheld_default(REGISTRY)}".rstrip()
+        raise click.ClickException(f"The newest {parts[-1]} in {topic} has a schema id.\n{remedy}")
 
 
 def _read_keys(key: str | None, serialize: _Serializer) -> list[bytes]:

@@ -142,10 +142,20 @@ class TargetCluster:
         if (address := self.find(service)) is not None:
             return address
 
-        reason = f"The default {service.local} applies only if no other address is specified."
-        if self.has_login and service is not BROKERS:
-            reason = "A login is never sent to a default address."
-        raise click.UsageError(f"{reason} Specify the address: {self.describe_how_to_name(service)}.")
+        raise click.UsageError(
+            self.explain_withheld_default(service)
+            or f"The default {service.local} applies only if no other address is specified. Specify this "
+            f"one too: {self.describe_how_to_name(service)}."
+        )
+
+    def explain_withheld_default(self, service: Service) -> str:
+        """Return what to do if the login has disabled a service's default address, or an empty string."""
+        if service in self._named or not self.is_local_default or self.find(service) is not None:
+            return ""
+        return (
+            "A login is never sent to a default address. To specify the address, "
+            f"{self.describe_how_to_name(service)}."
+        )
 
     def describe_how_to_name(self, service: Service) -> str:
         """Return the line or the option that gives a service an address, as part of a sentence."""

@@ -10,12 +10,15 @@ from ottla.overview.records.registered import Schemas
 
 def record_schemas(target: TargetCluster) -> Schemas:
     """Return a `Schemas` object that uses the target's schema registry, if it has one."""
-    if target.find(REGISTRY) is None:
-        return Schemas(None)
 
     @cache  # prints each piece of advice only once
     def advise(advice: str) -> None:
         click.echo(advice, err=True)
+
+    if explanation := target.explain_withheld_default(REGISTRY):
+        return Schemas(None, on_missing=lambda: advise(explanation))
+    if target.find(REGISTRY) is None:
+        return Schemas(None)
 
     try:
         from ottla.client.schemas import SchemaRegistry

@@ -53,14 +53,17 @@ class Schemas:
         *,
         is_optional: bool = False,
         advise: Callable[[str], None] | None = None,
+        on_missing: Callable[[], None] = lambda: None,
     ) -> None:
         """Wrap a registry client.
 
         Args:
             is_optional: Whether this is a default registry that the user didn't ask for explicitly.
             advise: Called with the settings to check when authentication or TLS fails.
+            on_missing: Called when data needs a schema but `registry` is None.
         """
         self._advise = advise
+        self._on_missing = on_missing
         self.registry = registry
         self._is_optional = is_optional
         self._failures: dict[int | str | None, tuple[float, Text]] = {}
@@ -80,6 +83,7 @@ class Schemas:
         Raises NoSchema. The error doesn't include the id, because the id could be part of a masked value.
         """
         if self.registry is None:
+            self._on_missing()
             raise NoSchema(NO_REGISTRY)
         if id_ in self.registry:
             return self.registry.find_blocking(id_)
