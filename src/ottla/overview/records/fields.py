@@ -5,24 +5,20 @@ Records are masked before they get here, so a result can never depend on a hidde
 
 import re
 from collections.abc import Iterator
-from functools import cached_property
 from typing import Any, Final
 
 from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import DisplayRecord, as_text
-from ottla.overview.records.json_values import NOT_JSON, format_value, parse_json
+from ottla.overview.records.decoding import DisplayRecord
+from ottla.overview.records.json_values import NOT_JSON, format_value
 from ottla.overview.records.keys import key_text
-from ottla.overview.records.mask_rules import HEADER, HL7_RULE, PARTS_MAX
+from ottla.overview.records.mask_rules import HEADER, HL7_RULE
+from ottla.overview.records.parsed_values import ParsedValue, payload_of
 from ottla.overview.records.shown_fields import canonical_rule, covers
 from ottla.overview.text import Text
-from ottla.schemas.hl7.errors import Hl7Error
-from ottla.schemas.hl7.json_form import from_json, is_json_form
 from ottla.schemas.hl7.message import Message, Segment, part_of
 
-_UNREADABLE: Final = Text("The value is malformed or too large to split into fields.")
 _LITERAL_PATH: Final = re.compile(r"(\.[^.\[\]]+)+")
 """A leading dot allows JSON names that contain spaces or look like mistyped HL7, such as `.icd-10`."""
-_HL7_START: Final = re.compile(r"\ufeff?\s*MSH[^\w\s]{3}").match
 _ABSENT: Final = object()
 _PATH_MAX: Final = 200
 """The length at which listed paths are truncated, so that one long name isn't copied for every field nested
@@ -55,8 +51,16 @@ class Fields:
 
     def __init__(self, record: DisplayRecord) -> None:
         self._record = record
-        self.problem: Text | None = None
+        self._value = ParsedValue(record.value)
+
+    @property
+    def hl7(self) -> Message | None:
+        return self._value.hl7
+
+    @property
+    def problem(self) -> Text | None:
         """Why the value couldn't be parsed. This is only set after an attempt has failed."""
+        return self._value.problem
 
     def at(self, path: str) -> list[Any]:
         """Return the values at a valid path, one for each array element, HL7 segment or repetition."""
@@ -94,55 +98,19 @@ class Fields:
                 for segment in message.all(place[1])
                 for text in _hl7_values(message, segment, int(place[2] or 0), int(place[3] or 0))
             ]
-        return [] if self._tree is NOT_JSON else _json_slots(self._tree, path.removeprefix(".").split("."))
+        tree = self._value.tree
+        return [] if tree is NOT_JSON else _json_slots(tree, path.removeprefix(".").split("."))
 
     def scalars(self) -> Iterator[tuple[str, Any]]:
         """Yield the path and value of each scalar in a JSON value."""
-        if isinstance(self._tree, dict | list):
-            yield from _leaves(_payload(self._tree))
-
-    @cached_property
-    def hl7(self) -> Message | None:
-        """The value as an HL7 message, or None.
-
-        The message can be text or JSON, with or without Connect's envelope.
-        """
-        value = self._record.value
-        content: Any = value.text if value and value.format == "HL7" else _payload(self._tree)
-        if isinstance(content, str) and content.startswith('"MSH'):  # JsonConverter without schemas
-            content = parse_json(content)
-
-        try:
-            if not (isinstance(content, str) and _HL7_START(content)):
-                return from_json(content) if isinstance(content, dict) and is_json_form(content) else None
-            if sum(map(content.count, "|~\r\n")) <= PARTS_MAX:
-                return Message.from_text(content)
-        except Hl7Error:
-            pass
-        self.problem = _UNREADABLE
-        return None
-
-    @cached_property
-    def _tree(self) -> Any:
-        value = self._record.value
-        if value is None or value.format == "masked":
-            return NOT_JSON
-        # JSON that contains NaN, a byte order mark or Latin-1 text is displayed unformatted, but its fields
-        # can still be searched.
-        text = (value.text or as_text(value.data or b"")).removeprefix("\ufeff")
-        if not (value.is_json or text.lstrip().startswith("{")):
-            return NOT_JSON if value.format == "binary" else text
-
-        tree = parse_json(text)
-        if tree is NOT_JSON:
-            self.problem = _UNREADABLE
-        return tree
+        if isinstance(self._value.tree, dict | list):
+            yield from _leaves(payload_of(self._value.tree))
 
 
 def _json_slots(tree: Any, names: list[str]) -> list[Any]:
     # Accept paths that include the envelope, such as `payload.ward`, because masks use that form.
     is_outer_field = isinstance(tree, dict) and names[0] in tree
-    values = _flattened([tree if is_outer_field else _payload(tree)])
+    values = _flattened([tree if is_outer_field else payload_of(tree)])
     for name in names:
         if name == "*":
             return [leaf for _, leaf in _leaves(values)]
@@ -150,12 +118,6 @@ def _json_slots(tree: Any, names: list[str]) -> list[Any]:
             [value.get(name, _ABSENT) if isinstance(value, dict) else _ABSENT for value in values]
         )
     return values
-
-
-def _payload(tree: Any) -> Any:
-    """Unwrap a value from Connect's envelope, whose schema may already have been removed by a mask."""
-    is_envelope = isinstance(tree, dict) and tree.keys() - {"schema"} == {"payload"}
-    return tree["payload"] if is_envelope else tree
 
 
 def _hl7_values(message: Message, segment: Segment, field: int, component: int) -> list[str]:

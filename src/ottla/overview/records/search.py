@@ -14,7 +14,8 @@ from ottla.overview.records.display import unescape_json
 from ottla.overview.records.fields import Fields, parse_path
 from ottla.overview.records.json_values import Term
 from ottla.overview.records.keys import ExactKey
-from ottla.overview.records.prechecks import ConditionCheck, PathCheck, is_in_value
+from ottla.overview.records.parsed_values import hl7_readings
+from ottla.overview.records.prechecks import ConditionCheck, PathCheck, TermCheck, is_in_value, may_be_hl7
 from ottla.overview.records.registered import REGISTRY_PROBLEMS
 from ottla.overview.records.words import Word
 from ottla.overview.text import Text
@@ -82,13 +83,22 @@ class _Needle:
     def __init__(self, text: str) -> None:
         folded = text.casefold()
         self.spellings = {folded, _AFTER_NAME.sub('":', folded), _AFTER_NAME.sub('": ', folded)}
+        self._checks = [TermCheck(spelling, ignores_case=True) for spelling in self.spellings]
 
     def is_in(self, text: str) -> bool:
         folded = text.casefold()
         return any(spelling in folded for spelling in self.spellings)
 
-    def is_in_json(self, text: str) -> bool:
-        return self.is_in(text) or ("\\" in text and self.is_in(unescape_json(text)))
+    def is_in_decoded(self, content: Content) -> bool:
+        """Return whether the string is in the content's text, either as it is stored or as it is shown."""
+        text = content.text
+        if not any(check.may_occur(text) for check in self._checks):
+            return False
+        return (
+            self.is_in(text)
+            or (content.is_json and self.is_in(unescape_json(text)))
+            or (may_be_hl7(content) and any(map(self.is_in, hl7_readings(content))))
+        )
 
 
 def _is_integer(content: Content) -> bool:
@@ -270,6 +280,4 @@ class Matcher:
         if content.format == "binary":
             texts = possible_texts(content.data or b"")
             return str(content.number) in needle.spellings or any(map(needle.is_in, texts))
-        if content.format == "masked":
-            return False
-        return needle.is_in_json(content.text) if content.is_json else needle.is_in(content.text)
+        return content.format != "masked" and needle.is_in_decoded(content)

@@ -8,6 +8,8 @@ from typing import Final, NamedTuple
 from ottla.overview.records.decoding import Content, possible_texts
 from ottla.overview.records.display import visible
 from ottla.overview.records.keys import ExactKey
+from ottla.overview.records.parsed_values import hl7_readings
+from ottla.overview.records.prechecks import TermCheck, may_be_hl7
 from ottla.schemas.hl7.charsets import declared_encoding
 from ottla.schemas.hl7.delimiters import delimiters_of
 from ottla.schemas.hl7.errors import Hl7Error
@@ -44,6 +46,7 @@ class Word:
         self.pattern = re.compile(
             f"{re.escape(text)}(?![A-Za-z0-9])(?<![A-Za-z0-9].{{{len(text)}}})", re.DOTALL
         )
+        self._check = TermCheck(text)
         key = ExactKey(text)
         self._integer = key if key.is_integer else None
 
@@ -70,16 +73,20 @@ class Word:
     def _find(self, content: Content) -> re.Match[str] | None:
         if content.format == "masked":
             return None
-
-        texts = possible_texts(content.data or b"") if content.format == "binary" else [content.text]
-        for text in texts:
-            for reading in _readings(text):
-                if match := self.pattern.search(reading):
-                    return match
-        return None
+        if content.format != "binary" and not self._check.may_occur(content.text):
+            return None
+        return next(filter(None, map(self.pattern.search, _readings(content))), None)
 
 
-def _readings(text: str) -> Iterator[str]:
+def _readings(content: Content) -> Iterator[str]:
+    """Yield each text that a user could see in the content, starting with the cheapest."""
+    for text in possible_texts(content.data or b"") if content.format == "binary" else [content.text]:
+        yield from _without_escapes(text)
+    if content.is_json and may_be_hl7(content):
+        yield from hl7_readings(content)
+
+
+def _without_escapes(text: str) -> Iterator[str]:
     """Yield the text unchanged, and then with its HL7 and JSON escapes resolved."""
     for _ in range(_NESTING_MAX + 1):
         yield text
