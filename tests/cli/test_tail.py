@@ -16,6 +16,7 @@ from ottla.cli.main import run
 from ottla.client import Admin, blocking
 from ottla.client.administering.groups import list_all_groups
 from ottla.testing import Kafka, broker
+from tests.overview.records.test_hl7_searches import ADMISSION, ADMISSION_JSON
 from tests.overview.records.topics import T0, with_cluster, write
 
 Output = pytest.CaptureFixture[str]
@@ -232,3 +233,24 @@ def test_a_pattern_follows_topics_that_are_created_later(kafka: Kafka) -> None:
     with running_tail(kafka, "later*") as tail:
         kafka.produce("later.failed", b"new")
         assert json.loads(tail.stdout.readline())["topic"] == "later.failed"
+
+
+def test_hl7_stored_as_json_is_shown_as_segments_but_printed_unchanged_for_programs(
+    kafka: Kafka, capsys: Output, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with_extra_field = json.dumps(json.loads(ADMISSION_JSON) | {"site": "north"})
+    kafka.produce(topic := kafka.topic(), ADMISSION_JSON.encode(), with_extra_field.encode())
+
+    def printed(*options: str) -> str:
+        assert run(["tail", topic, kafka.bootstrap, "--no-follow", *options]) == 0
+        return capsys.readouterr().out
+
+    title, *lines = printed("--word", "P-8^^^HOSPITAL").splitlines()
+    assert title.endswith("(stored as JSON)")
+    assert lines[:3] == [f"  {segment}" for segment in ADMISSION.splitlines()]
+    assert '    "site": "north"' in lines
+    assert printed("--values-only").splitlines() == [ADMISSION_JSON, with_extra_field]
+
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    for option in ("--word", "--grep"):
+        assert "PID|1||\x1b[7mP-8^^^HOSPITAL\x1b[0m||" in printed(option, "P-8^^^HOSPITAL")

@@ -120,8 +120,9 @@ def command(target: TargetCluster, topics: str, from_beginning: bool, **flags: A
     TOPICS is a comma-separated list of names and patterns, such as admissions,'lab-*'. Records are merged by
     timestamp. Patterns skip internal topics.
 
-    JSON, Avro, Protobuf and HL7 are decoded. A PATH names a field, such as patient.id or PID-3.1. A TIME is a
-    duration such as 15m or '2h ago', or a date such as '2026-03-01 14:30'.
+    JSON, Avro, Protobuf and HL7 are decoded. HL7 that is stored as JSON is shown as segments, and
+    --values-only prints the JSON. A PATH names a field, such as patient.id or PID-3.1. A TIME is a duration
+    such as 15m or '2h ago', or a date such as '2026-03-01 14:30'.
 
     The command doesn't join a group or create topics. It exits with 3 if some records could not be searched,
     for example because a partition is offline.
@@ -328,7 +329,8 @@ def _output_format(
         return partial(as_values, paths=options.fields or ())
     if options.fields:
         return FieldTable(options.fields, shows_topic=shows_topic).lines
-    return partial(as_blocks, shows_topic=shows_topic, word=Word(options.word) if options.word else None)
+    word = Word(options.word) if options.word else None
+    return partial(as_blocks, shows_topic=shows_topic, word=word, substring=options.grep or options.value)
 
 
 @contextmanager

@@ -1,5 +1,6 @@
 """The output formats for `tail`. Each converts a batch of records into bytes for standard output."""
 
+import re
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -11,6 +12,7 @@ from ottla.overview.records.decoding import Content, DisplayRecord
 from ottla.overview.records.display import format_full, format_preview, tokens, visible
 from ottla.overview.records.export import format_json_line
 from ottla.overview.records.fields import Fields
+from ottla.overview.records.parsed_values import as_segments
 from ottla.overview.records.registered import REGISTRY_PROBLEMS
 from ottla.overview.records.words import Word
 
@@ -55,11 +57,14 @@ def as_values(records: Sequence[DisplayRecord], paths: Sequence[str]) -> Iterato
 
 
 def as_blocks(
-    records: Sequence[DisplayRecord], *, shows_topic: bool, word: Word | None = None
+    records: Sequence[DisplayRecord], *, shows_topic: bool, word: Word | None = None, substring: str = ""
 ) -> Iterator[bytes]:
-    """Yield each record's title line, headers and value, with `word` highlighted."""
+    """Yield each record's title line, headers and value, highlighting `word` or else `substring`."""
+    highlighted = word.pattern if word else None
+    if substring and not word:
+        highlighted = re.compile(re.escape(substring), re.IGNORECASE)
     for record in records:
-        yield _encoded(_block(record, word, shows_topic=shows_topic))
+        yield _encoded(_block(record, word, highlighted, shows_topic=shows_topic))
 
 
 class FieldTable:
@@ -113,7 +118,9 @@ def _dead_letter_mark(record: DisplayRecord) -> str:
     return click.style("  (dead letter)", "red") if record.is_dead_letter else ""
 
 
-def _block(record: DisplayRecord, word: Word | None, *, shows_topic: bool) -> str:
+def _block(
+    record: DisplayRecord, word: Word | None, highlighted: re.Pattern[str] | None, *, shows_topic: bool
+) -> str:
     title = click.style(format_local_time(record.timestamp_ms, with_ms=True), dim=True)
     if shows_topic:
         title += f"  {click.style(record.topic, 'magenta')}"
@@ -121,6 +128,8 @@ def _block(record: DisplayRecord, word: Word | None, *, shows_topic: bool) -> st
     if record.key is not None:
         key = click.style(format_preview(record.key, _LINE_MAX), bold=True)
         title += f"  {click.style('key', dim=True)} {key}"
+    if segments := as_segments(record.value):
+        title += click.style("  (stored as JSON)", dim=True)
     title += _dead_letter_mark(record)
 
     lines = [
@@ -133,11 +142,11 @@ def _block(record: DisplayRecord, word: Word | None, *, shows_topic: bool) -> st
     ]
     if len(record.headers) > _HEADERS_MAX:
         lines.append(click.style(f"(Truncated. --json prints all {len(record.headers)} headers.)", "red"))
-    lines += _value_lines(record.value, word)
+    lines += _value_lines(segments or record.value, word, highlighted)
     return "".join([title, "\n", *(f"  {line}\n" for block in lines for line in block.split("\n"))])
 
 
-def _value_lines(value: Content | None, word: Word | None) -> list[str]:
+def _value_lines(value: Content | None, word: Word | None, highlighted: re.Pattern[str] | None) -> list[str]:
     if value is None:
         return [click.style("(no value: a tombstone)", dim=True)]
 
@@ -147,7 +156,7 @@ def _value_lines(value: Content | None, word: Word | None) -> list[str]:
         text, is_cut = format_full(value, _VALUE_MAX)
 
     parts = [(_COLOURS.get(kind), part) for kind, part in tokens(text)] if value.is_json else [(None, text)]
-    text = "".join(_styled(part, colour, word) for colour, part in parts)
+    text = "".join(_styled(part, colour, highlighted) for colour, part in parts)
 
     # Show an excerpt if the match isn't visible, which happens if it is escaped, is in binary data, or is in
     # the truncated part.
@@ -163,15 +172,15 @@ def _value_lines(value: Content | None, word: Word | None) -> list[str]:
     ]
 
 
-def _styled(text: str, colour: str | None, word: Word | None) -> str:
-    """Colour a piece of text, and highlight each occurrence of the word in it."""
+def _styled(text: str, colour: str | None, highlighted: re.Pattern[str] | None) -> str:
+    """Colour a piece of text, and highlight each match in it."""
 
     def coloured(part: str) -> str:
         return click.style(part, colour) if colour and part else part
 
     styled = []
     position = 0
-    for match in word.pattern.finditer(text) if word else ():
+    for match in highlighted.finditer(text) if highlighted else ():
         styled += [coloured(text[position : match.start()]), click.style(match[0], colour, reverse=True)]
         position = match.end()
     return "".join([*styled, coloured(text[position:])])

@@ -30,6 +30,7 @@ from ottla.overview.records.decoding import Decoder, DisplayRecord
 from ottla.overview.records.export import format_json_line
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import cursor_at_end, extend, open_cursor
+from ottla.overview.records.parsed_values import as_segments
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.records.single_record import Found, read_record
@@ -94,6 +95,7 @@ async def show_message(request: ConsoleRequest) -> Response:
         topic=topic,
         record=record,
         fields=await run_in_thread(message_rows.all_fields, record),
+        segments=await run_in_thread(as_segments, record.value),
         links=message_rows,
         transaction=found.transaction,
         mask=mask_of(request, found.record),

@@ -5,6 +5,7 @@ from typing import Final
 
 from ottla.overview.records.decoding import Content, DisplayRecord
 from ottla.overview.records.display import format_full, format_preview, tokens, visible
+from ottla.overview.records.parsed_values import as_segments
 from ottla.overview.records.words import Word
 
 _LINE_MAX = 240
@@ -17,6 +18,11 @@ _HEADERS_MAX: Final = 200
 
 Pieces = list[tuple[str, str]]
 """A list of (CSS class, text) pairs. The `match` class is rendered as a `<mark>` element."""
+
+
+def readable(content: Content | None) -> Content | None:
+    """Return HL7's JSON form as segments, and any other content unchanged."""
+    return as_segments(content) or content
 
 
 def line(content: Content, *needles: str | None, word: Word | None = None) -> Pieces:
