@@ -73,6 +73,24 @@ def test_a_file_that_is_delivered_again_is_read_again_and_gets_another_name(fini
     assert all(re.fullmatch(r"beds\.[0-9a-f]{16}\.txt", path.name) for path in finished.iterdir())
 
 
+def test_an_upload_that_starts_like_a_deleted_file_is_left_alone_until_it_is_renamed(finished: Path) -> None:
+    file = finished.parent / "beds.txt"
+    upload = finished.parent / ".upload"
+    file.write_text("1\n")
+    with moving(finished) as source:
+        finished.rmdir()  # delays the move, so that the sender can delete the file first
+        assert values(source) == ["1"]
+
+        file.unlink()
+        upload.write_text("1\n2")
+        finished.mkdir()
+        assert (values(source), contents(finished)) == ([], [])
+
+        upload.write_text("1\n22\n")
+        upload.replace(file)
+        assert (values(source), contents(finished)) == (["22"], [b"1\n22\n"])
+
+
 def test_a_name_of_the_maximum_length_is_shortened(finished: Path) -> None:
     (finished.parent / ("é" * 125 + "a.txt")).write_text("1\n")
     with moving(finished) as source:

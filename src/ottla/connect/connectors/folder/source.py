@@ -210,7 +210,7 @@ class FolderSource(Source, PatientKey):
         return []
 
     def _is_wanted(self, name: str) -> bool:
-        return fnmatchcase(name, self.pattern) and not name.startswith(".")
+        return fnmatchcase(name, self.pattern)
 
     def _last_change(self, file: TrackedFile, now_s: float) -> tuple[os.stat_result, float]:
         assert file.seen is not None, "the scan sets `seen` on every file that it returns"

@@ -266,12 +266,16 @@ class Tracker:
             yield content
 
     def _list(self) -> dict[str, os.stat_result]:
-        """List the regular files. Links are skipped, because they could point outside the allowed paths."""
+        """List the regular files. Links are skipped, because they could point outside the allowed paths.
+
+        Names that start with a dot are skipped too. They belong to unfinished uploads, which must never be
+        mistaken for a known file that was renamed.
+        """
         listed = {}
         with os.scandir(self._folder) as entries:
             for entry in entries:
                 with suppress(FileNotFoundError):
-                    if entry.is_file(follow_symlinks=False):
+                    if entry.is_file(follow_symlinks=False) and not entry.name.startswith("."):
                         listed[entry.name] = entry.stat(follow_symlinks=False)
         return listed
 
