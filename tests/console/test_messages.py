@@ -216,7 +216,7 @@ def test_the_audit_topic_cannot_be_changed_and_attempts_are_audited(kafka: Kafka
 @pytest.mark.parametrize("key", [b'{"id": 1}', b'{\r\n"id":1}', b""])
 @pytest.mark.parametrize("rules", [EVERYTHING, ""])
 def test_an_edited_message_keeps_its_key_partition_and_headers(kafka: Kafka, key: bytes, rules: str) -> None:
-    topic, headers = kafka.topic(2), (("a=b", b"c"), (" 5%41", None), ("d:base64", b"e"))
+    topic, headers = kafka.topic(2), (("a=b", b"c"), (" 5%41", None), ("d:base64", b"e"), ('{"f": 1}', None))
     with console(kafka.bootstrap, {"show.*": rules} if rules else {}) as visitor:
         path = f"/topics/{topic}/messages"
         for partition in (0, 1):

@@ -7,7 +7,7 @@ from decimal import Decimal
 from fractions import Fraction
 from functools import lru_cache
 from math import isfinite
-from typing import Any
+from typing import Any, Final
 from urllib.parse import urljoin
 
 from google.protobuf import json_format
@@ -28,6 +28,36 @@ from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.schemas.avro.types import Type
 from ottla.schemas.avro.values import is_scalar_of
+
+_JSON_TYPES: Final = {
+    "null": "null",
+    "boolean": "boolean",
+    "array": "array",
+    "record": "object",
+    "map": "object",
+    "int": "integer",
+    "long": "integer",
+    "float": "number",
+    "double": "number",
+}
+"""The JSON type for each kind of Avro type. All other kinds are written as strings."""
+
+
+class BrokenRule(InvalidData):
+    """A value breaks a rule in its schema. The attributes let a tool explain which one.
+
+    Attributes:
+        field: The path to the offending field, such as `beds[0].room`. It is empty for the whole value.
+            It only contains names that the schema declares, because other names could be private data.
+        rule: The JSON Schema keyword for the rule, even if the schema is Avro. None for the schema `false`.
+        limit: The keyword's argument. For `type`, this is always a list.
+    """
+
+    def __init__(self, message: str, field: str = "", rule: str | None = None, limit: Any = None) -> None:
+        super().__init__(message)
+        self.field = field
+        self.rule = rule
+        self.limit = limit
 
 
 def to_json(schema: ResolvedSchema, content: bytes) -> str:
@@ -71,6 +101,8 @@ def from_json(schema: ResolvedSchema, text: bytes, *, is_readable: bool = False)
             json.loads(text), GetMessageClass(message_at(file, [0]))(), descriptor_pool=file.pool
         )
         return b"\0" + bytes(message.SerializeToString(deterministic=True))
+    except BrokenRule:  # also a TypeError, which the next clause would catch
+        raise
     except (
         json.JSONDecodeError,
         UnicodeError,
@@ -116,9 +148,37 @@ def check_json(schema: ResolvedSchema, tree: Any) -> None:
     except Unresolvable:
         raise InvalidData("a $ref in its schema is not among the references") from None
     if error is not None:
-        raise InvalidData(
-            f"it violates the rule #/{'/'.join(map(str, error.absolute_schema_path))} in its schema"
-        )
+        message = f"it violates the rule #/{'/'.join(map(str, error.absolute_schema_path))} in its schema"
+        raise BrokenRule(message, *_json_rule(error))
+
+
+def _json_rule(error: Any) -> tuple[str, str | None, Any]:
+    """Return the field, rule and limit for a `BrokenRule`."""
+    declared = set(error.absolute_schema_path)
+    field = "".join(
+        f"[{step}]" if isinstance(step, int) else f".{step if step in declared else '*'}"
+        for step in error.absolute_path
+    ).removeprefix(".")
+    limit = error.validator_value
+
+    match error.validator:
+        case "type":
+            return field, "type", limit if isinstance(limit, list) else [limit]
+        case "required":
+            missing = next(name for name in limit if name not in error.instance)
+            return f"{field}.{missing}".removeprefix("."), "required", None
+        case "anyOf" | "oneOf" if error.context:
+            # An optional field is a choice between types. Explain the alternative that has the value's type.
+            first_errors = {
+                tuple(option.relative_schema_path)[:1]: option for option in reversed(error.context)
+            }
+            options = [_json_rule(option) for option in reversed(first_errors.values())]
+            fitting = [option for option in options if option[:2] != (field, "type")]
+            if not fitting:
+                return field, "type", [name for *_, names in options for name in names]
+            if len(fitting) == 1:
+                return fitting[0]
+    return field, error.validator, limit
 
 
 def _reject_constant(name: str) -> None:
@@ -128,15 +188,24 @@ def _reject_constant(name: str) -> None:
 @lru_cache(100)
 def _validator(schema: ResolvedSchema) -> Any:
     """Return a JSON Schema validator that never fetches remote references."""
+    root = json.loads(schema.text)
+    draft = validators.extend(validators.validator_for(root, Draft7Validator), {"multipleOf": _multiple_of})  # type: ignore[no-untyped-call]
+    return draft(root, registry=_references(schema))
+
+
+def reference_resolver(schema: ResolvedSchema) -> Any:
+    """Return a `referencing` resolver for the `$ref` keywords in a JSON Schema."""
+    return _references(schema).resolver_with_root(Resource.from_contents(json.loads(schema.text), DRAFT7))
+
+
+def _references(schema: ResolvedSchema) -> Registry[Any]:
     resources = [
         (name, Resource.from_contents(json.loads(text), DRAFT7)) for name, text in schema.dependencies()
     ]
     root = json.loads(schema.text)
     base = str(root.get("$id", "")) if isinstance(root, dict) else ""
     resources += [(urljoin(base, name), resource) for name, resource in resources]
-
-    draft = validators.extend(validators.validator_for(root, Draft7Validator), {"multipleOf": _multiple_of})  # type: ignore[no-untyped-call]
-    return draft(root, registry=Registry().with_resources(resources))
+    return Registry().with_resources(resources)
 
 
 def _multiple_of(validator: Any, step: float, value: Any, schema: Any) -> Iterator[ValidationError]:
@@ -176,7 +245,8 @@ def _avro_datum(tree: Any, type_: Type, path: str, is_readable: bool) -> Any:
 
     if not is_scalar_of(float(tree) if isinstance(tree, Decimal) else tree, type_):
         fields = f" with the fields {', '.join(type_.fields)}" * bool(type_.fields)
-        raise InvalidData(f"Expected `{label_of(type_)}`{fields} - at `{path}`")
+        message = f"Expected `{label_of(type_)}`{fields} - at `{path}`"
+        raise BrokenRule(message, _field_at(path), *_avro_rule(tree, [type_]))
     if type_.kind in ("float", "double"):
         return float(tree)
     return tree.encode("latin-1") if type_.kind in ("bytes", "fixed") else tree
@@ -188,7 +258,8 @@ def _branch_datum(tree: Any, union: Type, path: str, is_readable: bool) -> Any:
         [(label, tree)] = tree.items()
         branches = {label: branches[label]}
 
-    failure = InvalidData(f"Expected `{union}` - at `{path}`")
+    message = f"Expected `{union}` - at `{path}`"
+    failure: InvalidData = BrokenRule(message, _field_at(path), *_avro_rule(tree, list(branches.values())))
     for label, branch in branches.items():
         try:
             datum = _avro_datum(tree, branch, path, is_readable)
@@ -197,3 +268,21 @@ def _branch_datum(tree: Any, union: Type, path: str, is_readable: bool) -> Any:
         else:
             return None if branch.kind == "null" else {label: datum}
     raise failure
+
+
+def _field_at(path: str) -> str:
+    return path.removeprefix("$").removeprefix(".")
+
+
+def _avro_rule(tree: Any, types: list[Type]) -> tuple[str, Any]:
+    """Return the rule and limit for a `BrokenRule`, given a value that matches none of these types."""
+    for type_ in types:
+        match type_.kind, tree:
+            case "enum", str():
+                return "enum", type_.attributes["symbols"]
+            case "record", dict():
+                return "additionalProperties", False
+            case "int" | "long", int() if not isinstance(tree, bool):
+                bound = 2 ** (31 if type_.kind == "int" else 63)
+                return ("minimum", -bound) if tree < 0 else ("maximum", bound - 1)
+    return "type", [_JSON_TYPES.get(type_.kind, "string") for type_ in types]

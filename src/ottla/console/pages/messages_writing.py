@@ -12,6 +12,7 @@ from ottla.overview.records.drafts import (
     Draft,
     draft_of,
     encode,
+    example_draft,
     format_headers,
     key_draft,
     lossless_draft,
@@ -26,6 +27,8 @@ from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 _REGISTRY_WAIT_S: Final = 0.7
+_EXAMPLE_WAIT_S: Final = 5
+"""Longer than the wait for the registry, because a Protobuf schema has to be compiled."""
 
 
 async def new_message(request: ConsoleRequest) -> Response:
@@ -137,14 +140,19 @@ async def _confirm_write(request: ConsoleRequest, topic: str, partition: int, of
 
 
 async def _first_draft(request: ConsoleRequest, part: str) -> Draft:
-    """Return an empty draft, with the topic's schema preselected if the registry responds in time."""
+    """Return an example from the topic's schema if the registry responds in time, or else an empty draft."""
     subject = f"{request.parts['topic']}-{part}"
     service = request.watcher.services.schemas
+    draft = Draft()
+
     with suppress(HttpError, TimeoutError):
         async with asyncio.timeout(_REGISTRY_WAIT_S):
-            if service.urls and await service.call("GET", "subjects", subject, "versions"):
-                return Draft("schema")
-    return Draft()
+            has_schema = service.urls and await service.call("GET", "subjects", subject, "versions")
+        if has_schema:
+            draft = Draft("schema")
+            async with asyncio.timeout(_EXAMPLE_WAIT_S):
+                draft = await run_in_thread(example_draft, subject, request.watcher.services.record_schemas)
+    return draft
 
 
 def _form(

@@ -25,7 +25,9 @@ if TYPE_CHECKING:
 
 _EDITED_MAX: Final = 2**20
 _BASE64: Final = ":base64"
-_ESCAPED_IN_NAMES: Final = re.compile(r"[%=\0-\x1f]|^\s|\s$|:(?=base64$)").sub
+_ESCAPED_IN_NAMES: Final = re.compile(r'[%=\0-\x1f]|^[\s{["]|\s$|:(?=base64$|\s)').sub
+_OTHER_HEADER_SYNTAX: Final = re.compile(r'\s*[{["]|[^=]*:\s')
+"""Matches JSON and HTTP's `name: text`, which would otherwise become a header's name."""
 
 
 class Draft(NamedTuple):
@@ -57,6 +59,20 @@ def draft_of(content: Content | None) -> Draft:
     if content.data is not None and not _is_typable(content):
         return Draft("base64", b64encode(content.data).decode())
     return Draft("text", content.text)
+
+
+def example_draft(subject: str, schemas: Schemas) -> Draft:
+    """Return a draft for a subject's latest schema, with an example value if one can be built.
+
+    May block while waiting for the registry.
+    """
+    from ottla.overview.records.schema_examples import example_text  # needs optional dependencies
+
+    assert schemas.registry is not None, "the caller has found the subject in the registry"
+    try:
+        return Draft("schema", example_text(schemas.registry.latest_blocking(subject)[1]))
+    except (RegistryError, ValueError):  # `encode` reports the problem when the draft is submitted
+        return Draft("schema")
 
 
 def key_draft(key: Content | None) -> Draft:
@@ -141,6 +157,9 @@ def parse_headers(text: str) -> list[Header]:
     """
     headers: list[Header] = []
     for line in filter(str.strip, text.replace("\r\n", "\n").split("\n")):
+        if _OTHER_HEADER_SYNTAX.match(line):
+            raise ReadRefused(Text("Write each header on its own line as name=text, such as ward=ICU."))
+
         name, equals, value = line.partition("=")
         data = _from_base64(value) if name.endswith(_BASE64) else value.encode()
         headers.append((unquote(name.removesuffix(_BASE64).strip()), data if equals else None))
@@ -198,7 +217,8 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
     if (registry := schemas.registry) is None or not name:
         raise ReadRefused(Text("This needs a schema registry, and the subject or the id of a schema."))
 
-    from ottla.client.schemas.as_json import from_json  # needs optional dependencies
+    from ottla.client.schemas.as_json import BrokenRule, from_json  # needs optional dependencies
+    from ottla.overview.records.broken_rules import describe_broken_rule
 
     try:
         if (id_ := _as_id(name)) is not None:
@@ -211,7 +231,8 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
     try:
         return id_prefix(id_) + from_json(schema, text, is_readable=True)
     except (RegistryError, ValueError) as error:
-        raise ReadRefused(Text("This does not match the schema: {reason}", reason=str(error))) from None
+        reason = describe_broken_rule(error) if isinstance(error, BrokenRule) else str(error)
+        raise ReadRefused(Text("This does not match the schema: {reason}", reason=reason)) from None
     except re.error:
         raise ReadRefused(Text("The schema has a pattern that the console can't check.")) from None
 
