@@ -146,5 +146,5 @@ def test_open_dead_letters_are_reported_as_a_finding(
 ) -> None:
     finding = f"{topic} has 3 open dead letters."
     wait_until(lambda: visitor.get("/").text.count(finding), equals=1)
-    assert f'<a href="/dead-letters/{topic}">Open the page</a>' in visitor.get("/").html
+    assert f'To list them, open <a href="/dead-letters/{topic}">{topic}</a>.' in visitor.get("/").html
     wait_until(lambda: run(["status", kafka.bootstrap]) == 0 and finding in capsys.readouterr().out)

@@ -55,6 +55,17 @@ def test_a_group_is_found_by_its_topic_with_its_lag_in_messages_and_time(visitor
     assert "It has no members, and 6 records are waiting." in visitor.get(f"/topics/{name}/why").text
 
 
+def test_healthy_explanations_come_after_the_partitions(visitor: Visitor, kafka: Kafka, name: str) -> None:
+    assert re.search("It has no members.*Committed offset", visitor.get(f"/groups/{name}").text)
+
+    with Consumer(name, bootstrap_servers=kafka.bootstrap, group_id=name) as consumer:
+        for _ in range(6):
+            next(consumer)
+        consumer.commit()
+        healthy = r"10 10 no client id 127\.0\.0\.1 Explanations .*No records are waiting"
+        wait_until(lambda: re.search(healthy, visitor.get(f"/groups/{name}").text), interval_s=0.2)
+
+
 def test_every_reset_target_stays_within_the_partition_range(visitor: Visitor, name: str) -> None:
     seventh = datetime.fromtimestamp(WRITTEN_S + 7, UTC).replace(tzinfo=None).isoformat()
     for query, offset in (

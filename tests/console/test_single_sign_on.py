@@ -1,6 +1,7 @@
 """The console behind a proxy that forwards access tokens. The tests send the proxy's headers themselves."""
 
 import asyncio
+import re
 import time
 from collections.abc import Iterator
 from contextlib import aclosing
@@ -58,6 +59,16 @@ def forged(**claims: object) -> dict[str, str]:
 
 def advance_clock(monkeypatch: pytest.MonkeyPatch, seconds: int) -> None:
     monkeypatch.setattr("ottla.web.tokens.wall_ms", lambda: (time.time() + seconds) * 1000)
+
+
+@pytest.mark.parametrize("path", ["/", "/topics", "/groups"])
+def test_a_user_without_acls_is_told_so_and_sees_their_principal(proxy: Visitor, path: str) -> None:
+    text = proxy.get(path, forwarded(sub="f:ldap:eva", preferred_username="eva")).text
+    assert "you may lack other permissions" in text
+    assert "an administrator needs your principal: User:f:ldap:eva" in text
+    assert not re.search(r"No problems found|There are no \w+ yet", text)
+
+    assert "principal" not in proxy.get(path, forwarded(sub="root")).text
 
 
 def test_a_console_does_not_start_unless_the_brokers_verify_tokens(guarded: Guarded, tmp_path: Path) -> None:

@@ -23,7 +23,7 @@ class Shown(NamedTuple):
     @property
     def text(self) -> str:
         """The words of the page, with single spaces."""
-        return " ".join(html.unescape(re.sub(r"<[^>]*>", " ", self.html)).split())
+        return " ".join(html.unescape(re.sub(r"<[^>]*>", " ", self.html.replace("<wbr>", ""))).split())
 
     @property
     def row_count(self) -> int:

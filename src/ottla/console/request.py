@@ -9,6 +9,7 @@ from typing import NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.security import user_of
 from ottla.client.runtime.ports import wall_ms
 from ottla.console.access.audit import AuditTrail, user_name
 from ottla.console.access.cookies import read_cookie, set_cookie
@@ -23,7 +24,7 @@ from ottla.overview.records.times import parse_time
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response
-from ottla.web.tokens import token_owner
+from ottla.web.tokens import login_name, token_owner
 from ottla.web.users import Credentials
 
 
@@ -109,6 +110,23 @@ class ConsoleRequest:
         """The user's name, or an empty string if authentication is disabled."""
         is_verified = self.console.verifies_names
         return user_name(self.credentials, is_verified=is_verified, claim=self.config.user_claim)
+
+    @property
+    def principal(self) -> str:
+        """The principal that ACLs must name for this user, or an empty string if it isn't known.
+
+        For a token, this assumes that the brokers use the `sub` claim, which is their default.
+        """
+        if self.http.user.settings is not None and self.credentials.token:
+            name: str | None = login_name(self.credentials, "sub")
+        else:
+            name = user_of(self.cluster.settings)
+        return f"User:{name}" if name else ""
+
+    @property
+    def has_limited_view(self) -> bool:
+        """Whether the user may not describe the cluster, so that an empty page proves nothing."""
+        return self.watcher.latest is not None and self.watcher.latest.cluster.is_quorum_hidden
 
     @cached_property
     def watcher(self) -> Watcher:

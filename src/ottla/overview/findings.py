@@ -41,6 +41,8 @@ class Suggestion(NamedTuple):
     text: str
     command: tuple[str, ...] = ()
     """The arguments for an `ottla` command to show after the text, if any."""
+    condition: str = ""
+    """The only situation in which the command should be run, if it isn't the usual remedy."""
 
 
 class Finding(NamedTuple):

@@ -4,7 +4,7 @@ down."""
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Page
+from playwright.sync_api import Page, expect
 
 from ottla.client.blocking import Consumer, Producer
 from tests.support.console import console
@@ -70,6 +70,11 @@ def test_each_page_renders_without_errors(page: Page, tmp_path: Path, kind: str)
         check("working", [*_SECTIONS[:4], *_DETAILS], {200})
         cluster.nodes[2].kill()
         wait_until(lambda: "Broker 2 (" in visitor.get("/").text, interval_s=0.5)
+        wait_until(lambda: "is fenced" in visitor.get("/").text, interval_s=0.5)
+        page.goto(visitor.url)
+        expect(page.get_by_text("decommission")).to_be_hidden()
+        page.get_by_text("If it will never come back").click()
+        expect(page.get_by_text("decommission")).to_be_visible()
         check("degraded", [*_SECTIONS, *_DETAILS[:6], "brokers/2"], {200})
         cluster.nodes[1].kill()
         wait_until(lambda: "is not responding" in visitor.get("/").text, interval_s=0.5)

@@ -98,6 +98,7 @@ def test_a_schema_shows_a_diff_against_the_previous_version(page: Page, url: str
     check_page(page, "schemas")
     page.get_by_role("link", name="ward/stays-value").click()
     expect(page.locator("ins")).to_contain_text(['"name": "ward"', "<script>"])
+    expect(page.locator("ins .json-string").first).to_have_text('"ward"')
     check_page(page, "schema")
     page.get_by_label("Compared with").select_option("0")
     expect(page.locator("ins")).to_have_count(0)

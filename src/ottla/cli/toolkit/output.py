@@ -122,7 +122,9 @@ def format_suggestion(suggestion: Suggestion | None, separator: str = " ") -> st
     """Format a suggestion, followed by its command in a form that the user can run."""
     if suggestion is None:
         return ""
-    text, command = suggestion
+    text, command, condition = suggestion
+    if condition:
+        text = f"{text} {condition}:"
     return f"{text}{separator}{ottla_command(*command)}" if command else text
 
 

@@ -10,6 +10,7 @@ from typing import Final
 
 from msgspec import Struct
 
+from ottla.console.rendering.contents import json_pieces
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.services import RestService
@@ -19,6 +20,7 @@ from ottla.web.messages import Response
 
 _COMPARED_LINES_MAX: Final = 5_000
 """The maximum number of lines to compare, because a comparison can take quadratic time."""
+_COLOURED_CHARACTERS_MAX: Final = 200_000
 
 
 class Reference(Struct):
@@ -85,7 +87,11 @@ async def show_subject(request: ConsoleRequest) -> Response:
             "compatibilityLevel"
         )
 
-    lines = list(differences(old.lines, new.lines))
+    is_coloured = new.kind != "PROTOBUF" and len(old.schema) + len(new.schema) <= _COLOURED_CHARACTERS_MAX
+    lines = [
+        (tag, json_pieces(line) if is_coloured else [("", line)])
+        for tag, line in differences(old.lines, new.lines)
+    ]
     return request.render(
         "schema.html", subject=subject, numbers=numbers, shown=new, against=against, lines=lines, level=level
     )

@@ -93,11 +93,16 @@ def block(content: Content) -> tuple[Pieces, bool]:
     return _highlight(content, text), is_cut
 
 
+def json_pieces(text: str) -> Pieces:
+    """Split JSON, or one line of it, for syntax highlighting."""
+    return [(kind and f"json-{kind}", part) for kind, part in tokens(text) if part]
+
+
 def _highlight(content: Content, text: str) -> Pieces:
     if len(text) > _COLOURED_MAX:
         return [("", text)]
     if content.is_json:
-        return [(kind and f"json-{kind}", part) for kind, part in tokens(text) if part]
+        return json_pieces(text)
     if content.format == "HL7":
         parts = re.split(r"(?m)((?:^|(?<=⏎ ))[A-Z][A-Z0-9]{2}\b)", text)
         return [("json-name" * (index % 2), part) for index, part in enumerate(parts) if part]

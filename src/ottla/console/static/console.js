@@ -156,6 +156,7 @@ document.addEventListener("input", ({ target }) => {
 document.addEventListener("click", ({ target }) => {
   const button = target.closest("button");
   if (button?.dataset.opens) open(document.getElementById(button.dataset.opens), JSON.parse(button.dataset.fills ?? "{}"));
+  else if (button?.id === "menu") button.ariaExpanded = String(button.ariaExpanded !== "true");
   else if (button?.dataset.copy) copy(button);
   else if (button && "closes" in button.dataset) button.closest("dialog").close();
 });

@@ -166,8 +166,8 @@ def _unfencing(state: ClusterState, node: NodeState) -> Suggestion:
     advice = Text("Start it. If it is running, check its disks and its connection to the controllers.")
     if state.lacks_controller:
         return Suggestion(advice)
-    text = Text("{advice} If it will never come back:", advice=advice)
-    return Suggestion(text, ("decommission", str(node.id), *_bootstrap_option(state)))
+    command = "decommission", str(node.id), *_bootstrap_option(state)
+    return Suggestion(advice, command, condition=Text("If it will never come back"))
 
 
 def _unreachable_brokers(state: ClusterState) -> Iterator[Finding]:

@@ -31,7 +31,7 @@ def _lines(explanation: Explanation, config: str | None) -> Screen:
     for fact in explanation.evidence:
         lines += wrap_paragraph(fact, "    - ")
     lines.append(styled("  Next:", "dim"))
-    for text, command in explanation.suggestions:
+    for text, command, _ in explanation.suggestions:
         lines += wrap_paragraph(text, "    - ")
         if command:
             lines.append(styled(f"        {hint_command(*_with_config(command, config))}", "bold"))
@@ -48,7 +48,7 @@ def as_json(explanations: Sequence[Explanation], config: str | None) -> Any:
             "evidence": explanation.evidence,
             "nextSteps": [
                 {"text": text, "command": ottla_command(*_with_config(command, config)) if command else None}
-                for text, command in explanation.suggestions
+                for text, command, _ in explanation.suggestions
             ],
         }
         for explanation in explanations
