@@ -202,6 +202,13 @@ def test_a_user_stays_logged_in_past_token_expiry_and_can_log_out(hospital: Hosp
     assert "patient-4711" not in (hospital.directory / "proxy.log").read_text()
 
 
+def test_a_shared_search_runs_after_the_login_at_keycloak(hospital: Hospital, page: Page) -> None:
+    with deployed(hospital):
+        log_in(page, f"{hospital.url}/search?word=P-42&period=24h", "ana")
+        expect(page.get_by_role("searchbox")).to_have_value("P-42")
+        expect(page.get_by_text("Searched to the end.")).to_be_visible()
+
+
 def test_a_forged_token_grants_no_access(hospital: Hospital, page: Page) -> None:
     keys = json.loads((hospital.directory / "keycloak-keys.json").read_text())["keys"]
     key_id = next(key["kid"] for key in keys if key["use"] == "sig")
@@ -233,6 +240,7 @@ def test_a_keycloak_user_called_admin_is_a_super_user_only_if_brokers_identify_u
         log_in(page, f"{hospital.url}/topics", "admin")
         expect(page.locator(".who span")).to_have_text("admin")
         expect_topics(page, topics)
+        expect(page.get_by_text(f"User:{hospital.user_id('admin')}")).to_have_count(0 if topics else 1)
 
 
 def test_only_enabled_group_members_can_log_in(hospital: Hospital, browser: Browser) -> None:
