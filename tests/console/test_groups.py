@@ -62,7 +62,7 @@ def test_healthy_explanations_come_after_the_partitions(visitor: Visitor, kafka:
         for _ in range(6):
             next(consumer)
         consumer.commit()
-        healthy = r"10 10 no client id 127\.0\.0\.1 Explanations .*No records are waiting"
+        healthy = r"10 10 127\.0\.0\.1 Explanations .*No records are waiting"
         wait_until(lambda: re.search(healthy, visitor.get(f"/groups/{name}").text), interval_s=0.2)
 
 
