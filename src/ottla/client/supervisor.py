@@ -14,6 +14,7 @@ from ottla.client.consuming.user_code import Exit, call_in_loop
 from ottla.client.core.health import Health
 from ottla.client.diagnostics.status_port import GroupMetrics, StatusPort
 from ottla.client.runtime.closing import closing
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.share_consumer import ShareConsumer
 
 AnyConsumer = Consumer[Any, Any] | ShareConsumer[Any, Any]
@@ -136,7 +137,8 @@ class Supervisor:
         except Exit as carrier:
             self._fail(carrier.error)
         except Exception as error:  # noqa: BLE001  # re-raised when the `async with` block exits
-            _log.error("Stopping all consumers because one of them failed: %s", format_safe_error(error))
+            message = "Stopping all consumers because one of them failed: %s"
+            log_failure(_log, error, message, format_safe_error(error), level=logging.ERROR)
             self._fail(error)
         self.stop()
 

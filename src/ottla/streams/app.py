@@ -13,6 +13,7 @@ from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.consuming.stop_signals import handle_stop_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.health import Health
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.topic import Key, Topic, Value
 from ottla.host.signals import on_parent_exit
 from ottla.host.system_calls import raise_open_files_limit
@@ -245,10 +246,13 @@ class App:
         The `async with` block raises the error only on exit, and the block may run forever.
         """
         if not running.cancelled() and (error := running.exception()) is not None:
-            _log.error(
+            log_failure(
+                _log,
+                error,
                 "%s failed and stopped processing records: %s",
                 self.topology.application_id,
                 loggable_traceback(error),
+                level=logging.ERROR,
             )
 
     async def __aexit__(self, *error: object) -> None:

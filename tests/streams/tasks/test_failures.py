@@ -159,7 +159,8 @@ def test_a_record_with_several_failed_calls_produces_one_dead_letter(
     driver.send(NUMBERS, -1, key="ana")
     assert len(driver.read(FAILED)) == 1
     [warning] = caplog.messages
-    assert warning.startswith("Skipped numbers-0, offset 0, because of ValueError. See the topic failed.\n")
+    assert warning.startswith("Skipped numbers-0, offset 0, because of ValueError. See the topic failed.")
+    assert "\n  File " in warning
 
 
 def test_a_driver_refuses_to_read_a_topic_that_the_application_does_not_use() -> None:

@@ -39,6 +39,25 @@ def test_secrets_and_variable_values_are_hidden(tmp_path: Path, kafka: Kafka) ->
         assert "tiger" not in shown
 
 
+def test_a_task_logs_its_error_message_only_while_that_logger_is_enabled_by_name(
+    tmp_path: Path, kafka: Kafka
+) -> None:
+    def logs_the_message(connector: str, levels: dict[str, str]) -> bool:
+        for logger, level in levels.items():
+            worker.request("PUT", f"/admin/loggers/{logger}", {"level": level})
+        start = len(worker.log)
+        worker.put(connector, "ill.Ill", illness="raises", symptom=tmp_path)
+        assert "of ana" not in worker.expect(lambda: worker.trace(connector))
+        worker.request("DELETE", f"/connectors/{connector}")
+        return "the pulse of ana" in worker.log[start:]
+
+    keys = {"offset.storage.file.filename": str(tmp_path / "offsets")}
+    with WorkerProcess(tmp_path, kafka.bootstrap, keys) as worker:
+        worker.start()
+        assert not logs_the_message("a", {"ottla.error_details": "OFF", "root": "DEBUG", "ottla": "DEBUG"})
+        assert logs_the_message("b", {"ottla.error_details": "DEBUG"})
+
+
 def test_restarting_a_connector_passes_new_variable_values_to_its_tasks(tmp_path: Path, kafka: Kafka) -> None:
     (tmp_path / "values").write_text("pin=old")
     (tmp_path / "ward_login.py").write_text(LOGIN)

@@ -13,6 +13,7 @@ from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.creation import create_dead_letter_topic
 from ottla.client.dead_letters.states import DeadLetterStatus, State, StateTopic
 from ottla.client.producer import Producer
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.runtime.ports import wall_ms
 from ottla.client.serdes.invalid_data import describe_error, format_safe_traceback, raw_error_message
 from ottla.protocol.errors import ApiError, KafkaError, RecordRejected, RecordTooLarge
@@ -48,12 +49,13 @@ class DeadLetters:
         endless loop.
         """
         if record.topic == self.topic:
-            _log.warning("%s stays a dead letter: %s", described(record), format_safe_error(error))
+            log_failure(
+                _log, error, "%s stays a dead letter: %s", described(record), format_safe_error(error)
+            )
             return LetterId(record.partition, record.offset)
 
-        _log.warning(
-            "%s is being sent to topic %s: %s", described(record), self.topic, format_error_with_frames(error)
-        )
+        message = "%s is being sent to topic %s: %s"
+        log_failure(_log, error, message, described(record), self.topic, format_error_with_frames(error))
         await create_dead_letter_topic(cluster_of(self.producer), self.topic)
         headers = self._headers(record, record.headers, error, attempts)
 

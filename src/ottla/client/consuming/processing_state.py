@@ -22,6 +22,7 @@ from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.progress_watch import ProgressWatch
 from ottla.client.dead_letters.requests import place_of
 from ottla.client.producing.enqueued_writes import ENQUEUED_WRITES, EnqueuedWrites
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.runtime.ports import current_ports
 from ottla.client.runtime.timed_call import TimedCall
 from ottla.client.runtime.timeouts import Timeouts
@@ -228,9 +229,8 @@ class ProcessingState:
         """Called when a batch of `count` records fails. `firsts` holds each partition's first record."""
         for record in firsts:
             self.progress.fail(partition_of(record), record.offset, error)
-        _log.warning(
-            "Retrying a batch of %d records one record at a time: %s", count, format_safe_error(error)
-        )
+        message = "Retrying a batch of %d records one record at a time: %s"
+        log_failure(_log, error, message, count, format_safe_error(error))
 
     def report(self, waiter: Hashable, subject: str, error: Exception, decision: Decision) -> None:
         """Log and count a failure. Each outage is logged only once.
@@ -239,14 +239,16 @@ class ProcessingState:
         """
         if decision.action is Action.WAIT:
             if not self._outages:
-                _log.warning("%s is waiting for an outage to end: %s", subject, format_safe_error(error))
+                message = "%s is waiting for an outage to end: %s"
+                log_failure(_log, error, message, subject, format_safe_error(error))
             self._outages.add(waiter)
             return
 
         self.end_outage(waiter)
         if decision.action is Action.RETRY:
             self._cluster.metrics.count("processing.retry")
-            _log.warning("%s, retrying in %d ms: %s", subject, decision.delay_ms, format_safe_error(error))
+            message = "%s, retrying in %d ms: %s"
+            log_failure(_log, error, message, subject, decision.delay_ms, format_safe_error(error))
 
     def count_dead_letters(self, count: int = 1) -> None:
         self._cluster.metrics.count("processing.dead.letter", count)

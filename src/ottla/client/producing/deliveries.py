@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from ottla.client.core.producer.producer import Failed, Outcome
 from ottla.client.producing.enqueued_writes import EnqueuedWrites, writes_of_handler
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.serdes.invalid_data import describe_error
 from ottla.protocol.errors import ApiError
 
@@ -130,7 +131,8 @@ def notify(ticket: Any, result: RecordMetadata | ApiError) -> None:
     try:
         ticket(result)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # must not stop the client
-        _log.error("The on_delivery callback failed for %r: %s", result, describe_error(error))
+        message = "The on_delivery callback failed for %r: %s"
+        log_failure(_log, error, message, result, describe_error(error), level=logging.ERROR)
 
 
 def _notify_all(outcome: Outcome) -> None:

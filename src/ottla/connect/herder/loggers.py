@@ -3,6 +3,7 @@
 import logging
 from typing import Final, NamedTuple
 
+from ottla.client.runtime.error_details import DETAILS_LOGGER
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.hosts.host import Host
 
@@ -41,6 +42,9 @@ class Loggers:
         """Set the level (one of `LEVELS`) of a logger and its descendants, and return their names."""
         self._modified_ms.setdefault(namespace, None)
         names = [name for name in self._modified_ms if namespace == ROOT or name.startswith(namespace)]
+        if namespace != DETAILS_LOGGER and DETAILS_LOGGER in names:
+            names.remove(DETAILS_LOGGER)  # it can log records, so it changes only when it is named
+
         changed = [name for name in names if _level_of(name) != level]
         self._modified_ms.update(dict.fromkeys(changed, wall_ms()))
         for name in names:

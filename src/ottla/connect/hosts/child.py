@@ -17,6 +17,7 @@ from multiprocessing import parent_process
 from traceback import format_tb
 from typing import Any, Final, NamedTuple
 
+from ottla.client.runtime.error_details import log_details
 from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
@@ -86,6 +87,7 @@ async def _serve(end: socket.socket, spec: ChildSpec) -> None:
         outcome = ("result", await spec.job(spec.config, *spec.arguments, *more))
     except BaseException as error:  # noqa: BLE001  # includes `sys.exit()` in a connector
         _log.debug("%s was raised at\n%s", type(error).__name__, "".join(format_tb(error.__traceback__)))
+        log_details(error)
         outcome = ("failure", worker.scrub(explain(error)))
 
     collecting.cancel()

@@ -6,6 +6,7 @@ import threading
 from functools import partial
 from typing import Any
 
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.serdes.invalid_data import describe_error
 from ottla.connect.api.errors import ConnectError, TaskStopped, explain
 from ottla.connect.core.task_spec import TaskProgress
@@ -26,7 +27,7 @@ def _on_thread_error(progress: TaskProgress, arguments: threading.ExceptHookArgs
     reason = f" {error}" if isinstance(error, ConnectError) else ""
     warning = f"A connector thread failed: {describe_error(error)}.{reason}"
     progress.thread_warning = warning
-    _log.warning("%s", warning)
+    log_failure(_log, error, "%s", warning)
 
 
 def _on_loop_error(_loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
@@ -35,4 +36,4 @@ def _on_loop_error(_loop: asyncio.AbstractEventLoop, context: dict[str, Any]) ->
     if error is None:
         _log.warning("%s", context["message"])
     elif not isinstance(error, TaskStopped | asyncio.CancelledError):
-        _log.warning("An event loop callback failed: %s", explain(error))
+        log_failure(_log, error, "An event loop callback failed: %s", explain(error))

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.runtime.error_details import log_failure
 from ottla.connect.api.errors import ConnectError, RejectedByReceiver, SchemaRefused
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.reporting_sink import ReportingSink
@@ -74,16 +75,20 @@ class FailedRecords:
 
         is_logged = config.errors_log_enable or self._behavior(error) == "log"
         if is_logged and config.errors_log_include_messages and record is not None:
-            _log.error("Task %s: %s Key: %r. Value: %r", self._task, text, record.key, record.value)
+            message = "Task %s: %s Key: %r. Value: %r"
+            log_failure(
+                _log, error.cause, message, self._task, text, record.key, record.value, level=logging.ERROR
+            )
         elif is_logged:
-            _log.error("Task %s: %s", self._task, text)
+            log_failure(_log, error.cause, "Task %s: %s", self._task, text, level=logging.ERROR)
 
         if not (is_requested or self.is_tolerated(error)):
             advice = "To continue, set behavior.on.error=log." if self._behavior(error) else _TO_GO_ON
             raise ConnectError(f"{text} {advice}" if error.is_invalid_record else text) from error
 
         if not self._progress.failed_records and not is_logged:
-            _log.warning("Task %s: %s To log all failed records, set errors.log.enable.", self._task, text)
+            message = "Task %s: %s To log all failed records, set errors.log.enable."
+            log_failure(_log, error.cause, message, self._task, text)
         self._progress.failed_records += 1
         self._progress.last_error = text
 

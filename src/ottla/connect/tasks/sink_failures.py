@@ -94,7 +94,7 @@ class SinkFailures:
     def report_wait(self, record: RawRecord, error: StageError, previous: FailedAttempt | None) -> None:
         """Report that a record will be retried. For repeated rejections, log only the first response."""
         location = location_in_kafka(record)
-        self._steps.report_nonfatal_error(f"{location} will be retried after {error}")
+        self._steps.report_nonfatal_error(f"{location} will be retried after {error}", error.cause)
         was_refused = previous is not None and isinstance(previous.error, RetryAfterRefusal)
         if isinstance(error.cause, RetryAfterRefusal) and not was_refused:
             self._failed_records.log_response(location, error.cause.refusal)

@@ -233,7 +233,7 @@ class SinkWriter:
             self._backlog.split(write.originals, cause, _now_s(), is_outage=error.is_outage)
             if not isinstance(cause, DataError):
                 self._steps.report_nonfatal_error(
-                    f"The records in a write will be retried one by one after {error}"
+                    f"The records in a write will be retried one by one after {error}", cause
                 )
         elif not skipped:
             await self._settle([(write.originals[0], error)])

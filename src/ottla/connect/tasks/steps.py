@@ -8,6 +8,7 @@ from itertools import count
 from math import inf
 from typing import Final, TypeVar
 
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.runtime.ports import current_ports
 from ottla.connect.api.errors import RetriableDataError, Retry, explain
 from ottla.connect.config.connector_config import ConnectorConfig
@@ -54,10 +55,13 @@ class PendingOperations:
                 self.progress.outage = None
             self._show()
 
-    def report_nonfatal_error(self, text: str) -> None:
-        """Report a non-fatal error."""
+    def report_nonfatal_error(self, text: str, error: BaseException | None = None) -> None:
+        """Report a non-fatal error. Pass `error` if it comes from a plugin, so its details can be logged."""
         self.progress.last_error = text
-        _log.warning("Task %s: %s", self.task, text)
+        if error is None:
+            _log.warning("Task %s: %s", self.task, text)
+        else:
+            log_failure(_log, error, "Task %s: %s", self.task, text)
 
     def report_outage(self, name: str, cause: BaseException | None = None) -> None:
         """Report that the step `name` is being retried because a system is unavailable."""
@@ -91,7 +95,7 @@ class PendingOperations:
                 if error.is_outage:
                     await self._report_and_pause(name, error, delay_s)
                 else:
-                    self.report_nonfatal_error(f"{location} will be retried after {error}")
+                    self.report_nonfatal_error(f"{location} will be retried after {error}", error.cause)
                     await self._pause(min(remaining_s, delay_s))
                     remaining_s -= delay_s
                     attempts += 1
@@ -127,7 +131,7 @@ class PendingOperations:
 
     async def _report_and_pause(self, name: str, error: BaseException, delay_s: float) -> None:
         self.report_outage(name, error)
-        self.report_nonfatal_error(f"Waiting for {name}, which will be retried: {explain(error)}")
+        self.report_nonfatal_error(f"Waiting for {name}, which will be retried: {explain(error)}", error)
         await self._pause(delay_s)
 
     async def _pause(self, delay_s: float) -> None:

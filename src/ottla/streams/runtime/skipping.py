@@ -15,6 +15,7 @@ from ottla.client.core.dead_letter import (
 from ottla.client.core.failure_policy import FailurePolicy, SkippedByOperator
 from ottla.client.core.health import NO_OFFSET
 from ottla.client.core.producer.batch import EncodedRecord
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.serdes.invalid_data import format_safe_traceback, raw_error_message
 from ottla.client.serdes.serde import RegistryError
 from ottla.streams.runtime.retries import Retries
@@ -108,10 +109,12 @@ class Skipper:
         work, error = failure
         record = _as_record(work, now_ms)
         if self.topic is None or is_global:
-            _log.warning("Skipped %s: %s", describe_work(work), loggable_traceback(error))
+            log_failure(_log, error, "Skipped %s: %s", describe_work(work), loggable_traceback(error))
             return []
 
-        _log.warning(
+        log_failure(
+            _log,
+            error,
             "Skipped %s, because of %s. See the topic %s.%s",
             describe_work(work),
             type(error).__name__,

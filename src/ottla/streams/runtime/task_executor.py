@@ -36,6 +36,7 @@ from ottla.client.core.failure_policy import Action
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.producer import Producer
 from ottla.client.runtime.background import Background
+from ottla.client.runtime.error_details import log_failure
 from ottla.client.runtime.ports import current_ports
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.membership import Membership
@@ -462,7 +463,7 @@ class TaskExecutor:
         """Count a task's failure, and return whether its work will be retried."""
         work, error = failure
         if isinstance(work, CacheFlush):
-            _log.warning(_CACHED_CHANGE_FAILED, type(error).__name__)
+            log_failure(_log, error, _CACHED_CHANGE_FAILED, type(error).__name__)
             return True
 
         task.memo.forget_unused()
@@ -476,7 +477,9 @@ class TaskExecutor:
         if isinstance(work, TimerCall):
             self._retries.successes[position_of(work)].timer_call = task.memo.timer_calls.get(work.step)
         self._progress.fail(task, failure)
-        _log.warning(_RETRYING, type(error).__name__, describe_work(work), task.id, decision.delay_ms)
+        log_failure(
+            _log, error, _RETRYING, type(error).__name__, describe_work(work), task.id, decision.delay_ms
+        )
         return True
 
     def _discard(self, task: StreamTask) -> None:
