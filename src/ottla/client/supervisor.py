@@ -2,13 +2,13 @@
 
 import asyncio
 import logging
-import signal
 from collections.abc import Awaitable, Callable
 from typing import Any, Self
 
 from ottla.client.configuring.arguments import check_ranges
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.dead_letters import format_safe_error
+from ottla.client.consuming.process_exit import end_process
 from ottla.client.consuming.stop_signals import handle_stop_signals
 from ottla.client.consuming.user_code import Exit, call_in_loop
 from ottla.client.core.health import Health
@@ -29,7 +29,9 @@ class Supervisor:
     run during the block, and if one fails, its error is raised when the block exits.
 
     Args:
-        exit_on_failure: Send SIGTERM to this process if a consumer fails, so that its web server exits.
+        exit_on_failure: End this process if a consumer fails. If the process handles SIGTERM, as web servers
+            do, it receives that signal. Otherwise it exits at once with code 1. The option has no effect in
+            pytest's own process. With other test runners, such as unittest, turn it off.
         shutdown_timeout_ms: How long running handlers may take during shutdown before they are cancelled.
         application_server: Address at which to serve `/ready`, `/health` and `/metrics` for all consumers.
 
@@ -145,4 +147,4 @@ class Supervisor:
     def _fail(self, error: BaseException) -> None:
         self._failure = self._failure or error
         if self._exit_on_failure and not self._stopped.is_set():
-            signal.raise_signal(signal.SIGTERM)
+            end_process()

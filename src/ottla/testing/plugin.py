@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Final
 
 import pytest
 
+from ottla.client.consuming.process_exit import spare_this_process
 from ottla.extras import MissingExtra, check_server_is_installed, needs_extra
 from ottla.host.windows import NeedsUnix, require_unix
 
@@ -42,11 +43,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Keep the state of applications under test out of the home directory, even in child processes."""
+    """Keep applications under test from ending pytest, and from storing state in the home directory."""
+    sparing = ExitStack()
+    sparing.enter_context(spare_this_process())
+    config.add_cleanup(sparing.close)
+
     with suppress(OSError):  # unrelated tests must still run if there is no writable temporary directory
         directory = tempfile.mkdtemp(prefix="ottla-state-")
         config.add_cleanup(partial(_remove_state, directory, os.environ.get(_STATE_VARIABLE)))
-        os.environ[_STATE_VARIABLE] = directory
+        os.environ[_STATE_VARIABLE] = directory  # child processes inherit it
 
 
 def _remove_state(directory: str, previous: str | None) -> None:

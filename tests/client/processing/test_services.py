@@ -142,23 +142,20 @@ def test_a_closing_consumer_is_not_reported_as_failed(ottla_servers: str, topic:
     run(work)
 
 
-def test_a_failed_consumer_stops_the_others_and_the_process(ottla_servers: str, topic: str) -> None:
+def test_a_failed_consumer_stops_the_others(ottla_servers: str, topic: str) -> None:
     async def fail(record: Record) -> None:
         raise ZeroDivisionError
 
     async def work() -> None:
-        terminated = asyncio.Event()
-        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, terminated.set)
         await write(ottla_servers, topic, b"0")
         failing = a_consumer(ottla_servers, topic)
         other = a_consumer(ottla_servers, f"{topic}.other")
         supervisor.add(failing, lambda: failing.process(fail, retry_delays_ms=()))
         supervisor.add(other, other.poll)
         async with supervisor:
-            await terminated.wait()
             await wait_until_async(lambda: other.health.status == "stopped")
 
-    supervisor = Supervisor(exit_on_failure=True)
+    supervisor = Supervisor()
     with pytest.raises(ZeroDivisionError):
         run(work)
     assert supervisor.health.status == "failed"
