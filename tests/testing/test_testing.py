@@ -81,6 +81,27 @@ def test_records_from_a_typed_topic_are_deserialized_to_its_types(kafka: Kafka) 
     ]
 
 
+def test_a_topic_can_have_a_fixed_name(kafka: Kafka) -> None:
+    assert kafka.topic(2, name="appointments") == "appointments"
+    kafka.produce("appointments", b"ana", partition=1)
+
+    typed = kafka.topic(name="orders", like=orders)
+    kafka.produce(orders, Order("ana"), key="doctor")
+    assert kafka.read(typed, 1)[0].value == Order("ana")
+
+
+@pytest.mark.parametrize(
+    ("name", "error", "message"),
+    [("taken", ApiError, "already exists"), ("", ApiError, "empty"), (orders, TypeError, "as `like`")],
+)
+def test_an_unusable_topic_name_is_rejected(
+    kafka: Kafka, name: Any, error: type[Exception], message: str
+) -> None:
+    kafka.topic(name="taken")
+    with pytest.raises(error, match=message):
+        kafka.topic(name=name)
+
+
 def test_records_can_have_registered_schemas(kafka: Kafka) -> None:
     with schema_registry() as url:
         topic = kafka.topic(like=Topic("orders", value=JsonSchema(SchemaRegistry(url), Order)))

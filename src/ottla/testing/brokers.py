@@ -28,6 +28,7 @@ from ottla.server.node.first_start.quick_start import (
 )
 from ottla.server.node.node import Node
 from ottla.server.node.roles.resources import Platform
+from ottla.server.node.system.ports import PortTaken
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.disk.open_files import divide_open_files
 from ottla.server.runtime.loop.clock import Clock
@@ -68,13 +69,19 @@ def broker(**config: Setting) -> Iterator[Kafka]:
         RuntimeError: If the broker hits a fatal error. Raised on entering or leaving the `with` block.
         TimeoutError: If the broker doesn't start or stop within a minute, in which case it is killed.
     """
-    with running_node(**config) as (_, ports, loop):
-        yield Kafka("localhost", ports.broker, loop)
+    with _supervised_node(config) as (supervisor, ports, loop):
+        yield Kafka("localhost", ports.broker, loop, supervisor)
 
 
 @contextmanager
 def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
     """Run a combined node in a thread of this process, and yield the node, its ports and its thread."""
+    with _supervised_node(config) as (supervisor, ports, loop):
+        yield supervisor.node, ports, loop
+
+
+@contextmanager
+def _supervised_node(config: Mapping[str, Setting]) -> Iterator[tuple["_Supervisor", Ports, LoopThread]]:
     require_unix("The test broker")
     overrides = _properties(config)
 
@@ -88,9 +95,10 @@ def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
             supervisor = _Supervisor(node_settings, disk, loop)
             supervisor.start()
             try:
-                yield supervisor.node, ports, loop
+                yield supervisor, ports, loop
             finally:
-                supervisor.stop()
+                if supervisor.is_running:  # it isn't after a failed restart
+                    supervisor.stop()
 
 
 @contextmanager
@@ -144,12 +152,25 @@ class _Supervisor:
         """Resolves to the reason when the node halts."""
         format_on_first_use(config, platform)
         self.node = Node(config, platform)
+        self.is_running = False
 
     def start(self) -> None:
         self._complete("start", self.node.start)
+        self.is_running = True
 
     def stop(self) -> None:
+        self.is_running = False
         self._complete("stop", self.node.stop)
+
+    def restart(self) -> None:
+        """Replace the stopped node with a new one that has the same ports and directories."""
+        self.node = Node(self.node.config, self.node.platform)
+        try:
+            self.start()
+        except PortTaken as error:
+            raise RuntimeError(
+                "The broker could not restart, because another program took its port during the outage."
+            ) from error
 
     def _complete(self, verb: str, step: Callable[[], Coroutine[Any, Any, None]]) -> None:
         """Run `step` to completion.

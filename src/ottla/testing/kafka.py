@@ -1,10 +1,10 @@
-"""Test helpers for creating topics, writing and reading records, and running services."""
+"""Test helpers for creating topics, writing and reading records, running services, and causing outages."""
 
 import asyncio
 from collections.abc import Coroutine, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
-from typing import Any, overload
+from typing import Any, Protocol, overload
 from uuid import uuid4  # noqa: TID251  # a name that no other test has
 
 from ottla.client.administering.offsets import find_offsets
@@ -22,38 +22,67 @@ from ottla.testing.loop_thread import LoopThread, Result
 from ottla.testing.settings import Setting, properties
 
 _POLL_MS = 10
+_CLEANUP_STEP_S = 0.5
+"""How long each step of a service's cleanup may take once the broker is down for good."""
+
+
+class RestartableNode(Protocol):
+    """A node that keeps its address and its data while it is stopped."""
+
+    @property
+    def is_running(self) -> bool: ...
+
+    def stop(self) -> None: ...
+
+    def restart(self) -> None: ...
 
 
 class Kafka:
     """A running broker. Use its `bootstrap` address as your client's `bootstrap.servers`."""
 
-    def __init__(self, host: str, port: int, loop: LoopThread) -> None:
+    def __init__(self, host: str, port: int, loop: LoopThread, node: RestartableNode | None = None) -> None:
         self.bootstrap = f"{host}:{port}"
         self._address = (host, port)
         self._loop = loop
+        self._node = node
         self._failures: list[Future[BaseException]] = []
         """A future for each running service, which resolves to its exception if the service fails."""
 
     @overload
-    def topic(self, partitions: int = 1, *, like: None = None, **config: Setting) -> str: ...
+    def topic(
+        self, partitions: int = 1, *, name: str | None = None, like: None = None, **config: Setting
+    ) -> str: ...
 
     @overload
     def topic(
-        self, partitions: int = 1, *, like: Topic[Key, Value], **config: Setting
+        self, partitions: int = 1, *, name: str | None = None, like: Topic[Key, Value], **config: Setting
     ) -> Topic[Key, Value]: ...
 
     def topic(
-        self, partitions: int = 1, *, like: Topic[Any, Any] | None = None, **config: Setting
+        self,
+        partitions: int = 1,
+        *,
+        name: str | None = None,
+        like: Topic[Any, Any] | None = None,
+        **config: Setting,
     ) -> str | Topic[Any, Any]:
         """Create a topic and return its name, or a `Topic` with the types of `like`.
 
-        In setting names, write `_` instead of dots, as in `retention_ms=9`.
+        The topic gets a unique name, unless you pass `name`. In setting names, write `_` instead of dots, as
+        in `retention_ms=9`.
+
+        Raises:
+            ApiError: If the topic already exists, or if its name or a setting is invalid.
         """
+        self._check_is_up("topic")
         if not isinstance(partitions, int):
             raise TypeError(f"partitions is the number of partitions, not {partitions!r}.")
+        if not isinstance(name, str | None):
+            raise TypeError(f"name must be a string, not {name!r}. Pass a Topic as `like`.")
 
-        name = f"test-{uuid4().hex[:12]}"
-        configs = properties(config, TOPIC.names(), "partitions", "like")
+        if name is None:
+            name = f"test-{uuid4().hex[:12]}"
+        configs = properties(config, TOPIC.names(), "partitions", "name", "like")
         self._loop.run(self._create(name, partitions, configs))
         return name if like is None else Topic(name, key=like.key, value=like.value)
 
@@ -75,6 +104,7 @@ class Kafka:
         Raises ApiError if the broker rejects a record, or TypeError if a key or value doesn't match the
         topic's types.
         """
+        self._check_is_up("produce")
         self._loop.run(self._produce(topic, values, key, partition))
 
     @overload
@@ -100,6 +130,8 @@ class Kafka:
             TimeoutError: If the topic or the records don't appear in time.
             Exception: The error from a service that `running` started, as soon as that service fails.
         """
+        self._check_is_up("read")
+
         failures = [*self._failures]
         reading = self._loop.run(_run_until_failure(self._read(topic, count, timeout_ms / 1000), failures))
 
@@ -115,6 +147,12 @@ class Kafka:
         If the service fails, `read` raises the service's error immediately. Leaving the block also raises
         that error.
         """
+        try:
+            self._check_is_up("running")
+        except RuntimeError:
+            service.close()  # otherwise Python would also warn that it was never awaited
+            raise
+
         failure = Future[BaseException]()
         loop = LoopThread()
         try:
@@ -124,11 +162,52 @@ class Kafka:
                 yield
             finally:
                 self._failures.remove(failure)
-                loop.run(_stop(task))
+                loop.run(_abort(task) if self._is_down else _stop(task))
                 if failure.done():
                     raise failure.result()
         finally:
             loop.close()
+
+    @contextmanager
+    def outage(self) -> Iterator[None]:
+        """Shut the broker down cleanly for the `with` block, and restart it at the end.
+
+        The broker returns with the same address, records and open transactions. Inside the block, all
+        methods of this object raise RuntimeError.
+
+        Raises:
+            RuntimeError: If the broker runs in its own process, as `kafka_process` does, or if it can't
+                restart, for example because another program has taken its port.
+
+        Example:
+            ```python
+            with kafka.outage():
+                producer.enqueue("admissions", b"ana")
+            assert kafka.read("admissions", 1)
+            ```
+        """
+        if self._node is None:
+            raise RuntimeError(
+                "Can't stop a broker that runs in its own process, because other tests may share it. "
+                "Use the `kafka` fixture or `broker()` to test an outage."
+            )
+        self._check_is_up("outage")
+
+        self._node.stop()
+        try:
+            yield
+        finally:
+            self._node.restart()
+
+    @property
+    def _is_down(self) -> bool:
+        return self._node is not None and not self._node.is_running
+
+    def _check_is_up(self, method: str) -> None:
+        if self._is_down:
+            raise RuntimeError(
+                f"Can't call `{method}` during an outage. Call it before or after `with kafka.outage()`."
+            )
 
     async def _create(self, name: str, partitions: int, configs: dict[str, str]) -> None:
         cluster = self._cluster()
@@ -225,6 +304,12 @@ async def _stop(service: "asyncio.Task[object]") -> None:
     service.cancel()
     with suppress(asyncio.CancelledError):
         await service
+
+
+async def _abort(service: "asyncio.Task[object]") -> None:
+    """Cancel a service and also its cleanup, which could wait minutes for a broker that won't return."""
+    while service.cancel():
+        await asyncio.wait([service], timeout=_CLEANUP_STEP_S)
 
 
 async def _encoded(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[bytes | None, bytes | None]:
