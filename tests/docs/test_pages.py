@@ -48,6 +48,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/connectors/files.md",
     "docs/connectors/hl7.md",
     "docs/clients/testing.md",
+    "docs/clients/testing-services.md",
     "docs/operations/image.md",
     "docs/operations/docker.md",
     "docs/operations/kubernetes.md",
