@@ -4,9 +4,13 @@ from pathlib import Path
 
 import pytest
 
+from ottla.cli.commands import transactions
 from ottla.cli.main import run
 from ottla.cli.toolkit.hints import hint_command
+from ottla.cli.toolkit.output import render
 from ottla.ottla_command import ottla_command
+from ottla.overview.transactions import HeldPartition, OpenTransaction, TransactionsState
+from ottla.protocol.ids import TopicPartition
 from ottla.testing import broker
 
 
@@ -61,3 +65,22 @@ def test_a_command_prints_short_hints(file: Path, capsys: pytest.CaptureFixture[
             hints = [text for text in "".join(capsys.readouterr()).splitlines() if ottla_command() in text]
             assert hints
             assert not any(kafka.bootstrap in hint or "--command-config" in hint for hint in hints)
+
+
+def test_the_fsync_hint_names_the_file_because_kafka_tools_ignore_the_variable(
+    file: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with broker() as kafka:
+        file.write_text(f"bootstrap.servers={kafka.bootstrap}\n")
+        run(["status"])
+
+    [hint] = [line for line in capsys.readouterr().out.splitlines() if "To fsync" in line]
+    assert f"configs --command-config default --bootstrap-server {kafka.bootstrap} --alter" in hint
+
+
+def test_the_hint_to_abort_a_transaction_names_the_file_before_the_action() -> None:
+    held = HeldPartition(TopicPartition("beds", 0), 7, 1)
+    state = TransactionsState([OpenTransaction(None, 1, "Ongoing", 65_000, 900_000, (held,))], "a:1")
+
+    printed = render(transactions.screen(state, config="default"))
+    assert "transactions --command-config default --bootstrap-server a:1 abort --topic beds" in printed

@@ -1,11 +1,12 @@
 """`ottla transactions`: show open transactions and the partitions that they block."""
 
+from functools import partial
 from typing import Any
 
 import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
-from ottla.cli.toolkit.hints import format_hint
+from ottla.cli.toolkit.hints import format_hint, with_config
 from ottla.cli.toolkit.output import Screen, styled, wrap_paragraph
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.overview.text import fill
@@ -20,16 +21,21 @@ def command(target: TargetCluster, **view: Any) -> int:
 
     You can also use kafka-transactions.sh actions such as abort: see transactions-tool --help.
     """
-    return Overview(screen, as_json).show_cluster(target, fetch_transactions, **view)
+    overview = Overview(partial(screen, config=target.command_config), as_json)
+    return overview.show_cluster(target, fetch_transactions, **view)
 
 
-def screen(state: TransactionsState) -> Screen:
+def screen(state: TransactionsState, config: str | None = None) -> Screen:
+    """Format the transactions, adding `--command-config CONFIG` to suggested commands."""
     if not state.transactions:
         return [_wrapped(finding.what) for finding in findings(state)] or ["No open transactions."]
 
     lines: Screen = [line for transaction in state.transactions for line in (*_describe(transaction), "")]
     for finding in findings(state):
-        lines += [_wrapped(finding.what), format_hint(finding.suggestion, separator="\n  "), ""]
+        hint = finding.suggestion
+        if hint is not None:
+            hint = hint._replace(command=with_config(hint.command, config))
+        lines += [_wrapped(finding.what), format_hint(hint, separator="\n  "), ""]
     return lines[:-1]
 
 

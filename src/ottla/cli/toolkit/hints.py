@@ -37,6 +37,17 @@ def format_hint(suggestion: Suggestion | None, separator: str = " ") -> str:
     return format_suggestion(shortened, separator)
 
 
+def with_config(words: tuple[str, ...], config: str | None) -> tuple[str, ...]:
+    """Add `--command-config` to a suggested command, before any Kafka tool subcommand.
+
+    Kafka's tools need the option even for the default file, because they ignore `OTTLA_COMMAND_CONFIG`.
+    """
+    if config is None:
+        return words
+    position = words.index("--bootstrap-server") if "--bootstrap-server" in words else len(words)
+    return (*words[:position], "--command-config", config, *words[position:])
+
+
 def _without_defaults(words: Sequence[str]) -> tuple[str, ...]:
     """Remove the default file and its addresses from the arguments of a command that reads that file."""
     path = os.environ.get(DEFAULT_FILE_VARIABLE)

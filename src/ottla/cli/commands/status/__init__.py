@@ -30,7 +30,7 @@ def command() -> None:
 @view_options
 def show(target: TargetCluster, **view: Any) -> int:
     """Show a cluster's nodes and any problems."""
-    return show_report(target, cluster_reports, view)
+    return show_report(target, partial(cluster_reports, config=target.command_config), view)
 
 
 @command.command()

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from ottla.cli.toolkit.hints import format_hint
+from ottla.cli.toolkit.hints import format_hint, with_config
 from ottla.cli.toolkit.output import (
     SEVERITY_STYLES,
     Screen,
@@ -42,14 +42,15 @@ def exit_code(state: ClusterState) -> int:
     return verdict_of(finding.severity for finding in findings(state)).value
 
 
-def screen(state: ClusterState, *, has_other_problems: bool = False) -> Screen:
-    """Return the cluster overview as lines of text."""
+def screen(state: ClusterState, *, has_other_problems: bool = False, config: str | None = None) -> Screen:
+    """Return the cluster overview as lines of text. `config` is the path of the user's client properties."""
     topics = len({topic_partition.topic for topic_partition in state.partitions})
     lines: Screen = [
         styled(f"Cluster {state.id}", "bold", f": {len(state.partitions)} partitions in {topics} topics")
     ]
     lines += ["", table(_TITLES, [_row(state, node) for node in state.nodes])]
-    lines += ["", _counts(state), *_power_cut(state), *_backup(state), *unchecked_lines(unchecked(state)), ""]
+    lines += ["", _counts(state), *_power_cut(state, config), *_backup(state)]
+    lines += [*unchecked_lines(unchecked(state)), ""]
 
     problems = findings(state)
     lines += finding_lines(problems)
@@ -116,7 +117,7 @@ def _backup(state: ClusterState) -> list[str]:
     return [f"The latest restore point is {format_duration(state.backup.age_ms)} old."]
 
 
-def _power_cut(state: ClusterState) -> list[str]:
+def _power_cut(state: ClusterState, config: str | None) -> list[str]:
     if state.durability is None:
         return ["Whether a power cut can lose records is unknown: some flush settings could not be read."]
     if state.durability.survives_power_cut:
@@ -132,7 +133,7 @@ def _power_cut(state: ClusterState) -> list[str]:
     command = ("configs", "--bootstrap-server", state.bootstrap, "--alter", *change.split())
     return [
         "A power cut on all nodes can lose acknowledged records.",
-        f"  {format_suggestion(Suggestion(advice, command))}",
+        f"  {format_suggestion(Suggestion(advice, with_config(command, config)))}",
     ]
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any, Final
 
-from ottla.cli.toolkit.hints import hint_command
+from ottla.cli.toolkit.hints import hint_command, with_config
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrap_paragraph
 from ottla.ottla_command import ottla_command
 from ottla.overview.explanations.explanation import Explanation
@@ -34,7 +34,7 @@ def _lines(explanation: Explanation, config: str | None) -> Screen:
     for text, command, _ in explanation.suggestions:
         lines += wrap_paragraph(text, "    - ")
         if command:
-            lines.append(styled(f"        {hint_command(*_with_config(command, config))}", "bold"))
+            lines.append(styled(f"        {hint_command(*with_config(command, config))}", "bold"))
     return lines
 
 
@@ -47,17 +47,9 @@ def as_json(explanations: Sequence[Explanation], config: str | None) -> Any:
             "answer": explanation.answer,
             "evidence": explanation.evidence,
             "nextSteps": [
-                {"text": text, "command": ottla_command(*_with_config(command, config)) if command else None}
+                {"text": text, "command": ottla_command(*with_config(command, config)) if command else None}
                 for text, command, _ in explanation.suggestions
             ],
         }
         for explanation in explanations
     ]
-
-
-def _with_config(words: tuple[str, ...], config: str | None) -> tuple[str, ...]:
-    """Add `--command-config` to a suggested command, before any Kafka tool subcommand."""
-    if config is None:
-        return words
-    position = words.index("--bootstrap-server") if "--bootstrap-server" in words else len(words)
-    return (*words[:position], "--command-config", config, *words[position:])

@@ -25,8 +25,8 @@ from ottla.overview.topics import fetch_topics
 from ottla.protocol.errors import AuthorizationFailed
 
 
-async def cluster_reports(cluster: Cluster) -> AsyncIterator[Report]:
-    """Yield reports on the cluster.
+async def cluster_reports(cluster: Cluster, config: str | None = None) -> AsyncIterator[Report]:
+    """Yield reports on the cluster. `config` is the path of the user's client properties.
 
     Application problems don't affect the exit code, because rolling restarts wait for it to be 0.
     """
@@ -43,7 +43,7 @@ async def cluster_reports(cluster: Cluster) -> AsyncIterator[Report]:
             failure = f"Groups and transactions could not be checked: {error}"
             has_timed_out = isinstance(error, CallTimedOut)
 
-        lines = nodes.screen(state, has_other_problems=bool(explanations or failure))
+        lines = nodes.screen(state, has_other_problems=bool(explanations or failure), config=config)
         hanging = (explanation for explanation in explanations if explanation.cause == "transaction-hanging")
         yield Report(
             lines=[*lines, failure] if failure else lines,
