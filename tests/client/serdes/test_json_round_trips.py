@@ -19,6 +19,7 @@ from pydantic import BaseModel, ConfigDict, Field, create_model
 from ottla.client import ConsumerRecord, Topic, UndecodableRecord
 from ottla.client.schemas import JsonSchema, SchemaRegistry
 from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.round_trip import ChangedData, check_round_trip
 from ottla.client.serdes.serde import Serde, exact_serializer, serde_for
 
 SECRET = "Ana Ruiz"
@@ -266,3 +267,32 @@ def test_equal_keys_serialize_identically_even_if_one_was_read_without_its_defau
 ) -> None:
     serde = serde_for(type(key))
     assert serde.serialize(serde.deserialize(data)) == serde.serialize(key)
+
+
+@pytest.mark.parametrize("written", [[], ()], ids=repr)
+@pytest.mark.parametrize("read", [None, []], ids=repr)
+def test_an_empty_list_or_tuple_may_be_read_back_as_none_or_an_empty_list(written: Any, read: Any) -> None:
+    check_round_trip({"prefix": written}, {"prefix": read})
+
+
+@pytest.mark.parametrize(
+    ("written", "read"),
+    [
+        ("", None),
+        (0, None),
+        ({}, None),
+        (set(), []),
+        (None, []),
+        ([], ()),
+        ([], {}),
+        ([], ""),
+        ([], [None]),
+        ([None], None),
+        ((1,), [1]),
+        (Blood.A, "A"),
+    ],
+    ids=repr,
+)
+def test_any_other_change_is_rejected(written: Any, read: Any) -> None:
+    with pytest.raises(ChangedData):
+        check_round_trip({"prefix": written}, {"prefix": read})

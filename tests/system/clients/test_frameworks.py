@@ -8,6 +8,7 @@ import pytest
 from django.core.exceptions import SynchronousOnlyOperation
 from django.utils.asyncio import async_unsafe
 from fhir.resources.observation import Observation
+from fhir.resources.patient import Patient
 
 from ottla.client.serdes.serde import exact_serializer, serde_for
 from ottla.streams import App, Topic, TopologyTestDriver
@@ -89,3 +90,16 @@ def test_a_fhir_resource_is_written_without_nulls() -> None:
     assert b"null" not in expected
     assert exact_serializer(serde_for(Observation))(observation) == expected
     assert serde_for(list[Observation]).serialize([observation]) == b"[%s]" % expected
+
+
+def test_a_fhir_patient_with_an_empty_list_can_be_grouped_and_counted() -> None:
+    patients = Topic("patients", key=str, value=Patient)
+    app = App("census")
+    grouped = app.stream(patients).group_by(lambda patient: str(patient.gender), key=str)
+    counts = grouped.count("counts")
+    driver = TopologyTestDriver(app)
+
+    sent = {"resourceType": "Patient", "gender": "female", "name": [{"family": "Ruiz", "prefix": []}]}
+    driver.send(Topic("patients", key=str, value=dict), sent, key="ana")
+
+    assert dict(driver.query(counts)) == {"female": 1}

@@ -24,7 +24,8 @@ class ChangedData(InvalidData):
 def check_round_trip(written: Any, read: Any, tolerates: Tolerance | None = None) -> None:
     """Raise ChangedData, with the path of the first difference, unless `read` matches `written`.
 
-    Objects are compared field by field, so their classes don't need to define `__eq__`.
+    Objects are compared field by field, so their classes don't need to define `__eq__`. An empty list or
+    tuple may be read back as None or `[]`, because FHIR's JSON omits empty lists.
     """
     _compare(written, read, "$", tolerates)
 
@@ -73,8 +74,18 @@ def _array_as_list(data: Any) -> Any:
     return data.tolist() if hasattr(data, "__array__") and hasattr(data, "tolist") and data.ndim else data
 
 
+def _stays_empty(written: Any, read: Any) -> bool:
+    """Return whether an empty list or tuple was read back as None or an empty list.
+
+    Don't extend this to enums or to tuples with items: the application's comparisons, such as
+    `value == (1, 2)`, would silently become false.
+    """
+    is_empty = type(written) in (list, tuple) and not written
+    return is_empty and (read is None or (type(read) is list and not read))
+
+
 def _compare(written: Any, read: Any, path: str, tolerates: Tolerance | None) -> None:
-    if is_equal(written, read):
+    if is_equal(written, read) or _stays_empty(written, read):
         return
 
     written, read = _array_as_list(written), _array_as_list(read)
