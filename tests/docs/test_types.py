@@ -25,9 +25,16 @@ async def main() -> None:
     assert_type(next(blocking.ShareConsumer(pulses, group_id="ward")), Pulse)
     assert_type(next(blocking.Consumer("pulses")).value, bytes | None)
     assert_type(next(blocking.Consumer(Topic("pulses", value=nullable(int)))).value, int | None)
+    assert_type(next(blocking.Consumer(["a", "b"])).value, bytes | None)
+    assert_type(next(blocking.Consumer([pulses, pulses])), Pulse)
+    notes = Topic("notes", key=str, value=str)
+    both: Consumer[str, int | str] = Consumer([pulses, notes])
+    assert_type((await anext(aiter(both))).value, int | str)
+    assert_type(next(blocking.Consumer[str, int | str]([pulses, notes])).value, int | str)
     # --strict reports these comments if the wrong values are accepted.
     await Producer().send(pulses, "fast", key="ana")  # type: ignore
     blocking.Producer().send(pulses, "fast", key="ana")  # type: ignore
+    Consumer[str, int]([pulses, notes])  # type: ignore
     from ottla.client import Prodcuer  # type: ignore
 """
 TYPE_FORMS = """

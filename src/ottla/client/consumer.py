@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from functools import partial
-from typing import Generic, Self
+from typing import TYPE_CHECKING, Generic, Self
 
 from ottla.client.configuring.arguments import check_offsets, check_ranges, checked
 from ottla.client.configuring.configured_by import reading_configured_by
@@ -58,11 +58,14 @@ from ottla.client.producer import Producer
 from ottla.client.producing.enqueued_writes import writes_of_handler
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.closing import closing
-from ottla.client.topic import Key, Topic, Value
+from ottla.client.topic import Key, ReadableTopic, Topic, Value
 from ottla.metrics.sensors import MetricName
 from ottla.protocol.ids import TopicPartition
 
-Topics = str | Topic[Key, Value] | Sequence[str | Topic[Key, Value]] | re.Pattern[str]
+if TYPE_CHECKING:
+    Topics = str | Topic[Key, Value] | Sequence[str | ReadableTopic[Key, Value]] | re.Pattern[str]
+else:  # the constructor checks its argument against this annotation, which must therefore name real classes
+    Topics = str | Topic[Key, Value] | Sequence[str | Topic[Key, Value]] | re.Pattern[str]
 _PENDING_RECORDS_MAX = 50_000
 
 

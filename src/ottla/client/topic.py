@@ -1,7 +1,7 @@
 """Typed topics, which know how to encode and decode their keys and values."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, overload
 
 from ottla.client.configuring.arguments import check_argument
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -25,6 +25,18 @@ if TYPE_CHECKING:  # `typing.TypeVar` only supports defaults in Python 3.13 and 
 else:
     Key = TypeVar("Key")
     Value = TypeVar("Value")
+
+ReadKey_co = TypeVar("ReadKey_co", covariant=True)
+ReadValue_co = TypeVar("ReadValue_co", covariant=True)
+
+
+class ReadableTopic(Protocol[ReadKey_co, ReadValue_co]):
+    """A `Topic` whose records have these key and value types, or their subtypes.
+
+    Only type checkers use it, so that one consumer can read topics of different types.
+    """
+
+    def deserialize(self, record: RawRecord) -> ConsumerRecord[ReadKey_co, ReadValue_co]: ...
 
 
 class Topic(Generic[Key, Value]):

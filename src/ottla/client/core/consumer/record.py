@@ -4,8 +4,8 @@ from typing import Generic, NamedTuple, TypeVar
 
 from ottla.protocol.records.records import Header
 
-Key = TypeVar("Key")
-Value = TypeVar("Value")
+Key = TypeVar("Key", covariant=True)
+Value = TypeVar("Value", covariant=True)
 
 
 class ConsumerRecord(NamedTuple, Generic[Key, Value]):
