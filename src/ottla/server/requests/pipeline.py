@@ -108,8 +108,10 @@ class RequestPipeline:
             return self._handle(api, frame, context)
 
         if header.key != _API_VERSIONS:
+            verdict = "too old" if header.version < lowest else "too new"
             raise ProtocolError(
-                f"Received request for api with key {header.key} and unsupported version {header.version}"
+                f"Received request for api with key {header.key} ({api.title}) and unsupported version "
+                f"{header.version}. The client is {verdict}: this node serves versions {lowest} to {highest}"
             )
         # Send a newer client the supported versions in a v0 response, so that it can retry with one of them.
         counts = self.services.request_metrics[api.title, 0]
