@@ -254,6 +254,35 @@ def test_the_documented_commands_build_and_start_the_image() -> None:
         run("docker", "rm", "--force", "--volumes", name)
 
 
+@pytest.mark.needs("docker-compose")
+@pytest.mark.usefixtures("image")
+def test_the_development_stack_serves_its_topics_and_the_registry(tmp_path: Path) -> None:
+    kafka_port, registry_port = free_ports(2)
+    files = {block.note.removeprefix("saved as "): block.text for block in IMAGE_PAGE}
+    compose = files["compose.yaml"].replace("127.0.0.1:8081", f"127.0.0.1:{registry_port}")
+    (tmp_path / "compose.yaml").write_text(re.sub("(127.0.0.1|localhost):9092", rf"\1:{kafka_port}", compose))
+
+    def topics_after_up(listed: str) -> set[str]:
+        (tmp_path / "topics.yaml").write_text(listed)
+        (tmp_path / "topics.yaml").chmod(0o644)
+        run("docker-compose", "up", "-d", "--wait", within=tmp_path)
+        listing = run(ROOT / "bin/kafka-topics.sh", f"--bootstrap-server=localhost:{kafka_port}", "--list")
+        return {name for name in listing.split() if not name.startswith("_")}
+
+    try:
+        assert topics_after_up(files["topics.yaml"]) == {"admissions", "patients"}
+        assert shell(f"curl -s --noproxy '*' localhost:{registry_port}/subjects", tmp_path) == "[]"
+        in_a_service = ("docker-compose", "run", "--rm", "--no-deps", "-T", "topics")
+        run(*in_a_service, "ottla", "schemas", "list", "--registry=http://registry:8081", within=tmp_path)
+
+        edited = files["topics.yaml"].replace("admissions", "vitals")
+        assert topics_after_up(edited) == {"admissions", "patients", "vitals"}
+        run("docker-compose", "down", within=tmp_path)
+        assert topics_after_up(files["topics.yaml"]) == {"admissions", "patients", "vitals"}
+    finally:
+        run("docker-compose", "down", "--volumes", within=tmp_path)
+
+
 @pytest.fixture
 def composed(tmp_path: Path) -> Iterator[Path]:
     """A directory with the compose files, changed to free ports of this machine."""

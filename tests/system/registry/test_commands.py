@@ -18,6 +18,7 @@ from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
+from tests.system.registry.registry_process import RegistryProcess
 
 EVENTS = """
 from ottla.client import Topic
@@ -119,3 +120,18 @@ def test_the_built_in_registry_starts_on_first_request_and_stops_with_the_node(t
     finally:
         node.kill()
     wait_until(lambda: is_free(port))
+
+
+def test_the_registry_names_the_confluent_variables_that_it_ignores(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ignored = ["SCHEMA_REGISTRY_KAFKASTORE_SASL_JAAS_CONFIG", "SCHEMA_REGISTRY_LISTENERS"]
+    for name in ignored:
+        monkeypatch.setenv(name, "tiger")
+    monkeypatch.setenv("SCHEMA_REGISTRY_URL", "http://localhost:8081")
+
+    with broker() as node, RegistryProcess(tmp_path, node.bootstrap) as process:
+        output = process.output.read_text()
+
+    assert f"These variables have no effect: {', '.join(ignored)}. " in output
+    assert "tiger" not in output

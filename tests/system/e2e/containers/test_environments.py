@@ -285,3 +285,11 @@ def test_ottla_start_warns_about_an_unauthenticated_non_loopback_listener(tmp_pa
     assert re.findall(r"The listener (.*) doesn't require authentication", log.read_text()) == [
         "PLAINTEXT at 0.0.0.0:9092"
     ]
+
+
+def test_the_advice_for_topics_at_startup_points_to_the_development_stack() -> None:
+    variables = CASES["ZooKeeper and a host name instead of listeners"]["environment"]
+    advice = " ".join(migration_advice(variables, {}).split())
+    assert "Instead of KAFKA_CREATE_TOPICS" in advice
+    assert "docs/operations/image.md#a-development-stack" in advice
+    assert "no equivalent" not in advice

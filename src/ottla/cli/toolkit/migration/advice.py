@@ -38,6 +38,7 @@ _FOREIGN_VARIABLE: Final = re.compile(
 _BITNAMI_PREFIX: Final = "cfg."
 """The prefix that a setting ends up with when Ottla's image parses a KAFKA_CFG_* variable."""
 _BITNAMI_CLUSTER_ID: Final = "kraft.cluster.id"
+_CREATE_TOPICS: Final = "create.topics"
 _OLD_PROPERTIES_FILES: Final = (
     "/bitnami/kafka/config/server.properties",
     "/opt/bitnami/kafka/config/server.properties",
@@ -114,7 +115,7 @@ class _OldContainer:
         return {key: name for key, name in variables if new.get(key) == self.environment[name].strip()}
 
     def variables_without_equivalent(self) -> list[str]:
-        replaced = (*TRANSLATED, _BITNAMI_CLUSTER_ID)
+        replaced = (*TRANSLATED, _BITNAMI_CLUSTER_ID, _CREATE_TOPICS)
         return sorted(
             name
             for key, name in self.names.items()
@@ -181,6 +182,11 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
     steps = [f"Remove these variables: {', '.join(sorted(removed))}"]
     if lost := old.variables_without_equivalent():
         steps.append(f"Of these, the following have no equivalent: {', '.join(lost)}")
+    if name := old.names.get(_CREATE_TOPICS):
+        steps.append(
+            f"Instead of {name}, list your topics in a YAML file, and add a service that applies it. See the "
+            "compose file in docs/operations/image.md#a-development-stack."
+        )
     secrets = filter(is_secret, missing)
     steps.extend(f"Move the value of {old.names[key]} to {variable_name(key)}." for key in secrets)
     if old.has_zookeeper:
