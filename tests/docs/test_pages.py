@@ -61,6 +61,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/clients/migration.md",
     "docs/streams/windows.md",
     "docs/streams/joins.md",
+    "docs/streams/interactive-queries.md",
 }
 """Other files in this folder, test_securing.py and the connectors' system tests run them."""
 WITH_FRAGMENTS = {
