@@ -108,7 +108,10 @@ class History:
             for _ in range(_EVENT_COUNT):
                 await self._write(self._random.choice([1, 5, 20, 60]))
                 await asyncio.sleep(self._random.uniform(0, 1.5))
-                await self._cause(self._random.choice(self._plan.events))
+                event = self._random.choice(self._plan.events)
+                if event is not Event.FREEZE and self._random.random() < 0.5:
+                    await self._wait_until_between_calls()
+                await self._cause(event)
                 self._raise_failures()
 
             has_caught_up = await self._catch_up()
@@ -139,10 +142,12 @@ class History:
         """End all trouble, and return whether the group then commits every record."""
         self._shared.troubles = ()
         self._shared.stuck.clear()
+        self._shared.invalid.clear()
         for _ in range(_RECOVERY_S):
             await asyncio.sleep(1)
             self._raise_failures()
-            if has_caught_up := self._committed == self._judge.ends:
+            has_caught_up = self._committed == self._judge.ends
+            if has_caught_up and not (Event.REPLAY in self._plan.events and await self._replay()):
                 break
 
         for member in self._active:
@@ -173,6 +178,15 @@ class History:
 
     # --- events ------------------------------------------------------------------------------------
 
+    async def _wait_until_between_calls(self) -> None:
+        """Wait for one of the turns just after a call, which a timer would practically never hit."""
+        self._judge.call_ended.clear()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(1):
+                await self._judge.call_ended.wait()
+        for _ in range(self._random.randrange(4)):
+            await asyncio.sleep(0)
+
     async def _cause(self, event: Event) -> None:  # noqa: C901  # one case for each event
         self._shared.seen[event.name] += 1
         member = self._random.choice(self._active)
@@ -191,7 +205,8 @@ class History:
             case Event.CANCEL:
                 member.cancel()
             case Event.PAUSE if member.consumer.assignment:
-                await self._pause(member.consumer)
+                partition = self._random.choice(sorted(member.consumer.assignment))
+                await member.pause(partition, self._random.uniform(0.01, 2))
             case Event.SEEK if member.consumer.assignment:
                 self._seek(member)
             case Event.OUTAGE:
@@ -201,9 +216,7 @@ class History:
             case Event.SKIP:
                 await self._skip()
             case Event.REPLAY:
-                letters = DeadLetterTopic(cluster_of(self._admin), FAILED)
-                await letters.refresh()
-                await letters.replay(letters.open_ids())
+                await self._replay()
 
     def _join(self) -> None:
         name = f"member-{len(self._members) + 1}"
@@ -223,18 +236,18 @@ class History:
         if not self._active:
             self._join()
 
-    async def _pause(self, consumer: Consumer) -> None:
-        consumer.pause([self._random.choice(sorted(consumer.assignment))])
-        await asyncio.sleep(self._random.uniform(0, 2))
-        consumer.resume(consumer.paused())
-
     def _seek(self, member: Member) -> None:
         """Seek to somewhere near the committed offset, usually backwards."""
         partition = self._random.choice(sorted(member.consumer.assignment))
         offset = self._committed.get(partition.partition, 0) + self._random.randint(-10, 3)
-        offset = min(max(offset, 0), self._judge.ends[partition.partition])
-        member.consumer.seek(partition, offset)
-        self._judge.seek(member.run, Place(partition.partition, offset))
+        member.seek(partition, min(max(offset, 0), self._judge.ends[partition.partition]))
+
+    async def _replay(self) -> int:
+        """Request the replay of all open dead letters, and return their number."""
+        letters = DeadLetterTopic(cluster_of(self._admin), FAILED)
+        await letters.refresh()
+        await letters.replay(letters.open_ids())
+        return sum(letters.open_counts().values())
 
     async def _skip(self) -> None:
         """Let a record get stuck, and then skip whichever records the group reports as waiting."""

@@ -13,9 +13,11 @@ from enum import Enum
 from math import inf
 from typing import Final, NamedTuple
 
-from tests.sim.processing.plan import Plan
+from tests.sim.processing.plan import Event, Plan
 
 _TURNS_MIN: Final = 4
+_STARTING_TURNS: Final = 2
+"""A call whose task has been created needs this many turns to begin. A seek or a pause can't stop it."""
 
 
 class Promise(Enum):
@@ -64,6 +66,7 @@ class Run:
 
     member: str
     readings: dict[int, Reading] = field(default_factory=lambda: defaultdict(Reading))
+    paused: set[int] = field(default_factory=set)
     calls: list["Call"] = field(default_factory=list)
     """The handler calls that are running."""
     just_ended: list["Call"] = field(default_factory=list)
@@ -111,6 +114,7 @@ class Judge:
         self._claims: dict[tuple[Place, bool], _Claim] = {}
         """The first claim for each record, both before and after it was handled."""
         self.broken: list[Broken] = []
+        self.call_ended = asyncio.Event()
 
     # --- what happens ------------------------------------------------------------------------------
 
@@ -126,12 +130,12 @@ class Judge:
             self._keys[place] = partition, key
         self._by_key[self._keys[place]].append(place)
 
-    def begin(self, run: Run, places: Sequence[Place], *, is_replay: bool, is_paused: bool) -> Call:
+    def begin(self, run: Run, places: Sequence[Place], *, is_replay: bool) -> Call:
         """Check a call that is beginning. Pass the result to `end`."""
         readings = {place.partition: run.readings[place.partition] for place in places}
         call = Call(run, places, {self._keys[place] for place in places}, readings, is_replay)
 
-        self._check_limits(call, is_paused=is_paused)
+        self._check_limits(call)
         self._check_turns(call)
         self._check_fatal_failure(call)
         if not is_replay:
@@ -159,13 +163,20 @@ class Judge:
 
     def end(self, call: Call, *, was_cancelled: bool) -> None:
         call.run.calls.remove(call)
+        self.call_ended.set()
         if not was_cancelled:
             call.run.just_ended.append(call)
             _after_turns(_TURNS_MIN, lambda: call.run.just_ended.remove(call))
 
     def seek(self, run: Run, target: Place) -> None:
-        self._passed_over.update(Place(target.partition, offset) for offset in range(target.offset))
-        run.readings[target.partition] = Reading(sought=target.offset)
+        self._passed_over |= {
+            Place(target.partition, offset) for offset in range(target.offset)
+        } - self.handled
+        reading = Reading(sought=target.offset)
+        _after_turns(_STARTING_TURNS, lambda: run.readings.update({target.partition: reading}))
+
+    def pause(self, run: Run, partition: int) -> None:
+        _after_turns(_STARTING_TURNS, lambda: run.paused.add(partition))
 
     def commit(self, member: str, partition: int, offsets: Iterable[int]) -> None:
         """Check a commit that a member is sending. The next owner won't handle `offsets`."""
@@ -174,12 +185,12 @@ class Judge:
 
     # --- checks ------------------------------------------------------------------------------------
 
-    def _check_limits(self, call: Call, *, is_paused: bool) -> None:
+    def _check_limits(self, call: Call) -> None:
         if len(call.run.calls) >= self._plan.concurrency:
             self._break(Promise.LIMITS, f"{call} has no free slot")
         if len(call.places) > (self._plan.batch_size or 1):
             self._break(Promise.LIMITS, f"{call} is too large")
-        if is_paused:
+        if call.run.paused.intersection(call.readings):
             self._break(Promise.LIMITS, f"{call} began in a paused partition")
 
         for running in call.run.calls:
@@ -235,6 +246,9 @@ class Judge:
 
         for place in self._keys:
             self._claim(place, Promise.PROGRESS, "the history ended")
+
+        if Event.REPLAY in self._plan.events and (missed := letters_s.keys() - self.handled):
+            raise Broken(Promise.PROGRESS, f"the replays of {sorted(missed)} did not reach the handler")
 
         for (place, _), claim in self._claims.items():
             has_result = not self._plan.enqueues_results or results_s.get(place, inf) <= claim.time_s

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from ottla.client import Consumer, ConsumerRecord, KafkaError, Producer, RebalanceListener, TopicPartition
 from tests.sim.processing.judge import Call, Judge, Place, Reading, Run
-from tests.sim.processing.plan import FAILED, GROUP, INPUT, OUTPUT, Plan, Trouble
+from tests.sim.processing.plan import FAILED, GROUP, INPUT, OUTPUT, Event, Plan, Trouble
 from tests.sim.scenarios.programs.program import SETTINGS
 
 SESSION_TIMEOUT_MS: Final = 4_000
@@ -98,6 +98,18 @@ class Member(RebalanceListener):
     def start_reading(self, partition: int) -> None:
         """Note that the consumer is looking up where to start in a partition."""
         self.run.readings[partition] = Reading()
+        self.run.paused.discard(partition)
+
+    def seek(self, partition: TopicPartition, offset: int) -> None:
+        self.consumer.seek(partition, offset)
+        self._judge.seek(self.run, Place(partition.partition, offset))
+
+    async def pause(self, partition: TopicPartition, duration_s: float) -> None:
+        self.consumer.pause([partition])
+        self._judge.pause(self.run, partition.partition)
+        await asyncio.sleep(duration_s)
+        self.consumer.resume(self.consumer.paused())
+        self.run.paused.clear()
 
     async def _process(self, run: Run) -> None:
         async def handle(given: Any) -> None:
@@ -125,8 +137,7 @@ class Member(RebalanceListener):
     async def _call(self, run: Run, records: list[ConsumerRecord[Any, Any]]) -> None:
         places = [Place(record.partition, record.offset) for record in records]
         is_replay = any(record.is_replay for record in records)
-        is_paused = any((INPUT, place.partition) in self.consumer.paused() for place in places)
-        call = self._judge.begin(run, places, is_replay=is_replay, is_paused=is_paused)
+        call = self._judge.begin(run, places, is_replay=is_replay)
         self._shared.seen["replayed call" if is_replay else "batch" if len(places) > 1 else "call"] += 1
 
         was_cancelled = False
@@ -183,6 +194,9 @@ class Member(RebalanceListener):
 
     async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
         await asyncio.sleep(self._random.choice([0, 0.2, 0.7]))
+        for partition in partitions:
+            if Event.SEEK in self._plan.events and self._random.random() < 0.2:
+                self.seek(partition, max((self.consumer.position(partition) or 0) - 3, 0))
 
     async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
         await asyncio.sleep(self._random.choice([0, 0.2, 0.7]))
