@@ -140,7 +140,7 @@ class Judge:
         self._check_fatal_failure(call)
         if not is_replay:
             self._check_key_order(call)
-        if self._plan.keeps_partition_order:
+        if self._plan.keeps_partition_order and not self._plan.rebalances_delay_waiting_records:
             self._check_partition_order(call)
 
         run.calls.append(call)

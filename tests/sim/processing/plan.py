@@ -76,6 +76,14 @@ class Plan:
         """A call whose writes are pending hands its slot to another key one turn sooner."""
         return self.enqueues_results
 
+    @property
+    def rebalances_delay_waiting_records(self) -> bool:
+        """A record whose turn comes while a rebalance pauses is put off, and other keys then overtake it.
+
+        Without concurrency, records only wait for a batch to fill, or behind pending writes of their key.
+        """
+        return self.enqueues_results or bool(self.batch_size and self.batch_wait_ms)
+
 
 def plan_of(seed: int) -> Plan:
     """Draw a plan. The protocols alternate, and two seeds in eight have nothing but rebalances."""

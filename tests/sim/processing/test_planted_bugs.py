@@ -95,7 +95,8 @@ async def _process_without_yielding(self: Consumer, handler: _Handler, **options
         for record in records:
             await handler(record)
 
-    await _PROCESS(self, handle_each, **options | {"batch_size": 2})
+    options["batch_size"] = 2
+    await _PROCESS(self, handle_each, **options)
 
 
 async def _process_with_late_errors(self: Consumer, handler: _Handler, **options: Any) -> None:
@@ -160,7 +161,7 @@ _BUGS = [
         "a rebalance holds back one record",
         Promise.PARTITION_ORDER,
         _hold_back_one_record_after_a_rebalance,
-        lambda plan: plan.keeps_partition_order and not plan.stores_offsets,
+        lambda plan: plan.keeps_partition_order and plan.batch_size is None,
     ),
     Bug(
         "one task makes several calls",
