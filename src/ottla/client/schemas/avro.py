@@ -12,7 +12,7 @@ from msgspec import convert, to_builtins
 
 from ottla.client.schemas.avro_defaults import convert_defaults
 from ottla.client.schemas.avro_models import dump_models, load_models
-from ottla.client.schemas.avro_objects import from_datum, to_datum, without_names
+from ottla.client.schemas.avro_objects import NamedTypes, from_datum, to_datum, without_names
 from ottla.client.schemas.avro_plain import plain_avro, with_length, without_length
 from ottla.client.schemas.avro_references import inline_references, with_references
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
@@ -59,18 +59,20 @@ class Avro(RegisteredSerde[T]):
         super().__init__(registry, own, parsed(own).name, subject_strategy, id_in_header)
 
         whole = inline_references(own)
-        self._named: dict[str, Any] = {}
         self._type = type_
         self._models = PydanticJson(type_) if has_pydantic_model(type_) else None
         if self._models is None:
             reject_pydantic_dataclasses(type_)
 
-        self._parsed = parse_schema(whole, self._named)
+        schemas: dict[str, Any] = {}
+        self._parsed = parse_schema(whole, schemas)
+        self._named = NamedTypes(schemas)
+        self._needs_names = _has_union_of_records(self._parsed, schemas)
+
         named: dict[str, Any] = {}
         self._envelope = _parse_in_envelope(whole, named)
         convert_defaults(named)
         self._writers: dict[ResolvedSchema, Any] = {self.schema: self._envelope}
-        self._needs_names = _has_union_of_records(self._parsed, self._named)
 
     def is_for_value(self, data: object) -> bool:
         return type(data) is self._type

@@ -25,8 +25,20 @@ _RECORD_NAME: Final = "-type"
 a (name, record) tuple."""
 
 
-def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:
-    """Convert `data` to a datum for fastavro. `named` maps type names to their parsed schemas."""
+class NamedTypes:
+    """The types that a parsed schema defines, by full name."""
+
+    def __init__(self, schemas: Mapping[str, Any]) -> None:
+        self.schemas = schemas
+        self.field_types = {
+            name: {field["name"]: field["type"] for field in schema.get("fields", ())}
+            for name, schema in schemas.items()
+        }
+        """Each record's field types by field name, which every value of that record needs."""
+
+
+def to_datum(data: Any, schema: Any, named: NamedTypes) -> Any:
+    """Convert `data` to a datum for fastavro."""
     if type(data) in _SCALARS:
         if type(data) is int and not _INT_MIN <= data <= _INT_MAX and schema in _INT_SCHEMAS:
             raise OverflowError  # fastavro would write it, but Java couldn't read it
@@ -35,11 +47,11 @@ def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:
     if isinstance(schema, list):
         return _to_branch(data, schema, named)
     if isinstance(schema, str):
-        schema = named.get(schema, {"type": schema})
+        schema = named.schemas.get(schema, {"type": schema})
 
     kind = schema["type"]
     if kind == "record" and (values := _field_values(data)) is not None:
-        types = {field["name"]: field["type"] for field in schema["fields"]}
+        types = named.field_types[schema["name"]]
         if isinstance(data, ModelOutput) and (lost := [name for name in data if name not in types]):
             field = f".{lost[0]}" if data.declares(lost[0]) else "[...]"
             raise InvalidData(f"the Avro schema is missing a field - at `{schema['name']}{field}`")
@@ -89,10 +101,10 @@ def without_names(datum: Any) -> Any:
     return [without_names(item) for item in datum] if isinstance(datum, list) else datum
 
 
-def _to_branch(data: Any, union: list[Any], named: Mapping[str, Any]) -> Any:
+def _to_branch(data: Any, union: list[Any], named: NamedTypes) -> Any:
     """Convert data for a union. An object is written as the record that is named after its class."""
     branches = [
-        named.get(branch, branch) if isinstance(branch, str) else branch
+        named.schemas.get(branch, branch) if isinstance(branch, str) else branch
         for branch in union
         if branch != "null"
     ]
