@@ -14,6 +14,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from ottla.cli import main
 from ottla.client import Topic
 from ottla.client.blocking import Producer
+from ottla.client.producer import serialized
 from ottla.client.schemas import Avro, JsonSchema, OneOf, RegistryError, SchemaRegistry
 from ottla.client.topic import schemas_of
 from ottla.streams import App, TopologyTestDriver
@@ -107,6 +108,20 @@ def test_schema_ids_in_headers_interoperate_with_confluent(kafka: Kafka, url: st
         )
     read = kafka.read(Topic(name, value=Avro(SchemaRegistry(url), MOVED, Moved)), 2)
     assert [(each.value, each.headers) for each in read] == [(Moved("north 1"), ()), (Moved("north 2"), ())]
+
+
+@pytest.mark.parametrize("id_in_header", [False, True])
+@pytest.mark.parametrize("headers", [(), [("__value_schema_id", b"of another record")]])
+def test_a_record_carries_only_its_own_schema_id(headers: Any, id_in_header: bool) -> None:
+    registry = SchemaRegistry("mock://own-ids")
+    vitals = Topic("vitals", value=Avro(registry, VITAL, Vital, id_in_header=id_in_header))
+    vitals.register_blocking()
+    whole, _ = vitals.serialize(Vital(72), None)
+    assert whole is not None
+
+    _, value, _, written = serialized(vitals, Vital(72), None, headers)
+    expected = (whole[17:], [("__value_schema_id", whole[:17])]) if id_in_header else (whole, [])
+    assert (value, list(written or ())) == expected
 
 
 def test_streams_reads_and_writes_schema_ids_in_headers() -> None:

@@ -442,7 +442,8 @@ def serialized(
     """Return the topic's name, the encoded value and key, and the headers. Raises TypeError."""
     if isinstance(topic, Topic):
         value, key = topic.serialize(value, key)
-        if (schemas := schemas_of(topic)).id_headers:
+        schemas = schemas_of(topic)
+        if schemas.writes_id_headers or (headers and schemas.id_headers):
             value, key, headers = schemas.move_ids_to_headers(value, key, as_headers(headers))
         return topic.name, value, key, headers
     return topic, _RAW.serialize(value), _RAW.serialize(key), headers

@@ -25,6 +25,7 @@ class TopicSchemas:
         self._by_header = {header: serde for header, serde in pairs if serde is not None}
         self.id_headers = tuple(self._by_header)
         """The names of the headers that may carry the key's and the value's schema ids."""
+        self.writes_id_headers = any(serde.id_in_header for serde in self._by_header.values())
 
     def are_loaded_for(self, record: RawRecord) -> bool:
         """Return whether the record can be decoded without a request to the registry."""
