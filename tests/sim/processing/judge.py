@@ -210,7 +210,8 @@ class Judge:
         run = call.run
         if run.failed_s is not None:
             run.spare_slots -= 1
-            if run.spare_slots < 0 or self._wall_s() > run.failed_s:
+            took_freed_slot = run.spare_slots < 0 and not self._plan.writes_free_slots_early
+            if took_freed_slot or self._wall_s() > run.failed_s:
                 self._break(Promise.FATAL_FAILURE, f"{call} began")
 
     def _check_key_order(self, call: Call) -> None:

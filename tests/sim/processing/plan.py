@@ -73,7 +73,10 @@ class Plan:
 
     @property
     def writes_free_slots_early(self) -> bool:
-        """A call whose writes are pending hands its slot to another key one turn sooner."""
+        """A call whose writes are pending hands its slot to another key one turn sooner than usual.
+
+        That is also a turn before a fatal failure in the same turn is noticed.
+        """
         return self.enqueues_results
 
     @property
