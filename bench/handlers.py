@@ -30,6 +30,13 @@ _INSERT = f"insert into readings values ({', '.join(['%s'] * len(SQL_TYPES))})"
 _ARRAYS = ", ".join(f"%b::{type_}[]" for type_ in SQL_TYPES.values())
 _INSERT_BATCH = f"insert into readings select * from unnest({_ARRAYS})"
 _GROUP = str(uuid4())
+_SHORT_PAUSE = {"fetch.queue.backoff.ms": 5}
+"""By default, librdkafka stops fetching for a second whenever its queue is full."""
+_FASTSTREAM_SETTINGS = {
+    "group_id": _GROUP,
+    "auto_offset_reset": "earliest",
+    "isolation_level": "read_committed",
+}
 _row = attrgetter(*SQL_TYPES)
 _decode = msgspec.json.Decoder(Reading).decode
 
@@ -122,7 +129,7 @@ def _confluent_batches(bootstrap: str, topic: str) -> Iterator[list[Reading]]:
         "group.protocol": "consumer",
         "auto.offset.reset": "earliest",
         "enable.auto.offset.store": False,
-        "fetch.queue.backoff.ms": 5,
+        **_SHORT_PAUSE,
     }
     consumer: Any = confluent_kafka.Consumer({"bootstrap.servers": bootstrap, **settings})
     consumer.subscribe([topic])
@@ -152,55 +159,80 @@ def _confluent(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> N
 
 
 def _faststream(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> None:
-    """Run FastStream without logging or dependency injection.
+    """Run FastStream without logging or dependency injection, on the client that is faster for this style.
 
-    We commit manually, because its built-in policies either commit after every record or commit too early.
+    Its confluent-kafka broker switches threads for every poll, so it is only the better choice for batches.
+    We commit manually, because the built-in policies either commit after every call or commit too early.
     """
-    from faststream import AckPolicy
-    from faststream.confluent import KafkaBroker
-
-    batch_size = {"loop": _LOOP_SIZE, "batches": BATCH_SIZE}.get(style)
-
-    async def decode(message: Any) -> Reading | list[Reading]:
-        return [*map(_decode, message.body)] if batch_size else _decode(message.body)
-
-    broker = KafkaBroker(bootstrap, logger=None, apply_types=False, decoder=decode)
-    subscriber = broker.subscriber(
-        topic,
-        group_id=_GROUP,
-        auto_offset_reset="earliest",
-        ack_policy=AckPolicy.MANUAL,
-        **({"batch": True, "max_records": batch_size} if batch_size else {}),
-    )
-
-    def commit_after(value: Reading) -> None:
-        if (value.id + 1) % BATCH_SIZE == 0:
-            subscriber.consumer.consumer.commit(asynchronous=True)
-
-    async def handle_async(value: Reading) -> None:
-        await handlers.handle_async(value)
-        commit_after(value)
-
-    def handle(value: Reading) -> None:
-        handlers.handle(value)
-        commit_after(value)
-
-    def handle_each(values: list[Reading]) -> None:
-        for value in values:
-            handle(value)
-
-    def handle_batch(values: list[Reading]) -> None:
-        handlers.handle_batch(values)
-        subscriber.consumer.consumer.commit(asynchronous=True)
+    subscribe = _faststream_batches if style in ("loop", "batches") else _faststream_records
 
     async def run() -> None:
+        broker = subscribe(style, bootstrap, topic, handlers)
         await handlers.start_async()
         await broker.start()
         await asyncio.Event().wait()
 
-    by_style = {"async": handle_async, "blocking": handle, "loop": handle_each, "batches": handle_batch}
-    subscriber(by_style[style])
     asyncio.run(run())
+
+
+def _faststream_records(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> Any:
+    """Return an aiokafka broker whose subscriber handles one record at a time."""
+    from aiokafka import TopicPartition
+    from faststream import AckPolicy
+    from faststream.kafka import KafkaBroker
+
+    async def decode(message: Any) -> Reading:
+        return _decode(message.body)
+
+    loop = asyncio.get_running_loop()
+    broker = KafkaBroker(bootstrap, logger=None, apply_types=False, decoder=decode)
+    subscriber = broker.subscriber(topic, ack_policy=AckPolicy.MANUAL, **_FASTSTREAM_SETTINGS)
+
+    async def commit(value: Reading) -> None:
+        await subscriber.consumer.commit({TopicPartition(topic, 0): value.id + 1})
+
+    async def handle_async(value: Reading) -> None:
+        await handlers.handle_async(value)
+        if _is_commit_due(value):
+            await commit(value)
+
+    def handle(value: Reading) -> None:
+        handlers.handle(value)
+        if _is_commit_due(value):
+            asyncio.run_coroutine_threadsafe(commit(value), loop).result()
+
+    subscriber(handle_async if style == "async" else handle)
+    return broker
+
+
+def _faststream_batches(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> Any:
+    """Return a confluent-kafka broker whose subscriber handles lists of records."""
+    from faststream import AckPolicy
+    from faststream.confluent import KafkaBroker
+
+    async def decode(message: Any) -> list[Reading]:
+        return [*map(_decode, message.body)]
+
+    size, handler = (
+        (_LOOP_SIZE, handlers.handle_each) if style == "loop" else (BATCH_SIZE, handlers.handle_batch)
+    )
+    broker = KafkaBroker(bootstrap, logger=None, apply_types=False, decoder=decode, config=_SHORT_PAUSE)
+    subscriber = broker.subscriber(
+        topic, ack_policy=AckPolicy.MANUAL, batch=True, max_records=size, **_FASTSTREAM_SETTINGS
+    )
+
+    def handle(values: list[Reading]) -> None:
+        handler(values)
+        if _is_commit_due(values[-1], handled=len(values)):
+            subscriber.consumer.consumer.commit(asynchronous=True)
+
+    subscriber(handle)
+    return broker
+
+
+def _is_commit_due(last: Reading, handled: int = 1) -> bool:
+    """Return whether the records just handled complete another `BATCH_SIZE`. A reading's id is its offset."""
+    return (last.id + 1) % BATCH_SIZE < handled
 
 
 LIBRARIES: dict[str, Callable[[str, str, str, _Handlers], None]] = {

@@ -100,7 +100,9 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
             frame = frame.tumbling_window(timedelta(minutes=1)).count().current()
         case "means":
             windows = frame.group_by("ward").tumbling_window(timedelta(minutes=1))
-            frame = windows.agg(mean=Mean("pulse")).final().apply(lambda window: window["mean"])
+            # Close windows by the partition's time, as Ottla and Java do. It is also faster than by key.
+            means = windows.agg(mean=Mean("pulse")).final(closing_strategy="partition")
+            frame = means.apply(lambda window: window["mean"])
         case "join":
             frame = frame.join_asof(app.dataframe(app.topic(f"{name}-table", **text)), on_merge=_both)
 
