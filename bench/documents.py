@@ -9,11 +9,11 @@ from textwrap import fill
 
 from bench import sizing
 from bench.before import without_before
-from bench.chart import chart
+from bench.chart import Bar, chart
 from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, rounded
 from bench.highlights import ENGLISH, HIGHLIGHTS, MEMORY, SPANISH, START, Language, found
 from bench.nodes import ROOT
-from bench.results import KAFKA, OURS, Results, Row, flaws_of, main_figures, titles_of
+from bench.results import KAFKA, OURS, PEERS, Results, Row, flaws_of, main_figures, titles_of
 from bench.standings import NOISE, standings
 from ottla import KAFKA_VERSION
 
@@ -35,8 +35,8 @@ def update(results: Results, root: Path = ROOT) -> None:
     }
     for name, texts in blocks.items():
         _fill(root / "docs" / name, [f"\n\n{text}\n" for text in texts])
-    costs = [(_cost_label(row), row.cost or 1) for row in standings(results.rows)]
-    (root / "docs/images/performance.svg").write_text(chart(costs), encoding="utf-8")
+    bars = [Bar(_cost_label(row), row.cost or 1, row.peer) for row in standings(results.rows)]
+    (root / "docs/images/performance.svg").write_text(chart(bars), encoding="utf-8")
     if {START, MEMORY} <= {each for each, row in found(results, (START, MEMORY)) if row.cost}:
         _fill(root / "README.md", ["\n" + _readme(results, ENGLISH)])
         _fill(root / "README.es.md", ["\n" + _readme(results, SPANISH)])
@@ -75,7 +75,7 @@ def _hospital(results: Results) -> str:
         by_figure = {row.figure: row for row in of_case}
         titles = titles_of(by_figure.values())
         *figures, ratios = zip(
-            *(_cells(by_figure[figure], *titles) for figure in _HOSPITAL_FIGURES), strict=True
+            *(_cells(by_figure[figure], titles, [KAFKA]) for figure in _HOSPITAL_FIGURES), strict=True
         )
         lines.append(_line(f"**{case}**", [""] * len(_HOSPITAL_FIGURES)))
         lines += map(_line, titles, figures)
@@ -95,7 +95,7 @@ def _home(results: Results, language: Language) -> str:
     lines = [
         _line(
             each.spanish if language is SPANISH else each.english,
-            _localized(_cells(row, OURS, KAFKA), language),
+            _localized(_cells(row, [OURS, KAFKA], [KAFKA]), language),
         )
         for each, row in highlights
     ]
@@ -151,14 +151,10 @@ def _list(title: str, items: Sequence[object]) -> str:
 
 def _section(title: str, rows: Sequence[Row]) -> str:
     titles = titles_of(rows)
-    has_peer = any(row.cost for row in rows)
-    columns = [*titles, "Ottla / peer"] if has_peer else titles
+    peers = [title for title in titles if title in PEERS and any(row.cost_beside(title) for row in rows)]
+    columns = [*titles, *(f"{OURS} / {peer}" for peer in peers)]
     lines = [
-        _line(
-            f"{row.case}: {row.figure.name}",
-            _cells(row, *titles)[: len(columns)],
-        )
-        for row in main_figures(rows)
+        _line(f"{row.case}: {row.figure.name}", _cells(row, titles, peers)) for row in main_figures(rows)
     ]
     return "".join([f"### {title}\n\n", _head("Measurement", *columns), *lines])
 
@@ -170,30 +166,31 @@ def _origin(results: Results) -> str:
     return fill(f"`{results.command}`, {origin}", _WIDTH, break_on_hyphens=False) + "\n"
 
 
-def _cells(row: Row, *titles: str) -> list[str]:
-    """Return a cell for each contender, and one for the ratio.
+def _cells(row: Row, titles: Sequence[str], peers: Sequence[str]) -> list[str]:
+    """Return a cell for each contender in `titles`, followed by the ratio to each of `peers`.
 
     Times in seconds and the hospital's results are shown as ranges, and all other results as medians.
     """
     is_ratio = row.figure.unit == "x"
     known = {title for title, found in row.by.items() if not (is_ratio and found.flaw)}
     describe = _range if row.figure.unit == "s" or row.section == _HOSPITAL else _median
-    return [*(describe(row, title) if title in known else "" for title in titles), _ratio(row)]
+    figures = [describe(row, title) if title in known else "" for title in titles]
+    return [*figures, *(_ratio(row, peer) for peer in peers)]
 
 
-def _ratio(row: Row) -> str:
-    """Return Ottla's figure divided by its peer's, in bold if the peer's median is better.
+def _ratio(row: Row, peer: str) -> str:
+    """Return Ottla's figure divided by the peer's, in bold if the peer's median is better.
 
     For the hospital, return the range of this ratio across all pairs of trials.
     """
-    exact = row.ratio(OURS, row.peer)
+    exact = row.ratio(OURS, peer)
     if exact is None:
         return ""
 
     # Compare the ratio that readers see, so that "1.0" is never bold.
     ratio = float(rounded(exact).replace(",", ""))
     is_worse = ratio < 1 if row.figure.more_is_better else ratio > 1
-    pairs = [ours / theirs for ours in row.by[OURS].values for theirs in row.by[row.peer].values if theirs]
+    pairs = [ours / theirs for ours in row.by[OURS].values for theirs in row.by[peer].values if theirs]
     text = _limits(pairs if row.section == _HOSPITAL else [exact])
     return f"**{text}**" if is_worse else text
 

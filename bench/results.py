@@ -13,9 +13,10 @@ from bench.figures import LOOP_PAUSE, P99, P99_RISE, RESIDENT, RESTART, Figure
 OURS = "Ottla"
 KAFKA = "Apache Kafka"
 CONFLUENT = "confluent-kafka"
-"""Titles of the contenders that serve as baselines for comparisons."""
 QUIX = "Quix Streams"
 FASTSTREAM = "FastStream"
+PEERS = (FASTSTREAM, QUIX, CONFLUENT, KAFKA)
+"""The contenders that get a ratio. A Python user would choose the earlier ones first, if they do the job."""
 POSTGRES = "PostgreSQL"
 KCAT = "kcat"
 AGING = "Aging"
@@ -58,8 +59,8 @@ class Row:
 
     @property
     def peer(self) -> str:
-        """The title of the peer to compare Ottla with: the fastest other Python client, or Apache Kafka."""
-        return CONFLUENT if CONFLUENT in self.by else KAFKA
+        """The title of the contender that the chart compares Ottla with: the first of `PEERS` in this row."""
+        return next((title for title in PEERS if title in self.by), KAFKA)
 
     @property
     def is_always_shown(self) -> bool:

@@ -29,7 +29,7 @@ from bench.cases import (
     transactions,
 )
 from bench.cases.case import Case
-from bench.results import AGING, CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX
+from bench.results import AGING, OURS, PEERS
 
 SECTIONS: dict[str, list[Case]] = {
     "A hospital": hospital.CASES,
@@ -101,7 +101,7 @@ def chosen(words: list[str], *, is_all: bool) -> dict[str, list[Case]]:
     """
 
     def is_chosen(section: str, case: Case) -> bool:
-        if not is_all and case.library not in (None, OURS, KAFKA, CONFLUENT, FASTSTREAM, QUIX):
+        if not is_all and case.library not in (None, OURS, *PEERS):
             return False
         return (
             _contains_any_word(f"{section} {case.title}", words) if words else is_all or case.title in DEFAULT

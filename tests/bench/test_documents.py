@@ -8,6 +8,7 @@ import pytest
 from bench.figures import (
     BUSIEST_BROKER,
     CPU_OF_NODES,
+    CPU_PER_RECORD,
     CPU_PER_REQUEST,
     MACHINE_IDLE,
     P50,
@@ -17,7 +18,7 @@ from bench.figures import (
     Figure,
     rounded,
 )
-from bench.results import KAFKA, OURS, QUIX, Results, Row, Summary
+from bench.results import CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX, Results, Row, Summary
 
 from bench import documents
 from tests.support.paths import ROOT
@@ -34,6 +35,19 @@ def row(section: str, case: str, figure: Figure, ours: float, theirs: float, fla
 def hospital(case: str, ours: float, theirs: float, flaw: str = "") -> list[Row]:
     figures = (CPU_OF_NODES, P99, P50, BUSIEST_BROKER, MACHINE_IDLE, RESIDENT)
     return [row("A hospital", case, figure, ours, theirs, flaw) for figure in figures]
+
+
+def libraries(section: str, case: str, costs: dict[str, float]) -> Row:
+    return Row(section, case, CPU_PER_RECORD, {title: Summary.of([cost]) for title, cost in costs.items()})
+
+
+def with_frameworks() -> list[Row]:
+    handler = "process with a batch handler, empty"
+    return [
+        libraries("Python clients", "a Python client writes 100 B", {OURS: 3, CONFLUENT: 4}),
+        libraries("Python clients", handler, {OURS: 20, CONFLUENT: 4, FASTSTREAM: 40}),
+        libraries("Streams", "Streams: group_by and a mean per minute", {OURS: 40, KAFKA: 20, QUIX: 160}),
+    ]
 
 
 def results_of(rows: list[Row]) -> Results:
@@ -82,6 +96,29 @@ def test_variants_of_a_workload_count_as_one_using_the_worst_result_for_ottla() 
         row("Single requests", f"{commits}, with fsync", CPU_PER_REQUEST, 10, 20),
     ]
     assert "in 2 of 3 workloads, and worse in 1." in documents.summary(results_of(rows))
+
+
+def test_the_chart_compares_process_with_faststream_and_streams_with_quix(tmp_path: Path) -> None:
+    page = written(results_of(with_frameworks()), tmp_path)["docs/performance.md"]
+    assert "in 5 of 5 workloads" in page
+
+    chart = (tmp_path / "docs/images/performance.svg").read_text()
+    bars = re.findall(r">([\d.]+)</text><text[^>]*>([^<]+)</text>\n", chart)
+    assert bars[2:] == [("0.25", QUIX), ("0.50", FASTSTREAM), ("0.75", CONFLUENT)]
+
+
+def test_the_tables_keep_the_ratios_to_the_plain_loop_and_to_java(tmp_path: Path) -> None:
+    page = written(results_of(with_frameworks()), tmp_path)["docs/performance.md"]
+    assert "| FastStream | Ottla / confluent-kafka | Ottla / FastStream |\n" in page
+    assert "| 3.0 µs | 4.0 µs |  | 0.75 |  |\n" in page
+    assert "| 20 µs | 4.0 µs | 40 µs | **5.0** | 0.50 |\n" in page
+    assert "| Quix Streams | Ottla / Apache Kafka | Ottla / Quix Streams |\n" in page
+    assert "| 40 µs | 20 µs | 160 µs | **2.0** | 0.25 |\n" in page
+
+
+def test_the_home_page_compares_streams_with_java(tmp_path: Path) -> None:
+    page = written(results_of(with_frameworks()), tmp_path)["docs/index.md"]
+    assert "in Streams | 40 µs | 20 µs | **2.0** |\n" in page
 
 
 def test_the_readmes_show_figures_with_the_command_and_date(tmp_path: Path) -> None:
