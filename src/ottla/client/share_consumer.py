@@ -201,8 +201,7 @@ class ShareConsumer(Generic[Key, Value]):
         records: list[ConsumerRecord[Key, Value]] = []
         try:
             for record in polled:
-                # Keep partial results on error.
-                records.append(await decode(self._topics, record))  # noqa: PERF401
+                records += await decode(self._topics, [record])  # one by one, to keep the partial results
         except BaseException as error:
             if self._deliveries.handle_decode_error(polled, len(records), error):
                 raise
@@ -254,7 +253,7 @@ class ShareConsumer(Generic[Key, Value]):
         if not self._state.is_active:
             self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
         elif records := HANDLED_RECORDS.get():
-            self._deliveries.finish(records[0])
+            self._deliveries.finish(records[:1])
 
         with self._state.committing():
             await self._deliveries.send_acknowledgements()

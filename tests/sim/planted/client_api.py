@@ -85,7 +85,7 @@ def _held_records_count_as_handled() -> Plant:
 
 
 def _a_record_is_handled_when_its_handler_starts() -> Plant:
-    return instead(RecordQueue, "begin", lambda self, record: self.release())
+    return instead(RecordQueue, "_first_unhandled", lambda self, partition, unread, including: unread)
 
 
 def _an_error_of_a_listener_commits_fetched_records() -> Plant:

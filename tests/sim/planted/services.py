@@ -4,10 +4,10 @@ from functools import partial
 from typing import Any
 
 from ottla.client.consuming import subscription
-from ottla.client.consuming.record_queue import RecordQueue
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.failure_policy import FailurePolicy
+from ottla.client.core.handled_ranges import HandledRanges
 from ottla.client.core.progress_watch import ProgressWatch
 from ottla.client.core.shared_backoff import SharedBackoff
 from ottla.sim.invariants import Invariant
@@ -32,9 +32,7 @@ _POLICY = [Invariant.FAILURE_POLICY]
 BUGS = (
     _bug("an outage uses up attempts", _POLICY, FailurePolicy, "is_outage", lambda self, error: False),
     _bug("each key has its own back-off", _POLICY, SharedBackoff, "fail", lambda *given: None),
-    _bug(
-        "a restart repeats handled records", _POLICY, RecordQueue, "was_handled_before", lambda *given: False
-    ),
+    _bug("a restart repeats handled records", _POLICY, HandledRanges, "covers", lambda *given: False),
     _bug("a stalled reader is ready", [Invariant.READINESS], ProgressWatch, "begin", lambda *given: None),
     _unsafe(
         "aborted records are read", Invariant.NO_ABORTED_READS, ConsumerSettings, "read_committed", False

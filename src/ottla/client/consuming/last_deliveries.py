@@ -75,4 +75,4 @@ class LastDeliveries:
                 await asyncio.sleep(OUTAGE_BACKOFF.max_ms / 1000)
             else:
                 # Don't reject the record, or the brokers might write a second dead letter to their own queue.
-                return self._deliveries.finish(record)
+                return self._deliveries.finish([record])

@@ -166,7 +166,7 @@ class ProcessingState:
     async def _decode(self, records: Sequence[RawRecord], failures: int) -> list[ConsumerRecord[Any, Any]]:
         """Decode the records afresh for each attempt, because a handler may mutate their values."""
         try:
-            decoded = [await decode(self._topics, record) for record in records]
+            decoded = await decode(self._topics, records)
         except RegistryError as error:
             error.is_temporary = True  # even a rejection isn't the record's fault
             raise

@@ -21,7 +21,7 @@ offset 10 could still complete after offset 12, and overwrite the newer result.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Hashable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, suppress
 from enum import Enum, auto
 from functools import partial
@@ -33,7 +33,7 @@ from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.group_replays import Processor
 from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.consuming.processing_state import HandlerCall, ProcessingState
-from ottla.client.consuming.record_queue import partition_of
+from ottla.client.consuming.record_queue import first_of_each_partition
 from ottla.client.consuming.user_code import as_async, call_in_loop, check_handler
 from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -74,17 +74,21 @@ class RecordSource(Protocol):
     def failure(self) -> BaseException | None:
         """The fatal error that stopped the consumer, if any."""
 
-    def take(self) -> RawRecord | None:
-        """Return the next record, if one is ready.
+    def take(self) -> Iterator[RawRecord]:
+        """Yield the records that are ready. The caller may stop at any point, but must not await meanwhile.
 
-        The record will be redelivered unless it is passed to `finish`.
+        Each record will be redelivered unless it is passed to `finish`.
         """
 
     async def wait(self) -> object:
         """Wait until a record is ready. Raises the consumer's errors."""
 
     def owns(self, record: RawRecord) -> bool:
-        """Return whether an unfinished record still needs handling (False after a revocation or seek)."""
+        """Return whether an unfinished record still needs handling.
+
+        A seek or a revocation drops all of a partition's unfinished records at once. So if a consumer owns a
+        record, it also owns the records that it has read from that partition since.
+        """
 
     def may_start(self, record: RawRecord) -> bool:
         """Return False while the record must wait for a rebalance, or for `resume`."""
@@ -92,8 +96,8 @@ class RecordSource(Protocol):
     def working(self, record: RawRecord | None = None) -> AbstractContextManager[None]:
         """Wrap one attempt. A rebalance waits for running attempts, but not for waiting records."""
 
-    def finish(self, record: RawRecord, error: Exception | None = None) -> None:
-        """Called once a record has been handled, or dead-lettered because of `error`."""
+    def finish(self, records: Sequence[RawRecord], error: Exception | None = None) -> None:
+        """Called once records have been handled, or dead-lettered because of `error`."""
 
 
 class Replays(Protocol):
@@ -220,9 +224,11 @@ class RecordProcessor(Generic[Key, Value]):
         """Move as many ready records into the backlog as it will accept, and return the count."""
         now_s = self._loop.time()
         count = 0
-        while self._backlog.wants_record and (record := self._source.take()) is not None:
+        for record in self._source.take():
             self._backlog.add(record, self._ordering_key(record), now_s)
             count += 1
+            if not self._backlog.wants_record:
+                break
         return count
 
     async def replay(self, replays: Sequence[Replay]) -> None:
@@ -263,7 +269,7 @@ class RecordProcessor(Generic[Key, Value]):
 
         now_s = self._loop.time()
         while pending := self._backlog.start_next(now_s):
-            batch = self._backlog.fill_batch(pending, self._may_join_batch)
+            batch = self._backlog.fill_batch(pending, partial(self._may_join_batch, set()))
             attempt = self._attempt(pending) if len(batch) == 1 else self._attempt_batch(batch)
             self._attempts[pending] = asyncio.create_task(attempt)
             self._attempts[pending].add_done_callback(partial(self._on_end, batch))
@@ -288,7 +294,7 @@ class RecordProcessor(Generic[Key, Value]):
             self._backlog.remove(pending)
             if self._replayed.pop(id(pending.record), None) and not self._replayed:
                 self._has_no_replays.set()
-            for record in _first_of_each_partition([finished.record for finished in batch]):
+            for record in first_of_each_partition([finished.record for finished in batch]):
                 self._state.finish(record)  # the attempt called `begin` only for these records
             self._state.end_outage(pending)
         elif len(batch) > 1:
@@ -337,21 +343,25 @@ class RecordProcessor(Generic[Key, Value]):
                 raise
             return False  # `run` has closed the client that reads requests, so the replay stays open
 
-    def _may_join_batch(self, pending: PendingRecord) -> bool:
+    def _may_join_batch(self, checked: set[tuple[str, int]], pending: PendingRecord) -> bool:
+        """Return whether a record may join a batch. `checked` collects the partitions of its records."""
         record = pending.record
-        is_wanted = pending.is_open and self._source.owns(record) and not self._requests.is_skipped(record)
-        return is_wanted and self._source.may_start(record)
+        if (record.topic, record.partition) not in checked:
+            if not (self._source.owns(record) and self._source.may_start(record)):
+                return False
+            checked.add((record.topic, record.partition))
+        return pending.is_open and not self._requests.is_skipped(record)
 
     async def _attempt_batch(self, batch: list[PendingRecord]) -> _Outcome:
         """Call the handler with several records. A failure doesn't show which record is at fault."""
         await self._yielder.yield_if_due()
         records = [pending.record for pending in batch]
-        firsts = _first_of_each_partition(records)
+        firsts = first_of_each_partition(records)
 
         call = None
         try:
             await self._note_earlier_letters(batch)
-            if not all(map(self._may_join_batch, batch)):
+            if not all(map(partial(self._may_join_batch, set()), batch)):
                 return _Outcome.PAUSED
             with ExitStack() as working:
                 for record in firsts:
@@ -361,8 +371,7 @@ class RecordProcessor(Generic[Key, Value]):
                 call = self._start_call(records, writes, 0)
                 await self._state.result_of(call)
                 await writes.wait()
-                for record in records:
-                    self._source.finish(record)
+                self._source.finish(records)
         except Exception as error:  # noqa: BLE001  # the policy only judges records that fail alone
             self._state.fail_batch(len(batch), firsts, error)
         else:
@@ -448,7 +457,7 @@ class RecordProcessor(Generic[Key, Value]):
             if letters and (replay := self._replayed.get(id(record))):
                 await replay.receipt.send(letters.producer)
             else:
-                self._source.finish(record, pending.final_error)
+                self._source.finish([record], pending.final_error)
         except Exception as error:
             if not is_kafka_outage(error):
                 raise
@@ -456,10 +465,6 @@ class RecordProcessor(Generic[Key, Value]):
             self._state.fail(pending, record, error, pending.decision)
             return False
         return True
-
-
-def _first_of_each_partition(records: list[RawRecord]) -> Collection[RawRecord]:
-    return {partition_of(record): record for record in reversed(records)}.values()
 
 
 def decide(

@@ -1,9 +1,10 @@
 """The queue of fetched records, which also tracks the offsets that can be committed."""
 
 from collections import Counter, deque
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from itertools import islice, pairwise
+from itertools import groupby, islice, pairwise
+from operator import attrgetter
 from typing import Any
 
 from ottla.client.consuming.loop_yielder import LoopYielder
@@ -17,6 +18,8 @@ Positions = dict[TopicPartition, CommittedOffset]
 Deserializer = RecordDeserializer[Any, Any] | None
 """A function that decodes a record, or None if keys and values stay bytes."""
 _EMPTY_RUN = deque[RawRecord]()
+_topic_and_partition: Callable[[RawRecord], Any] = attrgetter("topic", "partition")
+"""Returns a plain tuple that equals the record's `TopicPartition`, but is much cheaper to create."""
 
 
 class RecordQueue:
@@ -50,7 +53,7 @@ class RecordQueue:
         """Caches the first unhandled position in each partition, along with the `held` value that these
         positions were computed from."""
         self._unfinished: dict[TopicPartition, dict[int, RawRecord]] = {}
-        """Records that have been passed to `begin` but not yet to `finish`, by partition and offset."""
+        """The records from `take` that haven't been passed to `finish` yet, by partition and offset."""
         self.unfinished_bytes = Counter[TopicPartition]()
         """The total size of the unfinished records' values, by partition."""
         self._handled_before: dict[TopicPartition, HandledRanges] = {}
@@ -133,33 +136,47 @@ class RecordQueue:
             if starts[partition].offset <= positions[partition].offset <= returned[partition].offset:
                 starts[partition] = positions[partition]
 
-    def begin(self, record: RawRecord) -> None:
-        """Keep the held `record` unhandled until `finish`, even if the application reads later records."""
-        partition = partition_of(record)
-        self._unfinished.setdefault(partition, {})[record.offset] = record
-        self.unfinished_bytes[partition] += len(record.value or b"")
-        self.held = None
+    def take(self) -> Iterator[RawRecord]:
+        """Yield queued records, which stay unhandled until `finish`, even if later records are read.
 
-    def was_handled_before(self, record: RawRecord) -> bool:
-        """Return whether `record` is only being re-read because an earlier record was unfinished."""
-        before = self._handled_before.get(partition_of(record))
-        return before is not None and before.covers(record)
+        Each record leaves the queue only when it is yielded, so the caller may stop at any point. Use this
+        only on the event loop, and don't await between two records.
+        """
+        self.release()
+        while self.is_open and self.runs:
+            run = self.runs[0]
+            if not run:  # a signal may have interrupted `pop`
+                self.runs.popleft()
+                continue
+
+            partition = partition_of(run[0])
+            before = self._handled_before.get(partition)
+            while run:
+                record = run.popleft()
+                if not run:
+                    self.runs.popleft()
+                # A record may be re-read only because an earlier record was unfinished.
+                if before is None or not before.covers(record):
+                    self._unfinished.setdefault(partition, {})[record.offset] = record
+                    self.unfinished_bytes[partition] += len(record.value or b"")
+                    yield record
 
     def unfinished(self, partition: TopicPartition) -> Mapping[int, RawRecord]:
-        """Return the records that have been passed to `begin` but not yet to `finish`, by offset."""
+        """Return the records from `take` that haven't been passed to `finish` yet, by offset."""
         return self._unfinished.get(partition, {})
 
-    def finish(self, record: RawRecord) -> None:
-        """Mark a record as handled. The record must have been passed to `begin`."""
-        partition = partition_of(record)
-        records = self._unfinished.get(partition, {})
-        if records.get(record.offset) is record:
-            del records[record.offset]
-            self.unfinished_bytes[partition] -= len(record.value or b"")
+    def finish(self, records: Iterable[RawRecord]) -> None:
+        """Mark records from `take` as handled, unless a seek or a revocation has dropped them."""
+        for partition, finished in groupby(records, _topic_and_partition):
+            unfinished = self._unfinished.get(partition, {})
+            for record in finished:
+                if unfinished.get(record.offset) is record:
+                    del unfinished[record.offset]
+                    self.unfinished_bytes[partition] -= len(record.value or b"")
 
-        if not records:
-            self._unfinished.pop(partition, None)
-            self.unfinished_bytes.pop(partition, None)
+            if not unfinished:
+                self._unfinished.pop(partition, None)
+                self.unfinished_bytes.pop(partition, None)
 
     # --- for the consumer ------------------------------------------------------------------------
 
@@ -338,12 +355,15 @@ def partition_of(record: ConsumerRecord[Any, Any]) -> TopicPartition:
     return tuple.__new__(TopicPartition, record[:2])  # twice as fast as the constructor
 
 
+def first_of_each_partition(records: Sequence[RawRecord]) -> Collection[RawRecord]:
+    return {_topic_and_partition(record): record for record in reversed(records)}.values()
+
+
 def first_positions(records: Iterable[RawRecord]) -> Positions:
     """Return the position of the first record in each partition."""
-    firsts = {(record.topic, record.partition): record for record in reversed(list(records))}
     return {
         partition_of(record): CommittedOffset(record.offset, record.leader_epoch)
-        for record in firsts.values()
+        for record in first_of_each_partition(list(records))
     }
 
 

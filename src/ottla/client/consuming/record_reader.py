@@ -1,7 +1,7 @@
 """Decodes a consumer's records on the event loop, without blocking the loop while a schema loads."""
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 from typing import Any, Generic
 
 from ottla.client.consuming.raw_iterator import RawIterator
@@ -118,14 +118,18 @@ def blocking_deserializer(topics: TypedTopics) -> Deserializer:
     return deserialize if any(topics.values()) else None
 
 
-async def decode(topics: TypedTopics, record: RawRecord) -> ConsumerRecord[Any, Any]:
-    """Decode a record, loading its schema first if needed. Raises UndecodableRecord, RegistryError."""
-    topic = topics.get(record.topic)
-    if topic is None:
-        return record
-    if (schemas := schemas_of(topic)).subjects and not schemas.are_loaded_for(record):
-        return await load_and_deserialize(topic, record)
-    return topic.deserialize(record)
+async def decode(topics: TypedTopics, records: Sequence[RawRecord]) -> list[ConsumerRecord[Any, Any]]:
+    """Decode records, loading their schemas first if needed. Raises UndecodableRecord, RegistryError."""
+    decoded: list[ConsumerRecord[Any, Any]] = []
+    for record in records:
+        topic = topics.get(record.topic)
+        if topic is None:
+            decoded.append(record)
+        elif (schemas := schemas_of(topic)).subjects and not schemas.are_loaded_for(record):
+            decoded.append(await load_and_deserialize(topic, record))
+        else:
+            decoded.append(topic.deserialize(record))
+    return decoded
 
 
 def by_name(topics: Any) -> TypedTopics:

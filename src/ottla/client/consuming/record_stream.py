@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import Counter, deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from itertools import filterfalse
 from typing import Final
@@ -116,17 +116,12 @@ class RecordStream:
         if asyncio.current_task() is self.listener_task:
             raise RuntimeError(IN_LISTENER)
 
-    def take(self) -> RawRecord | None:
-        """Return the next record undecoded, or None if the caller must `wait`.
+    def take(self) -> Iterator[RawRecord]:
+        """Yield the queued records undecoded. When there are no more, the caller must `wait`.
 
-        The record stays unhandled until `finish`, even if later records are read.
+        Each record stays unhandled until `finish`, even if later records are read.
         """
-        while (record := self.queue.pop(None)) is not None:
-            if not self.queue.was_handled_before(record):
-                self.queue.begin(record)
-                return record
-            self.queue.release()
-        return None
+        return self.queue.take()
 
     def owns(self, record: RawRecord) -> bool:
         """Return whether a record that `take` returned still needs handling.
@@ -190,9 +185,9 @@ class RecordStream:
             del self._postponed[partition]
             self._changed.set()
 
-    def finish(self, record: RawRecord, error: Exception | None = None) -> None:
-        """Mark a record from `take` as handled, even if it was dead-lettered because of `error`."""
-        self.queue.finish(record)
+    def finish(self, records: Sequence[RawRecord], error: Exception | None = None) -> None:
+        """Mark records from `take` as handled, even if they were dead-lettered because of `error`."""
+        self.queue.finish(records)
         if self._fetched:  # the partition may have dropped below its limit
             self._changed.set()
 

@@ -4,7 +4,7 @@ import asyncio
 import logging
 import math
 from collections import defaultdict
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any, NamedTuple
 
@@ -189,13 +189,13 @@ class ShareDeliveries:
         while not self._arrived:
             await self._fetch()
 
-    def take(self) -> RawRecord | None:
-        """Return the next record without accepting earlier ones, or None if the caller must `wait`."""
+    def take(self) -> Iterator[RawRecord]:
+        """Yield the records that are ready, without accepting earlier ones. Then the caller must `wait`."""
         now_s = asyncio.get_running_loop().time()
-        if not self._arrived or self._pending is not None or self._arrived.needs_renewal(1, now_s):
-            return None  # `wait` resolves each of these conditions
-        self._arrived[0] = self._arrived[0]._replace(has_handler=True)
-        return self._deliver()
+        # `wait` resolves each of these conditions.
+        while self._arrived and self._pending is None and not self._arrived.needs_renewal(1, now_s):
+            self._arrived[0] = self._arrived[0]._replace(has_handler=True)
+            yield self._deliver()
 
     def owns(self, record: RawRecord) -> bool:
         """Return whether this delivery of the record is still unacknowledged."""
@@ -219,9 +219,9 @@ class ShareDeliveries:
         """Do nothing, because share group rebalances don't wait for handlers."""
         return nullcontext()
 
-    def finish(self, record: RawRecord, error: Exception | None = None) -> None:
-        """Accept a record, or reject it because of `error`."""
-        if self.owns(record):  # the handler may have acknowledged it already
+    def finish(self, records: Sequence[RawRecord], error: Exception | None = None) -> None:
+        """Accept records, or reject them because of `error`."""
+        for record in filter(self.owns, records):  # the handler may have acknowledged some already
             # Don't reject a replay, or the brokers might write a second dead letter to their own queue.
             is_accepted = error is None or record.is_replay
             self.acknowledge(record, Acknowledgement.ACCEPT if is_accepted else Acknowledgement.REJECT)

@@ -154,7 +154,7 @@ class ShareReplays(ReplayTarget):
         is_own = await self._is_own(replay)
         if is_own is False:
             self._delivered.pop(place_of(record), None)  # so that no receipt is written
-            self._deliveries.finish(record)
+            self._deliveries.finish([record])
         return is_own is not None
 
     async def _is_own(self, replay: Replay) -> bool | None:
