@@ -312,7 +312,8 @@ class RecordProcessor(Generic[Key, Value]):
 
         The attempt lasts until its handler call has returned, so that calls for the same key never overlap.
         """
-        await self._yielder.yield_if_due()
+        if self._yielder.is_due:
+            await self._yielder.yield_if_due()
         record = pending.record
         if record.is_replay and not await self._confirm_replay(record):
             return _Outcome.PAUSED
@@ -354,7 +355,8 @@ class RecordProcessor(Generic[Key, Value]):
 
     async def _attempt_batch(self, batch: list[PendingRecord]) -> _Outcome:
         """Call the handler with several records. A failure doesn't show which record is at fault."""
-        await self._yielder.yield_if_due()
+        if self._yielder.is_due:
+            await self._yielder.yield_if_due()
         records = [pending.record for pending in batch]
         firsts = first_of_each_partition(records)
 
@@ -390,25 +392,25 @@ class RecordProcessor(Generic[Key, Value]):
         """Call the handler if needed, store the outcome in `pending`, and return the call."""
         call = None
         try:
-            if await self._needs_call(pending):
+            if self._earlier_letters is not None:
+                await self._note_earlier_letters([pending])
+            if pending.is_open and self._requests.is_skipped(pending.record):
+                pending.final_error = SkippedByOperator()
+
+            if pending.is_open:
                 writes = EnqueuedWrites()
                 call = self._start_call([pending.record], writes, pending.decision.attempts)
                 await self._state.result_of(call)
                 if not writes.is_complete:
                     self._backlog.release_slot_early(pending)
                     self._dispatch()
-                await writes.wait()
+                    await writes.wait()
+                writes.raise_failure()
                 pending.is_handled = True
                 pending.final_error = None  # any skip request arrived too late
         except Exception as error:  # noqa: BLE001  # the failure policy decides what happens next
             self._on_failure(pending, error)
         return call
-
-    async def _needs_call(self, pending: PendingRecord) -> bool:
-        await self._note_earlier_letters([pending])
-        if pending.is_open and self._requests.is_skipped(pending.record):
-            pending.final_error = SkippedByOperator()
-        return pending.is_open
 
     async def _note_earlier_letters(self, batch: list[PendingRecord]) -> None:
         """Mark any records that were already dead-lettered as handled."""

@@ -3,7 +3,7 @@
 import asyncio
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from itertools import filterfalse
 from typing import Final
 
@@ -153,20 +153,18 @@ class RecordStream:
             self.rewind_to(self.queue.handled())
             self.release()
 
-    @contextmanager
-    def working(self, record: RawRecord | None = None) -> Iterator[None]:
+    def working(self, record: RawRecord | None = None) -> AbstractContextManager[None]:
         """Wrap one processing attempt.
 
         A rebalance waits for the attempt, unless `record`'s partition isn't being moved.
         """
-        partition = record and partition_of(record)
-        self._attempts[partition] += 1
-        self.queue.running_attempts += 1
-        try:
-            yield
-        finally:
-            self._attempts[partition] -= 1
-            self.queue.running_attempts -= 1
+        return _Attempt(self, record and partition_of(record))
+
+    def count_attempts(self, partition: TopicPartition | None, change: int) -> None:
+        """Add to the number of running attempts. Use `working` instead of calling this directly."""
+        self._attempts[partition] += change
+        self.queue.running_attempts += change
+        if change < 0:
             self._note_progress()
 
     def postpone(self, record: RawRecord, delay_ms: int) -> None:
@@ -356,3 +354,19 @@ class RecordStream:
                 self._fetcher.mark_decoded(fetched)
                 self._on_progress()
         return queued
+
+
+class _Attempt:
+    """Counts a running attempt. This is a class, because `contextmanager` would cost three times as much."""
+
+    __slots__ = ("_partition", "_stream")
+
+    def __init__(self, stream: RecordStream, partition: TopicPartition | None) -> None:
+        self._stream = stream
+        self._partition = partition
+
+    def __enter__(self) -> None:
+        self._stream.count_attempts(self._partition, 1)
+
+    def __exit__(self, *_: object) -> None:
+        self._stream.count_attempts(self._partition, -1)

@@ -42,7 +42,9 @@ class TimedCall(Generic[Result]):
         self._error: asyncio.Future[BaseException | None] = self._loop.create_future()
         self._hung_from_s = inf
         timeouts.start(self, lambda: self.give_up(overdue()))
+        self._has_task = False
         self.task = self._loop.create_task(self._run(work))
+        self._has_task = True
 
     @property
     def has_ended(self) -> bool:
@@ -94,6 +96,11 @@ class TimedCall(Generic[Result]):
     async def _run(self, work: Callable[[], Awaitable[Result]]) -> None:
         _THREAD_CALLS.set(self._thread_calls)
         try:
+            if not self._has_task:
+                # An eager task starts inside `create_task`, as did the task that created it. Give back both
+                # turns, so that other tasks and the callbacks of earlier calls run first.
+                await asyncio.sleep(0)
+                await asyncio.sleep(0)
             self._returned = await work()
         except asyncio.CancelledError:
             self._settle(RuntimeError("A call to application code was cancelled."))
