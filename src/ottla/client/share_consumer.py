@@ -312,8 +312,9 @@ class ShareConsumer(Generic[Key, Value]):
                     self._deliveries,
                     self._state,
                     handler,
-                    backlog=Backlog(concurrency, concurrency + self._settings.max_poll_records),
-                    ordering_key=by_key_unless_null,
+                    backlog=Backlog(
+                        by_key_unless_null, concurrency, concurrency + self._settings.max_poll_records
+                    ),
                     policy=policy,
                     dead_letters=dead_letters,
                     replays=self._replays,
