@@ -161,6 +161,7 @@ class RecordProcessor(Generic[Key, Value]):
         self._attempts: dict[Job, asyncio.Task[_Outcome]] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._wants_records = asyncio.Event()
+        self._has_loaded_requests = False
         self._is_ending = False
         self._failure: asyncio.Future[None] = self._loop.create_future()
 
@@ -213,6 +214,7 @@ class RecordProcessor(Generic[Key, Value]):
     async def _read(self) -> None:
         # Load the operators' requests first, so that a skipped record doesn't reach the handler again.
         await self._replays.wait_until_loaded()
+        self._has_loaded_requests = True
         while not self._state.stopped.is_set():
             if not self._backlog.wants_records:
                 self._wants_records.clear()
@@ -252,11 +254,15 @@ class RecordProcessor(Generic[Key, Value]):
             await asyncio.sleep(_CHECK_INTERVAL_S)
         raise failure
 
+    @property
+    def _is_stopping(self) -> bool:
+        return self._is_ending or self._failure.done() or self._state.stopped.is_set()
+
     def _dispatch(self) -> None:
         """Start all attempts that may run now, and set the timer for the next retry."""
         if self._timer is not None:
             self._timer.cancel()
-        if self._is_ending or self._failure.done() or self._state.stopped.is_set():
+        if self._is_stopping:
             return
 
         now_s = self._loop.time()
@@ -280,6 +286,10 @@ class RecordProcessor(Generic[Key, Value]):
             self._apply_outcome(job, task.result())
         elif not self._failure.done():
             self._failure.set_exception(error)
+
+        # Refill the free slot here, because waking `_read` would cost another turn of the event loop.
+        if self._has_loaded_requests and self._backlog.wants_records and not self._is_stopping:
+            self._backlog.add(self._source.take(), self._loop.time())
         self._dispatch()
 
     def _apply_outcome(self, job: Job, outcome: _Outcome) -> None:
