@@ -16,6 +16,7 @@ WORKLOADS: Mapping[str, Workload] = {
     "fetch": requests.fetch,
     "offset_commit": requests.offset_commit,
     "process": records.process,
+    "process_batches": records.process_batches,
     "streams": records.streams,
     "connect_sink": records.connect_sink,
     "connect_source": records.connect_source,

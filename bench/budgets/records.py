@@ -45,6 +45,20 @@ async def process(cluster: Members) -> Calls:
     return await _count_reader(cluster, run(), handled)
 
 
+async def process_batches(cluster: Members) -> Calls:
+    """Pass a record to the handler of `Consumer.process`, as part of a batch."""
+    handled: list[object] = []
+
+    async def handle(records: Sequence[object]) -> None:
+        handled.extend(records)
+
+    async def run() -> None:
+        async with Consumer(_INPUT, group_id=GROUP, **cluster.settings(_HOST)) as consumer:
+            await consumer.process(handle, batch_size=len(_BATCH_KEYS))
+
+    return await _count_reader(cluster, run(), handled)
+
+
 async def streams(cluster: Members) -> Calls:
     """Count records by key in a state store, with exactly-once semantics."""
     handled: list[object] = []
