@@ -140,7 +140,7 @@ class Judge:
         self._check_fatal_failure(call)
         if not is_replay:
             self._check_key_order(call)
-        if self._plan.keeps_partition_order and not self._plan.rebalances_delay_waiting_records:
+        if self._plan.keeps_partition_order:
             self._check_partition_order(call)
 
         run.calls.append(call)
@@ -198,9 +198,6 @@ class Judge:
                 self._break(Promise.NO_OVERLAP, f"{call} began during {running}")
 
     def _check_turns(self, call: Call) -> None:
-        if self._plan.eager_tasks_skip_turns:
-            return
-
         takes_its_slot = self._plan.concurrency == 1 and not self._plan.writes_free_slots_early
         for ended in call.run.just_ended:
             if takes_its_slot or ended.keys & call.keys:

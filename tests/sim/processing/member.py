@@ -89,10 +89,7 @@ class Member(RebalanceListener):
         self.consumer.stop()
 
     def cancel(self) -> None:
-        # Known not to work: while `process` waits for the other calls after a fatal failure, a cancellation
-        # drops the error, which asyncio then logs as never retrieved.
-        would_drop_fatal_error = self.run.failed_s is not None
-        if self._processing is not None and not would_drop_fatal_error:
+        if self._processing is not None:
             self._processing.cancel()
 
     def start_reading(self, partition: int) -> None:

@@ -64,13 +64,6 @@ class Plan:
         """Whether calls run one at a time, and only rebalances disturb them."""
         return self.concurrency == 1 and not self.troubles and set(self.events) <= {Event.JOIN, Event.LEAVE}
 
-    # --- mixes in which a promise is known not to hold ---------------------------------------------
-
-    @property
-    def eager_tasks_skip_turns(self) -> bool:
-        """An eager task starts without waiting for a turn, so calls follow each other more closely."""
-        return self.has_eager_tasks
-
     @property
     def writes_free_slots_early(self) -> bool:
         """A call whose writes are pending hands its slot to another key one turn sooner than usual.
@@ -78,14 +71,6 @@ class Plan:
         That is also a turn before a fatal failure in the same turn is noticed.
         """
         return self.enqueues_results
-
-    @property
-    def rebalances_delay_waiting_records(self) -> bool:
-        """A record whose turn comes while a rebalance pauses is put off, and other keys then overtake it.
-
-        Without concurrency, records only wait for a batch to fill, or behind pending writes of their key.
-        """
-        return self.enqueues_results or bool(self.batch_size and self.batch_wait_ms)
 
 
 def plan_of(seed: int) -> Plan:

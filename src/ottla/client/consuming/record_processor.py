@@ -49,6 +49,7 @@ from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.dead_letters.requests import OperatorRequests, Replay, place_of
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
+from ottla.client.runtime.background import ignore_outcome
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.ids import TopicPartition
@@ -164,6 +165,7 @@ class RecordProcessor(Generic[Key, Value]):
         self._has_loaded_requests = False
         self._is_ending = False
         self._failure: asyncio.Future[None] = self._loop.create_future()
+        self._failure.add_done_callback(ignore_outcome)  # `run` may be cancelled before it can raise this
 
     async def run(self) -> None:
         """Process records until the consumer is stopped.
