@@ -123,7 +123,10 @@ class AgedCluster:
 
 @contextmanager
 def aged_cluster(contender: Contender, size: int) -> Iterator[AgedCluster]:
-    """Start a cluster in which each log has one segment of `size` bytes."""
+    """Start a cluster in which each log has an active segment of `size` bytes.
+
+    `__consumer_offsets` also has a day of transaction markers, which doesn't depend on the segment size.
+    """
     with (
         TemporaryDirectory(prefix="aged-") as directory,
         contender.new(2, _settings(contender, Path(directory)), controllers=1) as nodes,
@@ -135,7 +138,7 @@ def aged_cluster(contender: Contender, size: int) -> Iterator[AgedCluster]:
             for node in (*reversed(nodes.each), *nodes.controllers):
                 node.stop(PATIENCE_S)
 
-            _age(cluster, size)
+            _age(cluster, size, int(shapes.MARKERS_PER_DAY * contender.scale))
             os.sync()  # otherwise the first operation would wait for these writes
 
             _start(nodes)
@@ -168,16 +171,17 @@ def _create_topics(cluster: AgedCluster) -> None:
     cluster.nodes.append(YOUNG.topic, 100, acks=-1)  # both brokers have now created their logs
 
 
-def _age(cluster: AgedCluster, size: int) -> None:
+def _age(cluster: AgedCluster, size: int, markers: int) -> None:
     age_partition([cluster.log(1, READINGS)], shapes.readings(), size)
     age_partition([cluster.log(1, BILLS)], shapes.transactions(), size)
     age_partition([cluster.log(1, IMPORTED)], shapes.readings(), size, imported())
     for ward in WARDS:
         age_partition([cluster.log(1, ward)], shapes.transactions(), size // len(WARDS))
 
-    for partition, batches in (
-        (OFFSETS, shapes.offset_commits(WARDS[0].topic)),
-        (TRANSACTION_STATES, shapes.transaction_states(BILLS.topic)),
+    for partition, batches, marker_count in (
+        (OFFSETS, shapes.offset_commits(WARDS[0].topic), markers),
+        (TRANSACTION_STATES, shapes.transaction_states(BILLS.topic), 0),
     ):
-        age_partition([cluster.log(1, partition), cluster.log(2, partition)], batches, size)
+        replicas = [cluster.log(1, partition), cluster.log(2, partition)]
+        age_partition(replicas, batches, size, marker_count=marker_count)
     age_metadata(list(cluster.directory.glob("node-*-a")), days=7 * size / _BYTES_PER_WEEK)

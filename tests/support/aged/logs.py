@@ -3,13 +3,13 @@
 import shutil
 import time
 from collections.abc import Iterable, Sequence
-from itertools import chain, repeat
+from itertools import chain, islice, repeat
 from pathlib import Path
 
 from ottla.protocol.wire.messages.no_op_record import NoOpRecord
 from ottla.protocol.wire.metadata_records import encode_metadata_record
 from ottla.server.core.log.checkpoint_file import encode_checkpoint
-from ottla.server.core.log.checkpoints import HIGH_WATERMARKS, RECOVERY_POINTS
+from ottla.server.core.log.checkpoints import CLEANED_OFFSETS, HIGH_WATERMARKS, RECOVERY_POINTS
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.segment_files import LOG, file_name
 from ottla.server.core.metadata.image import EMPTY
@@ -19,7 +19,7 @@ from ottla.server.core.raft.batches import data_batch, read_batches, read_metada
 from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.snapshots import snapshot_content, snapshot_name
 from tests.support.aged.segment import Timestamps, write_segment
-from tests.support.aged.shapes import Batch, without_producer
+from tests.support.aged.shapes import COMMIT, Batch, markers, without_producer
 
 HOUR_MS = 3_600_000
 _NO_OPS_PER_HOUR = 7_200
@@ -38,15 +38,27 @@ def imported() -> Timestamps:
 
 
 def age_partition(
-    replicas: Sequence[Path], batches: Iterable[Batch], size: int, timestamps: Timestamps | None = None
+    replicas: Sequence[Path],
+    batches: Iterable[Batch],
+    size: int,
+    timestamps: Timestamps | None = None,
+    *,
+    marker_count: int = 0,
 ) -> int:
     """Fill an empty partition with one committed segment of about `size` bytes. Return its end offset.
 
     `replicas` are the partition's directories. They get a producer snapshot at the end of the log, which
     makes truncation cheap. A replica that has fetched the segment from its leader has no such snapshot.
+
+    If `marker_count` is given, the log starts with a compacted segment that contains only that many markers.
     """
     first, *others = replicas
-    end = write_segment(first, batches, size, timestamps or recent())
+    if marker_count:
+        write_segment(first, islice(markers(), marker_count), marker_count * len(COMMIT), recent())
+        for replica in replicas:
+            _set_checkpoint(replica.parent / CLEANED_OFFSETS, replica.name, marker_count)
+
+    end = write_segment(first, batches, size, timestamps or recent(), base_offset=marker_count)
     (first / EPOCHS_FILE).write_bytes(encode_checkpoint(["0 0"]))
     for other in others:
         _copy_log(first, other)

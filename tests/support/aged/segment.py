@@ -23,19 +23,23 @@ _PRODUCER_ENTRY = Struct(">qhiqiqiq")
 _SNAPSHOT_PREFIX = Struct(">hI")
 
 
-def write_segment(directory: Path, batches: Iterable[Batch], size: int, timestamps: Timestamps) -> int:
-    """Write a log's first segment as a clean shutdown leaves it, and return its end offset.
+def write_segment(
+    directory: Path, batches: Iterable[Batch], size: int, timestamps: Timestamps, base_offset: int = 0
+) -> int:
+    """Write a segment as a clean shutdown leaves it, and return its end offset.
 
     The segment ends at the first point after `size` bytes where no transaction is open. Each transaction must
-    have one record, followed directly by its marker.
+    have one record, followed directly by its marker. The snapshot at the end lists only this segment's
+    producers.
     """
     header_of = cache(read_header)
     offset_index, time_index, aborted = bytearray(), bytearray(), bytearray()
     producers = {}
-    offset = position = indexed_position = 0
+    offset = base_offset
+    position = indexed_position = 0
     largest = indexed_largest = (-1, 0)
 
-    with (directory / files.file_name(0, files.LOG)).open("wb", buffering=1 << 20) as log:
+    with (directory / files.file_name(base_offset, files.LOG)).open("wb", buffering=1 << 20) as log:
         for template, producer_id, epoch, sequence in batches:
             header = header_of(template)
             if position >= size and not header.is_control:
@@ -52,9 +56,9 @@ def write_segment(directory: Path, batches: Iterable[Batch], size: int, timestam
 
             last_offset = offset + delta
             if time_ms > largest[0]:
-                largest = time_ms, last_offset
+                largest = time_ms, last_offset - base_offset
             if position - indexed_position > _INDEX_INTERVAL_BYTES:
-                offset_index += _OFFSET_ENTRY.pack(last_offset, position)
+                offset_index += _OFFSET_ENTRY.pack(last_offset - base_offset, position)
                 if largest > indexed_largest:
                     time_index += _TIME_ENTRY.pack(*largest)
                 indexed_position, indexed_largest = position, largest
@@ -70,16 +74,18 @@ def write_segment(directory: Path, batches: Iterable[Batch], size: int, timestam
 
     if largest > indexed_largest:
         time_index += _TIME_ENTRY.pack(*largest)
-    _write_indexes(directory, offset_index, time_index, aborted)
+    _write_indexes(directory, base_offset, offset_index, time_index, aborted)
     (directory / files.file_name(offset, files.SNAPSHOT)).write_bytes(_snapshot(list(producers.values())))
     return offset
 
 
-def _write_indexes(directory: Path, offsets: bytearray, times: bytearray, aborted: bytearray) -> None:
-    (directory / files.file_name(0, files.OFFSET_INDEX)).write_bytes(offsets)
-    (directory / files.file_name(0, files.TIME_INDEX)).write_bytes(times)
+def _write_indexes(
+    directory: Path, base_offset: int, offsets: bytearray, times: bytearray, aborted: bytearray
+) -> None:
+    (directory / files.file_name(base_offset, files.OFFSET_INDEX)).write_bytes(offsets)
+    (directory / files.file_name(base_offset, files.TIME_INDEX)).write_bytes(times)
     if aborted:
-        (directory / files.file_name(0, files.TRANSACTION_INDEX)).write_bytes(aborted)
+        (directory / files.file_name(base_offset, files.TRANSACTION_INDEX)).write_bytes(aborted)
 
 
 def _snapshot(producers: list[tuple[int, ...]]) -> bytes:

@@ -20,6 +20,8 @@ Batch = tuple[bytes, int, int, int]
 
 GROUPS = 100
 TRANSACTIONAL_IDS = 100
+MARKERS_PER_DAY = 864_000
+"""The result of ten transactions a second."""
 COMMIT, ABORT = (
     bytes(build_end_transaction(committed, producer_id=0, producer_epoch=0, coordinator_epoch=0, timestamp=0))
     for committed in (True, False)
@@ -50,6 +52,11 @@ def transactions() -> Iterator[Batch]:
         producer, epoch = divmod(number, _EPOCHS)
         yield template, _FIRST_PRODUCER_ID + producer, epoch, 0
         yield ABORT if number % 100 == 99 else COMMIT, _FIRST_PRODUCER_ID + producer, epoch + 1, NO_SEQUENCE
+
+
+def markers() -> Iterator[Batch]:
+    """Return what compaction leaves of commits whose records were all overwritten: their markers."""
+    return (batch for batch in transactions() if batch[0] is COMMIT)
 
 
 def offset_commits(topic: str) -> Iterator[Batch]:

@@ -28,7 +28,8 @@ def test_a_broker_loads_generated_logs_and_rebuilds_identical_indexes_and_snapsh
         node.stop()
 
         for topic, batches in logs.items():
-            age_partition([data / f"{topic}-0"], batches, 100_000)
+            marker_count = 1_000 if topic == GROUP_METADATA_TOPIC else 0
+            age_partition([data / f"{topic}-0"], batches, 100_000, marker_count=marker_count)
         age_partition([data / "aged-import-0"], shapes.readings(), 100_000, imported())
         age_metadata([data], days=0.01)
         derived = {file: file.read_bytes() for file in data.glob("aged-*/0*") if file.suffix != ".log"}

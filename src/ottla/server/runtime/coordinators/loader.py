@@ -62,6 +62,8 @@ class CoordinatorLoader(Generic[State]):
         self.record_count = 0
         self.unknown_count = 0
         """The number of records that were skipped because this version doesn't recognize their type."""
+        self._open_producers: set[int] = set()
+        """The producers whose records have been read since their previous marker."""
 
     def steps(self) -> Iterator[DiskWait | None]:
         """Replay the log, yielding after each step. `state` is complete once the iterator finishes.
@@ -92,13 +94,21 @@ class CoordinatorLoader(Generic[State]):
         data, end = yield from read_when_cached(self._partition.log.cache_only, self._next_batches)
 
         for position, header in batches(data):
+            self.record_count += header.record_count
+            if not header.is_control:
+                self.last_write_epoch = header.leader_epoch
+                self._open_producers.add(header.producer_id)
+            elif header.producer_id in self._open_producers:
+                self._open_producers.remove(header.producer_id)
+            else:
+                # This marker has nothing to end. Compaction keeps markers for a day longer than their
+                # records, so such markers can make up most of the log.
+                continue
+
             if header.record_count:
                 content = record_bytes(data, position, header)
                 for spans in iter_span_chunks(content, header.record_count):
                     queue.add(header, content, spans, start)
-                self.record_count += header.record_count
-            if not header.is_control:
-                self.last_write_epoch = header.leader_epoch
 
         self.end_offset = end
 
