@@ -48,6 +48,9 @@ class Cluster:
         assert known is not None
         self.image = BrokersImage(self.image.brokers.set(broker, known._replace(**changes)))
 
+    def unregister(self, broker: int) -> None:
+        self.image = BrokersImage(self.image.brokers.remove(broker))
+
 
 def a_leader(
     isr: tuple[int, ...] = (1, 2, 3),

@@ -2,12 +2,14 @@
 
 import pytest
 
+from ottla.client.core.admin import offsets
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.replication.follower import (
     AdvanceLogStart,
     Append,
+    AppendFailed,
     Effect,
     FollowerReplica,
     LeaderResponse,
@@ -115,3 +117,82 @@ def test_a_fenced_follower_waits_for_new_metadata() -> None:
 
 def test_a_stale_fetch_response_is_ignored() -> None:
     assert a_follower(a_log_of_epochs(0)).step(LeaderResponse(0, records=b"x"), at()) == []
+
+
+def test_a_follower_is_behind_only_while_it_lacks_committed_records() -> None:
+    assert a_follower(a_log_of_epochs(0, 0), high_watermark=3).is_behind
+    assert not a_follower(a_log_of_epochs(0, 0), high_watermark=2).is_behind
+
+
+def test_a_response_without_news_has_no_effects() -> None:
+    assert a_follower().step(LeaderResponse(0, high_watermark=0, log_start=0), at()) == []
+
+
+def test_a_follower_does_not_fetch_during_a_truncation() -> None:
+    follower = a_follower()
+    follower.is_truncating = True
+
+    assert (follower.position(at()), follower.next_deadline()) == (None, None)
+
+
+def test_a_follower_neither_fetches_nor_appends_while_it_asks_for_the_leader_offsets() -> None:
+    follower = a_follower()
+    follower.step(LeaderResponse(0, ErrorCode.OFFSET_OUT_OF_RANGE), at())
+
+    assert follower.next_deadline() is None
+    assert follower.step(LeaderResponse(0, records=b"late"), at()) == []
+
+
+def test_a_failed_append_is_fetched_again_after_a_backoff() -> None:
+    follower = a_follower()
+
+    assert follower.step(AppendFailed(), at(5)) == []
+    assert follower.next_deadline() == 5 + BACKOFF_MS
+
+
+def test_a_failed_offset_lookup_changes_nothing_and_backs_off() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0))
+    follower.step(LeaderResponse(2, ErrorCode.OFFSET_OUT_OF_RANGE), at())
+
+    assert follower.step(Located(OffsetSpec.LATEST, -1, ErrorCode.NOT_LEADER_OR_FOLLOWER), at()) == []
+    assert follower.next_deadline() == BACKOFF_MS
+
+
+def test_a_fenced_response_has_no_effects() -> None:
+    assert a_follower().step(LeaderResponse(0, ErrorCode.FENCED_LEADER_EPOCH), at()) == []
+
+
+@pytest.mark.parametrize("leader_start", [0, 3])
+def test_a_log_is_kept_if_its_end_turns_out_to_be_within_the_leader_log(leader_start: int) -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0))
+    follower.step(LeaderResponse(3, ErrorCode.OFFSET_OUT_OF_RANGE), at())
+
+    assert follower.step(Located(OffsetSpec.LATEST, 3), at()) == [Locate(OffsetSpec.EARLIEST)]
+    assert follower.step(Located(OffsetSpec.EARLIEST, leader_start), at()) == []
+
+
+def test_records_in_tiered_storage_are_skipped_and_count_as_committed() -> None:
+    follower = a_follower()
+    moved = LeaderResponse(0, ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE)
+    assert follower.step(moved, at()) == [Locate(OffsetSpec.EARLIEST_LOCAL)]
+
+    follower.skip_to(Offset(50))
+
+    assert follower.is_behind
+    assert follower.step(Located(OffsetSpec.EARLIEST_LOCAL, 50), at()) == []
+
+
+def test_the_end_of_an_epoch_that_the_follower_lacks_says_nothing_about_its_earlier_epochs() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0, 4))
+
+    assert follower.step(LeaderResponse(4, diverging=(2, 2)), at()) == [TruncateTo(Offset(3))]
+
+
+def test_a_follower_that_cannot_place_the_diverging_epoch_truncates_to_the_leader_offset() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0))
+
+    assert follower.step(LeaderResponse(3, log_start=0, diverging=(2, 1)), at()) == [TruncateTo(Offset(1))]
+
+
+def test_a_follower_asks_for_offsets_with_the_same_timestamps_as_an_admin_client() -> None:
+    assert [spec.value for spec in OffsetSpec] == [offsets.LATEST, offsets.EARLIEST, offsets.EARLIEST_LOCAL]
