@@ -6,6 +6,7 @@ import pytest
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import METADATA_TOPIC
+from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages import fetch_response as fetch_messages
 from ottla.protocol.wire.messages import fetch_snapshot_response as snapshot_messages
@@ -14,6 +15,11 @@ from ottla.protocol.wire.messages.fetch_snapshot_request import FetchSnapshotReq
 from ottla.protocol.wire.messages.vote_request import VoteRequest
 from ottla.server.core.raft.batches import PreparedBatch
 from ottla.server.core.raft.config import QuorumConfig
+from ottla.server.core.raft.control_records import (
+    control_records_batch,
+    kraft_version_record,
+    voter_set_record,
+)
 from ottla.server.core.raft.core import RaftCore
 from ottla.server.core.raft.effects import (
     Append,
@@ -33,6 +39,7 @@ from ottla.server.core.raft.events import Fsynced, RequestFailed, ResponseReceiv
 from ottla.server.core.raft.log_view import LogView
 from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.replica import DivergedHistory, InconsistentQuorum
+from ottla.server.core.raft.rpcs.replication import handle_response
 from ottla.server.core.raft.snapshots import snapshot_content
 from ottla.server.core.raft.voter_history import VoterHistory
 from ottla.server.core.state_machine.now import Now
@@ -40,6 +47,7 @@ from tests.server.core.raft.replica_in_memory import (
     CountedEntropy,
     ReplicaInMemory,
     a_follower,
+    dynamic_voters,
     fetch_response,
     identity,
     only_partition,
@@ -293,3 +301,128 @@ def test_an_incomplete_snapshot_is_discarded_when_the_leader_changes() -> None:
     replica.respond(asked, chunk(a_snapshot(), 0, 50))
     effects = replica.step(Ticked(), at_ms=10_000)
     assert DiscardSnapshot(SNAPSHOT) in effects
+
+
+def test_the_first_fetch_names_the_replica_and_has_no_high_watermark() -> None:
+    _, fetch = a_follower()
+
+    assert isinstance(fetch.request, FetchRequest)
+    assert fetch.request.replica_state.replica_id == 1
+    assert position(fetch) == (0, 0, -1)
+
+
+def test_a_high_watermark_of_zero_is_known() -> None:
+    replica, fetch = a_follower()
+    replica.respond(fetch, fetch_response(high_watermark=0))
+
+    assert replica.core.high_watermark == 0
+
+
+def test_each_response_restarts_the_fetch_timeout_even_if_its_records_are_null() -> None:
+    replica, fetch = a_follower()
+    response = fetch_response()
+    response.responses[0].partitions[0].records = None
+    replica.now_ms = 1_500
+    replica.respond(fetch, response)
+
+    assert not sent(replica.step(Ticked(), at_ms=3_499), VoteRequest)
+    assert sent(replica.step(Ticked(), at_ms=3_500), VoteRequest)
+
+
+def test_a_voter_keeps_following_a_leader_that_responds_after_a_closed_connection() -> None:
+    replica, fetch = a_follower()
+    fetch = next_fetch(replica, fetch, fetch_response())
+    replica.step(RequestFailed(fetch.correlation_id, ErrorCode.NETWORK_EXCEPTION))
+
+    assert handle_response(replica.core.replica, fetch_response())
+    assert not sent(replica.step(Ticked(), at_ms=1_999), VoteRequest)
+
+
+@pytest.mark.parametrize(
+    "fault",
+    ["top-level error", "partition error", "other topic", "two topics", "other partition", "two partitions"],
+)
+def test_the_records_in_a_faulty_response_are_fetched_again(fault: str) -> None:
+    replica, _ = a_follower()
+    response = fetch_response(records=batch(0, "a"))
+    (topic,) = response.responses
+    match fault:
+        case "top-level error":
+            response.error_code = ErrorCode.INCONSISTENT_CLUSTER_ID
+        case "partition error":
+            topic.partitions[0].error_code = ErrorCode.UNKNOWN_SERVER_ERROR
+        case "other topic":
+            topic.topic_id = ZERO
+        case "two topics":
+            response.responses = [topic, topic]
+        case "other partition":
+            topic.partitions[0].partition_index = 1
+        case _:
+            topic.partitions = [*topic.partitions, *topic.partitions]
+
+    assert not handle_response(replica.core.replica, response)
+    assert replica.core.log_end_offset == 0
+
+
+def test_a_replica_without_a_leader_appends_nothing() -> None:
+    replica = ReplicaInMemory(1, (1, 2, 3))
+    replica.start()
+
+    assert handle_response(replica.core.replica, fetch_response(-1, 0, records=batch(0, "a", epoch=0)))
+    assert replica.core.log_end_offset == 0
+
+
+@pytest.mark.parametrize(
+    ("epoch", "end_offset", "truncated_to"),
+    [
+        pytest.param(2, 1, 1, id="the leader's epoch ends first"),
+        pytest.param(2, 9, 2, id="the follower's epoch ends first"),
+        pytest.param(3, 1, 2, id="the follower lacks the epoch"),
+        pytest.param(0, 0, 0, id="no common epoch"),
+        pytest.param(0, 1, 1, id="no common epoch, and the leader's log starts later"),
+    ],
+)
+def test_the_truncation_offset_depends_on_where_the_diverging_epoch_ends(
+    epoch: int, end_offset: int, truncated_to: int
+) -> None:
+    replica, fetch = a_follower(epoch=5)
+    data = batch(0, "a", epoch=2) + batch(1, "b", epoch=2) + batch(2, "c", epoch=4)
+    fetch = next_fetch(replica, fetch, fetch_response(epoch=5, records=data))
+
+    diverging = fetch_messages.EpochEndOffset(epoch=epoch, end_offset=end_offset)
+    replica.respond(fetch, fetch_response(epoch=5, diverging_epoch=diverging))
+
+    assert replica.core.log_end_offset == truncated_to
+
+
+@pytest.mark.parametrize(
+    ("epoch", "end_offset", "is_fetched"), [(0, 0, True), (-1, 5, False), (1, -1, False)]
+)
+def test_a_snapshot_is_fetched_only_if_its_id_is_complete(
+    epoch: int, end_offset: int, is_fetched: bool
+) -> None:
+    replica, fetch = a_follower()
+    snapshot_id = fetch_messages.SnapshotId(end_offset=end_offset, epoch=epoch)
+
+    effects = replica.respond(fetch, fetch_response(snapshot_id=snapshot_id))
+
+    assert bool(sent(effects, FetchSnapshotRequest)) is is_fetched
+
+
+def test_a_snapshot_is_not_fetched_twice() -> None:
+    replica, asked = told_of_snapshot()
+    (fetch,) = sent(replica.respond(asked, chunk(a_snapshot(), 0, 10_000)), FetchRequest)
+    snapshot_id = fetch_messages.SnapshotId(end_offset=SNAPSHOT.offset, epoch=SNAPSHOT.epoch)
+
+    assert not sent(replica.respond(fetch, fetch_response(snapshot_id=snapshot_id)), FetchSnapshotRequest)
+
+
+def test_a_follower_adopts_new_voters_and_the_new_state_format_before_they_are_committed() -> None:
+    replica, fetch = a_follower()
+    before = replica.quorum_state
+    upgrade = control_records_batch([kraft_version_record(1), voter_set_record(dynamic_voters(1, 2, 4))], 0)
+
+    replica.respond(fetch, fetch_response(records=upgrade.at(0, 1)))
+
+    assert sorted(replica.core.replica.voter_set.ids) == [1, 2, 4]
+    assert replica.quorum_state != before

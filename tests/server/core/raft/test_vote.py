@@ -9,6 +9,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.wire.messages.fetch_request import FetchRequest
 from ottla.protocol.wire.messages.vote_request import PartitionData, TopicData, VoteRequest
+from ottla.protocol.wire.messages.vote_response import VoteResponse
 from ottla.server.core.raft.effects import PersistQuorumState
 from ottla.server.core.raft.election_state import decode_quorum_state
 from ottla.server.core.raft.events import RequestFailed, ResignRequested, Ticked
@@ -17,6 +18,7 @@ from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.leader import Leader
 from ottla.server.core.raft.roles.prospective import Prospective
 from ottla.server.core.raft.roles.unattached import Unattached
+from ottla.server.core.raft.rpcs.vote import handle_response
 from ottla.server.core.raft.voters import ReplicaKey
 from tests.server.core.raft.replica_in_memory import (
     CLUSTER,
@@ -298,3 +300,86 @@ def test_a_prospective_voter_delays_its_election_for_a_better_candidate(
     assert isinstance(replica.core.replica.state, Prospective if goes_first else Candidate)
     replica.step(Ticked(), at_ms=1_250)
     assert isinstance(replica.core.replica.state, Candidate)
+
+
+def test_a_candidate_needs_a_majority_of_five_voters() -> None:
+    replica = ReplicaInMemory(1, (1, 2, 3, 4, 5))
+    replica.start()
+    first, second, *_ = sent(replica.step(Ticked(), at_ms=1_000), VoteRequest)
+    replica.respond(first, vote_response(0, granted=True))
+    first, second, *_ = sent(replica.respond(second, vote_response(0, granted=True)), VoteRequest)
+
+    replica.respond(first, vote_response(1, granted=True))
+    assert replica.core.replica.state.leader_id is None
+
+    replica.respond(second, vote_response(1, granted=True))
+    assert isinstance(replica.core.replica.state, Leader)
+
+
+def test_a_pre_vote_does_not_use_up_the_vote() -> None:
+    replica = unattached()
+    assert granted(replica, vote_request(1, candidate=2, pre_vote=True))
+
+    assert granted(replica, vote_request(1, candidate=3))
+
+
+def test_a_rejected_candidate_does_not_use_up_the_vote() -> None:
+    replica = resigned()
+    assert not granted(replica, vote_request(2, candidate=2, last=(1, 0)))
+
+    assert granted(replica, vote_request(2, candidate=3, last=(1, 1)))
+
+
+@pytest.mark.parametrize(
+    ("pre_vote", "last"), [(True, (0, 0)), (False, (1, 1))], ids=["older log", "real vote"]
+)
+def test_only_a_granted_pre_vote_delays_the_election(pre_vote: bool, last: tuple[int, int]) -> None:
+    replica = resigned()
+    replica.step(Ticked(), at_ms=2_000)
+    (send, _) = sent(replica.step(Ticked(), at_ms=3_000), VoteRequest)
+    assert granted(replica, vote_request(2, candidate=0, pre_vote=pre_vote, last=last)) is not pre_vote
+
+    replica.respond(send, vote_response(2, granted=True))
+
+    assert isinstance(replica.core.replica.state, Candidate)
+
+
+def test_a_response_that_rejects_the_pre_vote_version_starts_one_election() -> None:
+    replica = prospective().core.replica
+    unsupported = VoteResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
+
+    assert handle_response(replica, 2, unsupported)
+    assert not handle_response(replica, 2, unsupported)
+    assert isinstance(replica.state, Candidate)
+    assert replica.state.epoch == 1
+
+
+def test_a_prospective_voter_follows_the_leader_that_a_response_names() -> None:
+    replica = prospective().core.replica
+    response = vote_response(0, granted=False)
+    only_partition(response).leader_id = 3
+
+    assert handle_response(replica, 2, response)
+    assert isinstance(replica.state, Follower)
+
+
+def test_a_vote_from_an_earlier_epoch_is_not_counted() -> None:
+    replica = candidate().core.replica
+
+    assert handle_response(replica, 2, vote_response(0, granted=True))
+    assert isinstance(replica.state, Candidate)
+
+
+@pytest.mark.parametrize("fault", ["top-level error", "partition error", "other topic"])
+def test_a_vote_in_a_faulty_response_is_requested_again_instead_of_counted(fault: str) -> None:
+    replica = candidate().core.replica
+    response = vote_response(1, granted=True)
+    if fault == "top-level error":
+        response.error_code = ErrorCode.INCONSISTENT_CLUSTER_ID
+    elif fault == "partition error":
+        only_partition(response).error_code = ErrorCode.UNKNOWN_SERVER_ERROR
+    else:
+        response.topics[0].topic_name = "other"
+
+    assert not handle_response(replica, 2, response)
+    assert isinstance(replica.state, Candidate)
