@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 from ottla.host.ports import Disk
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
-from ottla.protocol.records.batch import BatchHeader, batches, validate
+from ottla.protocol.records.batch import BatchHeader, batches, read_header, set_offset_and_epoch, validate
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record, records
@@ -94,6 +94,12 @@ def put(
     log: PartitionLog, data: bytearray | memoryview, now: Now | None = None, epoch: int = 0, **more: Any
 ) -> Appended:
     return log.append(data, leader_epoch=LeaderEpoch(epoch), now=now or at(), **more)
+
+
+def put_copy(log: PartitionLog, batch: bytearray, offset: int, epoch: int = 0) -> None:
+    """Append a batch as a follower. A later offset than the log end leaves a gap, as compaction does."""
+    set_offset_and_epoch(batch, read_header(batch), offset, epoch)
+    log.append_as_follower(batch, LeaderEpoch(epoch), at())
 
 
 def put_each(log: PartitionLog, values: Iterable[bytes], now: Now | None = None, **more: Any) -> None:

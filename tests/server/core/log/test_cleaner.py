@@ -22,12 +22,14 @@ from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
     FOLDER,
     START_MS,
+    a_batch,
     a_log,
     at,
     contents,
     headers,
     opened,
     put,
+    put_copy,
     put_marker,
     read_all,
     run,
@@ -249,6 +251,33 @@ def test_compaction_continues_in_the_next_round_if_the_offset_map_is_full() -> N
     assert [offset for offset, _, _ in kept(log)] == [6, 7, 8, 9, 10, 11]
 
 
+def test_a_round_makes_progress_even_if_its_first_record_fills_the_offset_map() -> None:
+    log = a_log(**COMPACT)
+    put_pairs(log, (b"a", b"1"))
+    put_pairs(log, (b"b", b"1"))
+
+    assert compact(rolled(log), memory=1).end_offset == 1
+
+
+def test_offsets_missing_from_the_end_of_a_segment_count_as_cleaned() -> None:
+    log = a_log(**COMPACT)
+    put_pairs(log, (b"a", b"1"))
+    put_copy(log, a_batch(b"1", key=b"b"), offset=2**40)
+
+    assert compact(log).end_offset == 2**40
+
+
+def test_only_an_emptied_segment_is_dated_back_so_that_timestamp_lookups_skip_it() -> None:
+    log = a_log(disk := MemoryDisk(), segment_bytes=160, **COMPACT)
+    for _ in range(2):
+        put_pairs(log, (b"a", bytes(50)))
+
+    compact(rolled(log))
+
+    assert log.segments.first.size == 0
+    assert disk.modified_ms == {f"{log.segments.first.file.path}.cleaned": 0}
+
+
 def test_keys_of_any_length_are_distinguished() -> None:
     offsets = OffsetMap()
     keys = [b"", b"x", b"y" * 15, b"y" * 16, b"y" * 17, b"y" * 10_000]
@@ -278,6 +307,18 @@ def test_aborted_records_are_removed_and_do_not_supersede_other_records() -> Non
     put_marker(log, producer=1, committed=True)
     compact(rolled(log))
     assert kept(log) == [(0, b"a", b"1"), (4, b"c", b"3")]
+
+
+def test_a_committed_record_supersedes_others_after_its_producer_has_aborted_a_transaction() -> None:
+    log = a_log(**COMPACT)
+    put_pairs(log, (b"a", b"1"))
+    for sequence, committed in enumerate([False, True]):
+        transactional(log, 1, (b"a", b"2"), sequence=sequence)
+        put_marker(log, producer=1, committed=committed)
+
+    compact(rolled(log))
+
+    assert kept(log) == [(3, b"a", b"2")]
 
 
 def test_an_abort_marker_is_retained_while_its_transaction_has_batches() -> None:
@@ -377,7 +418,7 @@ def test_a_round_rejects_invalid_record_offsets_stored_by_apache_kafka(offsets: 
         compact(rolled(log))
 
 
-@pytest.mark.parametrize("base_offset", [0, 7])
+@pytest.mark.parametrize("base_offset", [0, 2, 7])
 def test_a_round_rejects_a_corrupt_base_offset_that_the_checksum_does_not_cover(base_offset: int) -> None:
     disk = MemoryDisk()
     log = a_log(disk, **COMPACT)
@@ -413,7 +454,7 @@ def test_a_corrupt_batch_is_not_rewritten_with_a_valid_checksum() -> None:
         compact(log)
 
 
-@pytest.mark.parametrize("left", [0, 5, 40])
+@pytest.mark.parametrize("left", [0, 5, 12, 40])
 def test_a_round_rejects_a_file_with_a_truncated_last_batch(left: int) -> None:
     disk = MemoryDisk()
     log = a_log(disk, **COMPACT)

@@ -1,14 +1,22 @@
 """Idempotent producers: duplicates, gaps and fenced epochs are detected (KIP-98)."""
 
+import pickle
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import LeaderEpoch, Offset
+from ottla.protocol.records.batch import read_header
+from ottla.protocol.records.batch_builder import empty_batch
+from ottla.protocol.records.control import build_end_transaction
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producer_entry import BATCHES_KEPT, ProducerEntry
+from ottla.server.core.log.producer_state import ProducerState
 from tests.server.core.log.a_log import (
+    NAME,
     START_MS,
     a_log,
     a_transactional_batch,
@@ -17,6 +25,8 @@ from tests.server.core.log.a_log import (
     code,
     opened,
     put,
+    put_copy,
+    put_marker,
     refused,
     values,
 )
@@ -173,3 +183,61 @@ def test_producer_sequences_never_have_gaps_or_duplicates(
     for producer, end in nexts.items():
         mine = [value for value in values(log) if value is not None and value.startswith(b"%d:" % producer)]
         assert mine == [b"%d:%d" % (producer, sequence) for sequence in range(end)]
+
+
+def test_a_follower_accepts_a_transactional_batch_with_an_older_epoch() -> None:
+    """The leader accepts such a batch if the producer has already expired there."""
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=0, epoch=2))
+
+    put_copy(log, a_transactional_batch(b"b", producer=1, epoch=1), offset=1)
+
+    assert values(log) == [b"a", b"b"]
+
+
+def test_a_marker_that_compaction_has_emptied_still_makes_its_producer_known() -> None:
+    log = a_log()
+    marker = build_end_transaction(True, producer_id=1, producer_epoch=0, coordinator_epoch=0, timestamp=0)
+
+    log.append_as_follower(empty_batch(read_header(marker)), LeaderEpoch(0), at())
+
+    assert log.producers() == [ProducerEntry(1)]
+
+
+def test_an_emptied_log_forgets_the_transactions_whose_markers_were_not_replicated() -> None:
+    log = a_log()
+    put(log, a_transactional_batch(b"a", producer=1))
+    put_marker(log, producer=1, committed=True)
+
+    log.truncate_fully_and_start_at(Offset(9), at())
+
+    assert log.last_stable_offset(Offset(9)) == 9
+
+
+def test_entries_from_another_log_are_adopted_only_if_they_agree_about_the_open_transaction() -> None:
+    state = ProducerState(NAME)
+    state.load([ProducerEntry(1, transaction_start=5), ProducerEntry(2, transaction_start=6)])
+    same_transaction, no_transaction = (
+        ProducerEntry(1, epoch=3, transaction_start=5),
+        ProducerEntry(3, epoch=3),
+    )
+
+    state.adopt([same_transaction, ProducerEntry(2, epoch=3), no_transaction])
+
+    assert state.producers == {
+        1: same_transaction,
+        2: ProducerEntry(2, transaction_start=6),
+        3: no_transaction,
+    }
+
+
+def test_producers_that_a_truncation_removed_leave_nothing_in_memory() -> None:
+    state = ProducerState(NAME)
+    empty_size = len(pickle.dumps(state))
+    state.load(map(ProducerEntry, range(100)))
+    state.remove_expired(0, DAY_MS)
+
+    state.roll_back_to(ProducerState(NAME))
+    state.remove_expired(0, DAY_MS)
+
+    assert len(pickle.dumps(state)) < 2 * empty_size

@@ -5,6 +5,7 @@ import pytest
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.batch import HEADER_SIZE, MAGIC_AT
 from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.server.core.log.disk_waits import PAUSE, DiskSteps
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
     START_MS,
@@ -19,6 +20,7 @@ from tests.server.core.log.a_log import (
     run,
 )
 from tests.server.core.log.memory_disk import MemoryDisk
+from tests.server.core.log.slow_disk import SlowDisk
 
 _BATCHES = 2000
 _SHALLOW_STEPS = 3
@@ -225,3 +227,116 @@ def test_truncation_replays_few_batches_after_a_clean_restart_with_unreplicated_
 
     assert truncate(log, _BATCHES + 3) <= _SHALLOW_STEPS
     assert last_sequence(log) == _BATCHES + 2
+
+
+def test_a_truncation_at_the_log_end_needs_no_steps() -> None:
+    assert truncate(fill(a_log(), 10), 10) == 0
+
+
+def test_a_log_without_producers_is_truncated_after_a_single_pause() -> None:
+    log = a_log(disk := MemoryDisk())
+    for _ in range(500):
+        put(log, a_batch(b"x"))
+
+    truncation, pauses = run(log.prepare_truncation(Offset(499), at(), has_producers=False))
+    log.truncate(truncation, at())
+
+    assert (len(pauses), log.log_end_offset) == (1, 499)
+    assert [path[-12:] for path in disk.files if path.endswith(".snapshot")] == ["499.snapshot"]
+
+
+def test_the_replay_starts_again_if_a_segment_is_deleted_in_between() -> None:
+    log = fill(a_log(), 5)
+    log.roll(at())
+    fill(log, 500)
+    _, undisturbed = run(log.prepare_truncation(Offset(504), at()))
+
+    steps = log.prepare_truncation(Offset(504), at())
+    next(steps)
+    log.advance_log_start(Offset(5))
+    assert log.delete_expired(at(), Offset(5))
+
+    assert len(list(steps)) == len(undisturbed)
+
+
+def test_a_recovered_log_is_not_replayed_again_to_remove_its_only_unreplicated_record() -> None:
+    log = fill(a_log(disk := MemoryDisk()), 1_000)
+    put(log, a_batch(b"unreplicated"), epoch=1)
+    log, _ = opened(disk, high_watermark=1_000)
+
+    assert truncate(log, 1_000) <= _SHALLOW_STEPS
+
+
+def test_a_transaction_from_after_the_corruption_reopens_when_its_commit_is_truncated() -> None:
+    log = fill(a_log(index_interval_bytes=200), 29)
+    put(log, a_transactional_batch(b"committed", producer=2))
+    put_marker(log, producer=2, committed=True)
+    corrupt(log, 5)
+
+    truncate(log, 30)
+
+    assert log.last_stable_offset(Offset(30)) == 29
+
+
+def test_corruption_does_not_keep_a_transaction_open_whose_records_are_all_truncated() -> None:
+    log = fill(a_log(index_interval_bytes=200), 30)
+    put(log, a_transactional_batch(b"open", producer=2))
+    corrupt(log, 5)
+
+    truncate(log, 30)
+
+    assert log.producer(2) is None
+
+
+@pytest.mark.parametrize("truncated_batches", [0, 5])
+def test_an_open_transaction_from_before_the_corruption_keeps_the_batches_that_are_still_known(
+    truncated_batches: int,
+) -> None:
+    log = a_log(index_interval_bytes=200)
+    put(log, a_transactional_batch(b"open", producer=2))
+    fill(log, 30)
+    for sequence in range(truncated_batches):
+        put(log, a_transactional_batch(b"open", producer=2, sequence=1 + sequence))
+    corrupt(log, 5)
+
+    truncate(log, 30)
+
+    entry = log.producer(2)
+    assert entry is not None
+    assert (entry.transaction_start, len(entry.batches)) == (0, 0 if truncated_batches else 1)
+
+
+@pytest.mark.parametrize("is_corrupt", [False, True])
+def test_a_truncation_never_reads_from_a_cold_disk_on_the_event_loop(is_corrupt: bool) -> None:
+    log = a_log(disk := SlowDisk(), index_interval_bytes=200)
+    put(log, a_transactional_batch(b"aborted", producer=2))
+    fill(log, 99).roll(at())
+    put_marker(log, producer=2, committed=False)
+    log.close(at())
+    log, _ = opened(disk, clean=True, recovery_point=101, index_interval_bytes=200)
+    if is_corrupt:
+        log.segments.first.file.write(1_000, bytes(100))
+
+    def steps() -> DiskSteps[None]:
+        log.truncate((yield from log.prepare_truncation(Offset(90), at())), at())
+
+    disk.evict()
+    for wait in steps():
+        if wait is PAUSE:
+            disk.evict()
+            log.release_indexes()
+        disk.run_later()
+
+    assert (log.log_end_offset, disk.blocking_reads) == (90, [])
+
+
+def test_a_shallow_truncation_loads_only_a_small_part_of_the_segment() -> None:
+    log = fill(a_log(disk := SlowDisk()), 1_000)
+    log.checkpoint_producers(Offset(1_000))
+    fill(log, 2)
+    disk.evict()
+
+    disk.run_steps(log.prepare_truncation(Offset(1_001), at()))
+
+    assert disk.cached is not None
+    assert len(disk.cached[log.segments.active.file.path]) < log.size / 4
