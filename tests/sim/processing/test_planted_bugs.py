@@ -1,6 +1,6 @@
 """Tests that the judge notices each promise being broken.
 
-The bugs wrap the processor's collaborators and its handler, so that they outlive changes to the processor.
+Most bugs wrap the processor's collaborators and its handler, so that they outlive changes to the processor.
 """
 
 import asyncio
@@ -16,6 +16,7 @@ from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.consuming.dead_letters import DeadLetters
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.backlog import Job
 from ottla.client.core.handled_ranges import HandledRanges
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.runtime.timed_call import TimedCall
@@ -86,7 +87,9 @@ def _hold_back_one_record_after_a_rebalance() -> Plant:
         return not is_refused and may_start(stream, *given)
 
     return all_of(
-        instead(RecordStream, "set_paused", note_rebalance), instead(RecordStream, "may_start", refuse_once)
+        instead(RecordStream, "set_paused", note_rebalance),
+        instead(RecordStream, "may_start", refuse_once),
+        instead(Job, "is_untried", False),  # delays the record alone, instead of pausing its partition
     )
 
 
