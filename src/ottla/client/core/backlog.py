@@ -5,7 +5,7 @@ their ordering keys, so no later record with one of those keys can start. A reco
 in one of these places:
 
     `_next`      the records that will form the next job, oldest first
-    `_ready`     records that didn't fit into `_next`
+    `_ready`     records that wait for room in `_next`. A job may still hold their keys
     `_blocked`   records that stepped aside because a job held their key
     `_paused`    records that stepped aside because their partition is paused
 
@@ -18,12 +18,16 @@ Most records go straight to `_next`, and never wait anywhere else. Only jobs hav
     due                 `_due`                 a slot                           running
     due after outage    `_due_after_outage`    a slot                           running
 
-Only a job with a single record can be writing or delayed. If a batch doesn't finish, `requeue` dissolves it,
-and its records return to `_ready`.
+Only a job with a single record can be writing or delayed. A running job can also be *dissolved*, which
+returns its records to `_ready`. That happens to a batch that doesn't finish (`requeue`), and to any job
+whose first attempt finds its partition paused (`pause`).
 
-Invariant: if no job holds a key, that key's oldest waiting record is not in `_blocked`. Records are taken
-from `_ready` oldest first, so each key stays in order. To maintain this, a key's oldest blocked record moves
-to `_ready` whenever the key is released, or one of its records moves to `_next`.
+A key's waiting records can be in several places at once. Three rules keep them in order:
+
+1. Records leave `_ready` oldest first, and a new record is only read while `_ready` is empty.
+2. A key's oldest blocked record moves to `_ready` whenever the key is released, or one of its records moves
+   to `_next`. So if no job holds a key, the record whose turn is next is never in `_blocked`.
+3. Releasing a key or ending a pause makes older records ready, so `_next` is then rebuilt from `_ready`.
 
 For example, given one slot and the records a1, a2, a3 and b1: if a1 fails and is delayed, a2 and a3 step
 aside, and b1 takes the slot. Removing a1 unblocks a2, and choosing a2 for the next job unblocks a3.
@@ -134,7 +138,8 @@ class Backlog:
         self._blocked: dict[Hashable, list[_Entry]] = {}
         """A heap for each key. Empty heaps are removed, so old keys don't use memory."""
         self._paused: dict[tuple[str, int], list[_Entry]] = {}
-        """The records of each paused partition."""
+        """The records of each paused partition. No ordering key spans partitions, so a pause can't split a
+        key."""
         self._holders: dict[Hashable, Job] = {}
         """The job that holds each key."""
 
@@ -181,7 +186,8 @@ class Backlog:
     @property
     def wants_records(self) -> bool:
         """Whether a newly added record could run next, and the memory limits leave room for it."""
-        return (len(self._running) < self._concurrency or bool(self._due_after_outage)) and self._can_grow
+        could_run = len(self._running) < self._concurrency or bool(self._due_after_outage)
+        return could_run and self._next_can_grow
 
     @property
     def next_due_s(self) -> float | None:
@@ -230,6 +236,7 @@ class Backlog:
         return chosen
 
     def _choose(self, now_s: float) -> Job | None:
+        """Take the older of `_due`'s first job and `_next`, taking turns with `_due_after_outage`."""
         if self._due_after_outage and self._is_turn_of_outages and not self._backoff.is_active:
             return self._due_after_outage.popleft()
 
@@ -309,7 +316,7 @@ class Backlog:
         while self._paused:
             for entry in self._paused.popitem()[1]:
                 heappush(self._ready, entry)
-        self._refill_next()
+        self._rebuild_next()
 
     def delay(self, job: Job, until_s: float) -> None:
         """Delay a running job, and with it all later records for the same key, until `until_s`."""
@@ -325,7 +332,7 @@ class Backlog:
         If other jobs have succeeded since this job's last outage, only this job is slowed down.
         """
         self._sizes.shrink()
-        self._refill_next()
+        self._rebuild_next()
         if job.decision.action is not Action.WAIT:
             self.delay(job, now_s + job.decision.delay_ms / 1000)
             return
@@ -394,22 +401,23 @@ class Backlog:
             del self._holders[key]
             if key in self._blocked:
                 self._unblock_oldest(key)
-        self._refill_next()
+        self._rebuild_next()
 
-    def _refill_next(self) -> None:
+    def _rebuild_next(self) -> None:
         """Choose the next job's records again, after older ones became ready or the batch size changed."""
         while self._next:
             heappush(self._ready, self._next.pop())
         self._fill_next()
 
     def _fill_next(self) -> None:
+        """Place ready records until `_next` is full, or until one that runs alone would have to share it."""
         while self._ready and len(self._next) < self._sizes.size:
             if self._next and (self._next[0].runs_alone or self._ready[0].runs_alone):
                 break
             self._place(heappop(self._ready))
 
     @property
-    def _can_grow(self) -> bool:
+    def _next_can_grow(self) -> bool:
         """Whether a new record could join `_next`, within the memory limits."""
         if self._ready or self._count >= self._records_max or self._bytes >= _BYTES_MAX:
             return False
@@ -418,7 +426,7 @@ class Backlog:
     @property
     def _batch_due_s(self) -> float:
         """The time at which `_next` stops waiting for more records."""
-        return self._next[0].added_s + self._batch_wait_s if self._can_grow else 0
+        return self._next[0].added_s + self._batch_wait_s if self._next_can_grow else 0
 
     def _check_invariants(self) -> None:
         """Check that the collections agree.
