@@ -389,6 +389,7 @@ class Backlog:
         else:
             self._next.append(entry)
             if entry.key in self._blocked:
+                assert entry < self._blocked[entry.key][0], "no record overtakes a blocked one of its key"
                 self._unblock_oldest(entry.key)
 
     def _unblock_oldest(self, key: Hashable) -> None:
