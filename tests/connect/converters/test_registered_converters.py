@@ -12,6 +12,7 @@ import pytest
 from ottla.client.schemas import Avro, SchemaRegistry
 from ottla.client.schemas.as_json import from_json, to_json
 from ottla.client.schemas.schema import ResolvedSchema
+from ottla.client.serdes.schema_ids import id_prefix
 from ottla.connect import ConnectError, Converter, DataError, Schema, Type
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, decimal_schema
 from ottla.connect.converters.registered.avro import AvroConverter
@@ -122,6 +123,19 @@ def test_foreign_avro_unions_become_structs_and_recursive_types_become_schemales
         "a": {"int": None, "string": "x"}
     }
     assert read("b", record(next=["null", "R"]), {"next": {"next": None}}) == (None, {"next": {"next": None}})
+
+
+def test_optional_properties_in_a_foreign_json_schema_stay_optional(url: str) -> None:
+    properties = {"id": {"type": "string"}, "ward": {"type": "string"}}
+    foreign = ResolvedSchema(
+        "JSON", json.dumps({"type": "object", "properties": properties, "required": ["id"]})
+    )
+    data = id_prefix(SchemaRegistry(url).register_blocking("t-value", foreign).number) + b'{"id": "7"}'
+
+    schema, value = converter(JsonSchemaConverter, url).deserialize("t", data)
+    assert schema is not None
+    assert {name: field.optional for name, field in schema.fields.items()} == {"id": False, "ward": True}
+    assert value == {"id": "7", "ward": None}
 
 
 def test_an_unavailable_registry_does_not_make_a_record_invalid() -> None:

@@ -16,6 +16,7 @@ from ottla.server.core.controller.controllers import RegisterController
 from ottla.server.core.controller.settings import Quorum
 from ottla.server.core.controller.update_features import UpdateFeatures
 from ottla.server.core.metadata.features import SUPPORTED
+from ottla.server.core.metadata.metadata_version import did_metadata_change
 from tests.server.core.controller.cluster import Cluster, incarnation
 from tests.server.core.controller.test_configs import BROKER, SET, alter
 
@@ -196,3 +197,17 @@ def test_enabling_elr_enforces_a_single_cluster_wide_min_isr() -> None:
         ConfigRecord(resource_type=4, resource_name="1", name="min.insync.replicas", value=None),
         FeatureLevelRecord(name="eligible.leader.replicas.version", feature_level=1),
     ]
+
+
+@pytest.mark.parametrize(("current", "lowest"), [(10, 8), (16, 15), (22, 17), (29, 23), (31, 30)])
+def test_a_safe_downgrade_can_return_to_the_level_that_last_changed_the_metadata(
+    current: int, lowest: int
+) -> None:
+    assert not did_metadata_change(current, lowest)
+    assert did_metadata_change(current, lowest - 1)
+
+
+def test_a_cluster_accepts_a_safe_downgrade_to_a_level_that_changed_the_metadata() -> None:
+    cluster = Cluster(25)
+    assert update(cluster, ("metadata.version", 23), type_=SAFE).error_code == 0
+    assert cluster.image.metadata_version == 23
