@@ -1,7 +1,7 @@
 """A simulated machine that runs a node, and can kill it, cut its power and restart it.
 
 The node runs the real server code. Only its event loop, network, disk, clocks and random numbers are
-simulated.
+simulated, and a scenario can choose its step sizes.
 """
 
 import asyncio
@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ottla.host.ports import ObjectStore
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES
 from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.node import Node
 from ottla.server.node.roles.resources import Platform
@@ -41,6 +42,7 @@ class SimMachine:
         self.mount = Mount(self.disk)
         """The disk as seen by the current node process, or the most recent one."""
         self.object_store: ObjectStore | None = None
+        self.step_sizes = DEFAULT_STEP_SIZES
         self.node: Node | None = None
         self.was_killed = False
         """Whether the last node was killed and a new one hasn't been started yet."""
@@ -103,7 +105,14 @@ class SimMachine:
         self.was_killed = False
         self._world.network.power_on(self.host)
         self.mount = Mount(self.disk, self._is_serving, self._world.blocking_calls.append)
-        platform = Platform(self.mount, self.entropy, self.clock, self._halt, object_store=self.object_store)
+        platform = Platform(
+            self.mount,
+            self.entropy,
+            self.clock,
+            self._halt,
+            object_store=self.object_store,
+            step_sizes=self.step_sizes,
+        )
         node = Node(self.config, platform)
         self.node = node
 

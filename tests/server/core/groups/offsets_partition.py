@@ -13,6 +13,7 @@ from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES
 from ottla.server.core.metadata.brokers import BrokersImage
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
 from ottla.server.core.metadata.partitions import (
@@ -146,6 +147,7 @@ class Surroundings:
 
     def __init__(self, host: CoordinatorHost) -> None:
         self.deadlines, self.now = host.deadlines, host.clock.now
+        self.step_sizes = DEFAULT_STEP_SIZES
         self.fsyncs = FsyncProgress()
         self.space = DiskSpace(lambda: EMPTY)
 

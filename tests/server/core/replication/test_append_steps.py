@@ -1,8 +1,10 @@
 """Tests for how a follower appends a large response in steps."""
 
-from ottla.server.core.replication.append_steps import BATCHES_PER_STEP, AppendSteps
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES
+from ottla.server.core.replication.append_steps import AppendSteps
 from tests.server.core.log.a_log import a_batch
 
+BATCHES_PER_STEP = DEFAULT_STEP_SIZES.appended_batches
 _BATCH = bytes(a_batch(b"x"))
 
 

@@ -38,14 +38,13 @@ from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, read_when_cach
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchSummary, Segment, summary_of
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 from ottla.server.core.state_machine.now import Now
 
 T = TypeVar("T")
 _CHUNK_BYTES = 256 * 1024
-_STEP_RECORDS = 2000
-"""The amount of work in one step (a few milliseconds). Batches and bytes are counted as an equivalent number
-of records."""
 _RECORDS_PER_BATCH = 16
+"""A step's size is given in records, so batches and bytes are counted as an equivalent number of records."""
 _BYTES_PER_RECORD = 1024
 _ABORTS_AHEAD_OFFSETS = 4000
 """How far ahead to look up aborted transactions, since a whole segment may contain too many for one step."""
@@ -81,6 +80,7 @@ def clean(
     now: Now,
     on_io: Callable[[int], None] = lambda size: None,
     room_bytes: Callable[[], float] = lambda: inf,
+    step_sizes: StepSizes = DEFAULT_STEP_SIZES,
 ) -> Cleaning:
     """Compact a log in short steps.
 
@@ -93,7 +93,7 @@ def clean(
     On CleaningAborted, NoRoomToClean, CorruptBatch, InvalidRecord or OSError, the partly written segment is
     discarded and the exception propagates.
     """
-    return (yield from _Round(cleanable, offsets, now, on_io, room_bytes).run())
+    return (yield from _Round(cleanable, offsets, now, on_io, room_bytes, step_sizes).run())
 
 
 class _Round:
@@ -106,9 +106,11 @@ class _Round:
         now: Now,
         on_io: Callable[[int], None],
         room_bytes: Callable[[], float],
+        step_sizes: StepSizes,
     ) -> None:
         self._on_io = on_io
         self._room_bytes = room_bytes
+        self._step_records = step_sizes.cleaned_records
         self._cleanable = cleanable
         self._log = cleanable.log
         self._offsets = offsets
@@ -269,7 +271,7 @@ class _Round:
 
     @property
     def _is_step_over(self) -> bool:
-        return INLINE_STEPS - self._allowance.steps >= _STEP_RECORDS
+        return INLINE_STEPS - self._allowance.steps >= self._step_records
 
     def _pause(self, segment: Segment) -> Iterator[None]:
         yield

@@ -51,6 +51,7 @@ from ottla.server.core.log.retention import (
 from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchAt, BatchSummary, Segment, summary_of
 from ottla.server.core.log.segment_files import CLEANED
 from ottla.server.core.log.segments import Segments
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 from ottla.server.core.log.truncation import Truncation, file_truncator
 from ottla.server.core.state_machine.now import Now
 
@@ -424,7 +425,12 @@ class PartitionLog(ReadableLog):
                     segment.release_indexes()
 
     def prepare_truncation(
-        self, offset: Offset, now: Now, *, has_producers: bool = True
+        self,
+        offset: Offset,
+        now: Now,
+        *,
+        has_producers: bool = True,
+        step_sizes: StepSizes = DEFAULT_STEP_SIZES,
     ) -> DiskSteps[Truncation]:
         """Do the slow part of a truncation in steps, without changing the log (`truncation.py`).
 
@@ -432,7 +438,9 @@ class PartitionLog(ReadableLog):
         without pausing in between. Raises CorruptBatch or OSError.
         """
         while True:
-            truncation = Truncation(self.segments, self._producers, offset, has_producers=has_producers)
+            truncation = Truncation(
+                self.segments, self._producers, offset, has_producers=has_producers, step_sizes=step_sizes
+            )
             for wait in read_ahead(truncation.steps(now.wall_ms)):
                 yield wait
                 if truncation.is_stale:

@@ -18,6 +18,7 @@ from ottla.server.core.log.producer_state import PendingProducerUpdates, Produce
 from ottla.server.core.log.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.segments import Segments
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 from ottla.server.core.log.transaction_index import AbortedTransaction
 
 PRODUCER_EXPIRATION_MS = 24 * 60 * 60 * 1000
@@ -29,20 +30,27 @@ _OFFSET_MAX = 2**63 - 1
 class ProducerLog:
     """A log's producer state. `state` reflects every batch below `end_offset`."""
 
-    def __init__(self, state: ProducerState, snapshots: ProducerSnapshots, expiration_ms: int) -> None:
+    def __init__(
+        self,
+        state: ProducerState,
+        snapshots: ProducerSnapshots,
+        expiration_ms: int,
+        step_sizes: StepSizes = DEFAULT_STEP_SIZES,
+    ) -> None:
         self.state = state
         self.snapshots = snapshots
         self.copies = ProducerCopies()
         self.expiration_ms = expiration_ms
+        self._batches_per_step = step_sizes.replayed_batches
         self.end_offset = 0
         self.snapshot_offset = 0
         self.damage: str | None = None
         """A description of the last corrupt batch that was skipped during a replay."""
 
-    def scratch(self) -> "ProducerLog":
+    def scratch(self, step_sizes: StepSizes = DEFAULT_STEP_SIZES) -> "ProducerLog":
         """Return an empty state for a separate replay. It doesn't track unreplicated transactions."""
         state = ProducerState(self.state.partition, high_watermark=_OFFSET_MAX)
-        return ProducerLog(state, self.snapshots, self.expiration_ms)
+        return ProducerLog(state, self.snapshots, self.expiration_ms, step_sizes)
 
     def appended(self, staged: PendingProducerUpdates, segment: Segment) -> None:
         """Apply `staged` after a write to `segment`, and add aborted transactions to the segment's index."""
@@ -154,7 +162,8 @@ class ProducerLog:
             must_be_intact = segments.between(log_start, end) if end > log_start else []
             for segment in segments.between(self.end_offset, end):
                 on_damage = None if segment in must_be_intact else self._skip_damage
-                yield from SegmentReplay(self.state, segment, on_damage).steps(self.end_offset, end)
+                replay = SegmentReplay(self.state, segment, on_damage, self._batches_per_step)
+                yield from replay.steps(self.end_offset, end)
 
         assert self.end_offset <= end, "the state of producers contains no truncated records"
         self.end_offset = end
@@ -162,7 +171,8 @@ class ProducerLog:
     def replay_from_copy(self, copy: ProducerCopy, segment: Segment, end: int) -> ReadSteps:
         """Rebuild the state at `end` from an earlier copy in the same segment, skipping corruption."""
         yield from self._load(copy.offset, copy.entries)
-        yield from SegmentReplay(self.state, segment, self._skip_damage).steps(copy.offset, end)
+        replay = SegmentReplay(self.state, segment, self._skip_damage, self._batches_per_step)
+        yield from replay.steps(copy.offset, end)
         self.end_offset = end
 
     def _load(

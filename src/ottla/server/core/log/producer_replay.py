@@ -11,7 +11,6 @@ from ottla.server.core.log.producer_state import PendingProducerUpdates, Produce
 from ottla.server.core.log.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.segment import SCAN_BYTES, Segment
 
-_BATCHES_PER_STEP = 150
 _READ_AHEAD_BYTES = 1 << 20
 _DAMAGE = (AppendRefused, CorruptBatch, InvalidRecord, UnsupportedCompression)
 
@@ -52,11 +51,16 @@ class SegmentReplay:
     """
 
     def __init__(
-        self, state: ProducerState, segment: Segment, on_damage: Callable[[Exception], None] | None
+        self,
+        state: ProducerState,
+        segment: Segment,
+        on_damage: Callable[[Exception], None] | None,
+        batches_per_step: int,
     ) -> None:
         self._state = state
         self._segment = segment
         self._on_damage = on_damage
+        self._batches_per_step = batches_per_step
         self._position = 0
         self._expected_offsets = range(0)
 
@@ -108,7 +112,7 @@ class SegmentReplay:
                 self._state.stage(staged, data, 0, header, header.base_offset, Origin.REPLICATION)
             self._position = position + header.size
 
-            if count % _BATCHES_PER_STEP == 0 or loaded.end < min(self._position + SCAN_BYTES, limit):
+            if count % self._batches_per_step == 0 or loaded.end < min(self._position + SCAN_BYTES, limit):
                 self._commit(staged)
                 staged = PendingProducerUpdates()
                 yield None

@@ -33,6 +33,7 @@ from ottla.server.core.log.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.segment_files import DELETED
 from ottla.server.core.log.segments import Segments
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 
 _COPY_BYTES = 1 << 20
 
@@ -44,14 +45,20 @@ class Truncation:
     """
 
     def __init__(
-        self, segments: Segments, producers: ProducerLog, offset: int, *, has_producers: bool
+        self,
+        segments: Segments,
+        producers: ProducerLog,
+        offset: int,
+        *,
+        has_producers: bool,
+        step_sizes: StepSizes = DEFAULT_STEP_SIZES,
     ) -> None:
         self._segments = segments
         self._version = segments.version
         self._current = producers
         self._has_producers = has_producers
         self.offset = offset
-        self.producers = producers.scratch()
+        self.producers = producers.scratch(step_sizes)
         """The state at `offset`, once `steps` has finished."""
 
     @property

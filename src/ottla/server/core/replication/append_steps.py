@@ -10,9 +10,8 @@ from typing import NamedTuple
 
 from ottla.protocol.records.batch import LOG_OVERHEAD, batch_size
 from ottla.protocol.records.buffer import Buffer
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 
-BATCHES_PER_STEP = 250
-"""Appending this many batches takes a few milliseconds."""
 _BASE_OFFSET = Struct(">q")
 
 
@@ -27,8 +26,10 @@ class Part(NamedTuple):
 class AppendSteps:
     """Splits one response into steps, counting batches across all of its partitions."""
 
-    _batches = 0
-    """The number of batches since the last pause."""
+    def __init__(self, step_sizes: StepSizes = DEFAULT_STEP_SIZES) -> None:
+        self._batches_per_step = step_sizes.appended_batches
+        self._batches = 0
+        """The number of batches since the last pause."""
 
     def split(self, records: Buffer, bytes_max: int) -> Iterator[Part]:
         """Yield one partition's complete batches, in parts that fit into a step. Raises CorruptBatch.
@@ -37,13 +38,13 @@ class AppendSteps:
         """
         remaining = memoryview(records)
         while len(remaining) >= LOG_OVERHEAD:
-            must_pause = self._batches >= BATCHES_PER_STEP
+            must_pause = self._batches >= self._batches_per_step
             if must_pause:
                 self._batches = 0
 
             size = 0
             last_position = 0
-            while self._batches < BATCHES_PER_STEP and size + LOG_OVERHEAD <= len(remaining):
+            while self._batches < self._batches_per_step and size + LOG_OVERHEAD <= len(remaining):
                 end = size + batch_size(remaining, size)
                 if end > len(remaining) or (size and end > bytes_max):
                     break

@@ -198,6 +198,7 @@ class _Assembly:
             self._resources.deadlines,
             self._partition_failed,
             self._propose_isr,
+            self._platform.step_sizes,
         )
 
     @cached_property

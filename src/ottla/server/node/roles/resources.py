@@ -7,6 +7,7 @@ from typing import NamedTuple
 from ottla.host.ports import Disk, Entropy, ObjectStore
 from ottla.net.dialer import Dialer
 from ottla.server.config.broker_configs import BrokerConfigs
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 from ottla.server.network.acceptor import Acceptor
 from ottla.server.network.listener import Listener
 from ottla.server.node.configuration.node_config import NodeConfig
@@ -35,6 +36,7 @@ class Platform:
     """How many connections the node can accept while keeping enough descriptors for its files."""
     object_store: ObjectStore | None = None
     """If set, overrides the object store that is configured for tiered storage."""
+    step_sizes: StepSizes = DEFAULT_STEP_SIZES
 
 
 class Resources(NamedTuple):

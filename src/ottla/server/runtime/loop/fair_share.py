@@ -7,15 +7,15 @@ as long as the other work just took.
 
 import asyncio
 
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 from ottla.server.runtime.loop.clock import Clock
-
-_SLICE_MAX_S = 0.01
 
 
 class FairShare:
     """Decides which of a computation's pauses actually yield to the event loop."""
 
-    def __init__(self, clock: Clock) -> None:
+    def __init__(self, clock: Clock, step_sizes: StepSizes = DEFAULT_STEP_SIZES) -> None:
+        self._slice_max_s = step_sizes.slice_max_s
         self._mono_s = clock.mono_s
         self._slice_end_s = clock.mono_s()
 
@@ -27,4 +27,4 @@ class FairShare:
 
         await asyncio.sleep(0)
         resumed_s = self._mono_s()
-        self._slice_end_s = resumed_s + min(resumed_s - paused_s, _SLICE_MAX_S)
+        self._slice_end_s = resumed_s + min(resumed_s - paused_s, self._slice_max_s)

@@ -132,7 +132,12 @@ class Cleaner:
                 return False
 
             steps = clean(
-                found, offsets, self._clock.now(), on_io=self._count_io, room_bytes=lambda: self._room_bytes
+                found,
+                offsets,
+                self._clock.now(),
+                on_io=self._count_io,
+                room_bytes=lambda: self._room_bytes,
+                step_sizes=self._partitions.step_sizes,
             )
             with closing(steps):
                 cleaned = await self._drive(found, steps)

@@ -38,7 +38,6 @@ from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.server.ReplicaAlterLogDirsThread")
 _SLICE_BYTES = 1 << 20
-_SLICE_BATCHES = 100
 _THROTTLED_S = 0.1
 _NO_SPACE = (errno.ENOSPC, errno.EDQUOT)
 """Errors that removing the copy will fix, which means that the target directory can stay online."""
@@ -130,7 +129,7 @@ class DirectoryMoves:
         topic_partition = partition.topic_partition
         switch = DiskWait()
         try:
-            copy = _Copy(partition, future, self._clock)
+            copy = _Copy(partition, future, self._clock, self._partitions.step_sizes.moved_batches)
             while not copy.is_prefix and not self._is_obsolete(partition, target):
                 await self._catch_up(partition, target, copy)
                 await complete(copy.flush())
@@ -239,10 +238,13 @@ def _check_space(target: LogDirectory, remaining_bytes: int) -> None:
 class _Copy:
     """Copies a log in chunks. `future` stays a prefix of the log, even if the log changes meanwhile."""
 
-    def __init__(self, partition: Partition, future: PartitionLog, clock: Clock) -> None:
+    def __init__(
+        self, partition: Partition, future: PartitionLog, clock: Clock, batches_per_step: int
+    ) -> None:
         self._partition = partition
         self._future = future
         self._clock = clock
+        self._batches_per_step = batches_per_step
         self._truncations = -1
         """The log's truncation count when the copy started."""
 
@@ -300,7 +302,7 @@ class _Copy:
 
         found = log.read(start, _SLICE_BYTES, end_offset=log.log_end_offset, min_one_message=True)
         batches = found.segment.batches_from(found.position, found.position + found.length)
-        first_omitted = next(islice(batches, _SLICE_BATCHES, None), None)
+        first_omitted = next(islice(batches, self._batches_per_step, None), None)
         if first_omitted is None:
             return found.read()
         return found.file.read(found.position, first_omitted.position - found.position)

@@ -17,6 +17,7 @@ from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, wait_for
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import Appended, Origin, PartitionLog
 from ottla.server.core.log.remote_prefix import RemotePrefix
+from ottla.server.core.log.step_sizes import StepSizes
 from ottla.server.core.log.truncation import Truncation
 from ottla.server.core.replication.ack_waiters import AckWaiters, Committed, Deposed, Respond, Ticked, Wait
 from ottla.server.core.replication.disk_space import DiskSpace
@@ -42,6 +43,7 @@ class Host(Protocol):
     deadlines: Deadlines
     fsyncs: FsyncProgress
     space: DiskSpace
+    step_sizes: StepSizes
 
     def now(self) -> Now: ...
     def traffic_of(self, topic: str) -> TopicTraffic: ...
@@ -465,7 +467,7 @@ class Partition:
     def _prepare_truncation(self, offset: Offset) -> DiskSteps[Truncation]:
         """Prepare to truncate the log, checking after each step that the truncation is still wanted."""
         replica = self.replica
-        steps = self.log.prepare_truncation(offset, self._host.now())
+        steps = self.log.prepare_truncation(offset, self._host.now(), step_sizes=self._host.step_sizes)
         while True:
             try:
                 yield next(steps)

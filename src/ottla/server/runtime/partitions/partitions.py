@@ -10,6 +10,7 @@ from ottla.protocol.uuid import ZERO
 from ottla.server.core.log.disk_waits import DiskSteps
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 from ottla.server.core.metadata.brokers import BrokersImage
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
@@ -44,6 +45,7 @@ class Partitions:
         deadlines: Deadlines,
         on_disk_failure: Callable[[Partition, str, OSError], None],
         on_proposal: Callable[[Partition, ProposeIsr], None],
+        step_sizes: StepSizes = DEFAULT_STEP_SIZES,
     ) -> None:
         """Create an empty collection.
 
@@ -56,11 +58,13 @@ class Partitions:
             deadlines: This node's timers.
             on_disk_failure: Called with a description of any operation that fails on a partition's files.
             on_proposal: Called when a leader proposes a new ISR to the controller.
+            step_sizes: How much work the long computations on these partitions do at a time.
         """
         self._broker = broker
         self._directories = directories
         self._image = image
         self.config = config
+        self.step_sizes = step_sizes
         self._clock = clock
         self.deadlines = deadlines
 

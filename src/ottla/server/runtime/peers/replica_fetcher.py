@@ -58,7 +58,8 @@ class ReplicaFetcher:
         self._endpoint = endpoint
         self._client_id = client_id
         self._clock = clock
-        self._share = FairShare(clock)
+        self._step_sizes = partitions.step_sizes
+        self._share = FairShare(clock, self._step_sizes)
         self._dialer = dialer
         self._tasks = tasks
         self._skip_remote_prefix = skip_remote_prefix
@@ -147,7 +148,7 @@ class ReplicaFetcher:
 
     async def _apply(self, decided: list[PartitionEffects]) -> None:
         """Carry out the effects of one response."""
-        steps = AppendSteps()
+        steps = AppendSteps(self._step_sizes)
         truncations: list[PartitionEffects] = []
         others: list[DiskSteps[None]] = []
         for change in decided:
@@ -168,7 +169,8 @@ class ReplicaFetcher:
         for change in truncations:
             change.replica.is_truncating = True
 
-        task = self._start(complete_all(map(self._truncate, truncations), FairShare(self._clock)))
+        share = FairShare(self._clock, self._step_sizes)
+        task = self._start(complete_all(map(self._truncate, truncations), share))
         await asyncio.wait([task], timeout=_TRUNCATION_WAIT_S)
 
     def _truncate(self, change: PartitionEffects) -> DiskSteps[None]:
