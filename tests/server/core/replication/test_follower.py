@@ -86,6 +86,17 @@ def test_a_diverging_log_is_reset_if_only_the_leader_has_deleted_all_common_reco
     assert (type(found), found) == (type(effect), effect)
 
 
+def test_diverged_records_do_not_count_as_committed_while_the_log_waits_to_be_emptied() -> None:
+    log = a_log_of_epochs(0, 0, 0, 0)
+    follower = a_follower(log, high_watermark=1)
+
+    effects = follower.step(LeaderResponse(4, log_start=9, diverging=(0, 2)), at())
+    assert (effects, follower.high_watermark) == ([TruncateFullyAndStartAt(Offset(9))], 1)
+
+    log.truncate_fully_and_start_at(Offset(9), at())
+    assert follower.high_watermark == 9
+
+
 def test_a_log_that_extends_past_the_leader_log_end_is_truncated() -> None:
     follower = a_follower(a_log_of_epochs(0, 0, 0))
     assert follower.step(LeaderResponse(3, ErrorCode.OFFSET_OUT_OF_RANGE), at()) == [

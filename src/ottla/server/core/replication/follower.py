@@ -9,7 +9,7 @@ Invariants:
 
 - Records are appended only if they were fetched from the current log end, and the leader saw no divergence.
 - The follower's high watermark never passes the follower's log end, even if the leader's high watermark is
-  further ahead.
+  further ahead. It never covers diverged records either, even while they are waiting to be removed.
 - If the logs diverge at or before the leader's log start offset, the follower discards all of its records.
 
 For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader, so the follower truncates to
@@ -265,8 +265,10 @@ class FollowerReplica:
         return [TruncateTo(cut)]
 
     def _truncate_fully(self, leader_start: int) -> list[Effect]:
-        self._committed = Offset(leader_start)
-        return [TruncateFullyAndStartAt(self._committed)]
+        # The log may only be emptied several steps later, and until then it can contain diverged records.
+        start = Offset(leader_start)
+        self._committed = min(self._committed, start)
+        return [TruncateFullyAndStartAt(start)]
 
     def _locate(self, spec: OffsetSpec) -> list[Effect]:
         assert not self._is_locating, "the leader is asked for one offset at a time"
