@@ -18,6 +18,7 @@ _WITHOUT_BUG = {Invariant.DELETE_RECORDS, Invariant.NO_UNEXPECTED_ERRORS}
 _SHORT_FORM = {
     "a follower accepts any high watermark",
     "a new leader keeps the old epoch",
+    "a stale copy survives a truncation",
     "eligible leader replicas are off",
     "a transaction is complete after its first marker",
     "client: everyone gets all partitions",

@@ -21,6 +21,7 @@ from tests.sim.scenarios.worlds import (
     SECURITY,
     SERVICE,
     SHARES,
+    SLOW_STEPS,
     STREAMS,
     SURROUNDINGS,
     TIERED_DISKS,
@@ -43,6 +44,7 @@ _SHORT_FORM = [
     ),
     (BACKUP, 2),
     (RECOVERY, 1),
+    (SLOW_STEPS, 4),
     (TIERS, 1),
     (TIERED_DISKS, 2),
     *((REQUESTS, seed) for seed in range(1, 1 + len(KINDS))),
@@ -51,6 +53,7 @@ _SHORT_FORM = [
     *((PIPELINE, seed) for seed in (3, 6, 12, 14, 17, 18)),  # a share group, Streams, a sink, and `latest`
 ]
 _SEED_COUNTS = dict.fromkeys(WORLDS, 2) | {NODE: 15, CLUSTER: 8, PROGRAM: 10, SERVICE: 4 * len(KINDS)}
+_SEED_COUNTS[SLOW_STEPS] = 30
 _SEED_COUNTS[PIPELINE] = 2 * len(KINDS)
 _SEED_COUNTS[REQUESTS] = 2 * len(KINDS)
 _LONG_FORM = [

@@ -45,6 +45,7 @@ class Invariant(Enum):
 
     # Producers, consumers and groups
     IDEMPOTENCE = "A batch that an idempotent producer sends several times is written once and in sequence"
+    PRODUCER_STATE = "A replica's producer state, and each copy of it, reflects the batches below its offset"
     CONSISTENT_READS = (
         "A consumer reads offsets in order without skipping records, and the record at an offset never "
         "changes"

@@ -5,16 +5,19 @@ randomness comes from latencies and faults, which are drawn from a single seed. 
 simulated disk uses timers instead.
 
 Every callback belongs to the host whose code scheduled it. A host can be frozen, like a process that receives
-SIGSTOP, and its callbacks are then held until it is thawed.
+SIGSTOP, and its callbacks are then held until it is thawed. A host can also have slow steps: whenever one of
+its long computations pauses, virtual time passes before that computation continues.
 """
 
 import asyncio
 import heapq
 import selectors
-from collections.abc import Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Mapping
 from contextvars import Context, ContextVar, copy_context
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
+
+from ottla.server.runtime.loop.step_queue import StepQueue
 
 _ITERATIONS_MAX = 1_000_000
 """The most event loop iterations allowed in one simulation, which is about a hundred times the usual
@@ -88,6 +91,9 @@ class SimLoop(asyncio.SelectorEventLoop):
 
         If this is 0, time stands still for as long as there are ready callbacks, so no timers expire.
         """
+        self.slow_steps: dict[str, Callable[[], float]] = {}
+        """For each host with slow steps, a function that is called at every pause and returns its length in
+        seconds."""
         self._idle = _IdleJump(self)
         self._frozen: dict[str, list[asyncio.Handle]] = {}
         self._tasks: WeakKeyDictionary[asyncio.Task[Any], None] = WeakKeyDictionary()
@@ -102,6 +108,22 @@ class SimLoop(asyncio.SelectorEventLoop):
     def block(self, duration_s: float) -> None:
         """Advance the clock without running any callbacks, to simulate code that blocks the loop."""
         self._idle.now += duration_s
+
+    def call_soon(  # type: ignore[override]  # asyncio's own types are stricter
+        self, callback: Callable[..., object], *args: Any, context: Context | None = None
+    ) -> asyncio.Handle:
+        """Schedule a callback for the next iteration, or for later if it is a slow step."""
+        if self.slow_steps and (pause_s := self.slow_steps.get(current_host())) and self._is_step(callback):
+            return self.call_later(pause_s(), callback, *args, context=context)
+        return super().call_soon(callback, *args, context=context)
+
+    def _is_step(self, callback: Callable[..., object]) -> bool:
+        """Return whether a callback continues a computation that has paused to let other work run.
+
+        Such a computation either uses a `StepQueue`, or is a task that reschedules itself with `sleep(0)`.
+        """
+        owner = getattr(callback, "__self__", None)
+        return owner is not None and (isinstance(owner, StepQueue) or owner is asyncio.current_task(self))
 
     async def on(self, host: str, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine on `host`."""

@@ -21,6 +21,7 @@ from tests.sim.planted import (
     services,
     serving,
     shares,
+    slow_steps,
     streams,
     surroundings,
     tiers,
@@ -55,4 +56,5 @@ ALL: tuple[PlantedBug, ...] = (
     *connect.BUGS,
     *moves.BUGS,
     *tiers.BUGS,
+    *slow_steps.BUGS,
 )

@@ -14,3 +14,5 @@ class Outcome(NamedTuple):
     """Number of injected faults by kind."""
     events: int
     trace: str
+    truncations: int = 0
+    """How often a replica was truncated or emptied. Only `slow-steps` counts this."""

@@ -24,6 +24,7 @@ from tests.sim.scenarios.scenario import NodeRun, Options
 from tests.sim.scenarios.services.pipeline import PipelineRun
 from tests.sim.scenarios.services.requests import RequestsRun
 from tests.sim.scenarios.services.scenario import ServiceRun
+from tests.sim.scenarios.slow_steps.scenario import SlowStepsRun
 from tests.sim.scenarios.streams.scenario import StreamsRun
 from tests.sim.scenarios.streams.surroundings import SurroundingsRun
 from tests.sim.scenarios.tiering.scenario import TieredLostDiskRun, TieredRun
@@ -33,6 +34,7 @@ CLUSTER: Final = "cluster"
 DISKS: Final = "disks"
 TIERS: Final = "tiers"
 TIERED_DISKS: Final = "tiered-disks"
+SLOW_STEPS: Final = "slow-steps"
 POWER: Final = "power"
 GROWTH: Final = "growth"
 TRANSACTIONS: Final = "transactions"
@@ -72,6 +74,11 @@ WORLDS: Final = {
         seconds=15.0,
     ),
     TIERED_DISKS: World(TieredLostDiskRun, "`tiers` with the faults of `disks`."),
+    SLOW_STEPS: World(
+        SlowStepsRun,
+        "A cluster with an election every second, whose brokers truncate, copy and compact in slow steps.",
+        seconds=20.0,
+    ),
     POWER: World(PowerCutRun, "A durable cluster whose nodes all lose power at once."),
     GROWTH: World(
         GrowthRun, "A cluster whose brokers are decommissioned and rebalanced, by commands that are killed."

@@ -164,6 +164,9 @@ def _compare(known: _Known, replica: _Replica, end: int) -> None:
 def _batches(log: PartitionLog, start: int, end: int) -> Iterator[tuple[BatchHeader, bytes]]:
     while start < end:
         found = log.read(Offset(start), _READ_BYTES, end_offset=Offset(end), min_one_message=True)
+        if not found.length and not log.config.compacts:
+            # A follower that was emptied in the middle of a batch can have its high watermark there too.
+            found = log.read(Offset(start), 1, end_offset=log.log_end_offset, min_one_message=True)
         data = found.file.read(found.position, found.length)
         assert data or log.config.compacts, "committed records can be read"
         if not data:

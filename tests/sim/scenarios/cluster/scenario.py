@@ -35,7 +35,6 @@ from tests.sim.scenarios.failures import failures_as_violations
 from tests.sim.scenarios.faults import within
 from tests.sim.scenarios.outcome import Outcome
 
-_CONTROLLERS = 3
 _BROKERS = 3
 ORDER_PARTITIONS = tuple(TopicPartition(ORDERS, index) for index in range(2))
 _REPLICAS = 3
@@ -103,6 +102,8 @@ def run_cluster(seed: int, options: ClusterOptions | None = None) -> Outcome:
 class ClusterRun:
     """A simulation with three controllers and three brokers."""
 
+    _controller_count = 3
+
     def __init__(self, seed: int, options: ClusterOptions) -> None:
         self._options = options
         self._world = world = SimWorld(seed)
@@ -124,7 +125,7 @@ class ClusterRun:
         self._topic_churn = TopicChurn(self._members.connect("churner"), _REPLICAS, world.random)
 
     def _create_members(self, settings: dict[str, str]) -> Members:
-        return create_cluster(self._world, _CONTROLLERS, _BROKERS, settings)
+        return create_cluster(self._world, self._controller_count, _BROKERS, settings)
 
     def _draw_plan(self) -> dict[int, Fault]:
         world = self._world
