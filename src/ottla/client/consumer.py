@@ -378,9 +378,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                     self._stream,
                     self._state,
                     handler,
-                    backlog=Backlog(
-                        ordering_key, concurrency, _PENDING_RECORDS_MAX, batch_size, batch_wait_ms
-                    ),
+                    backlog=Backlog(concurrency, _PENDING_RECORDS_MAX, batch_size, batch_wait_ms),
+                    ordering_key=ordering_key,
                     policy=policy,
                     dead_letters=dead_letters,
                     replays=GroupReplays(self, dead_letters, are_refused=refuses_replays),

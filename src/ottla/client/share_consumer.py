@@ -312,9 +312,8 @@ class ShareConsumer(Generic[Key, Value]):
                     self._deliveries,
                     self._state,
                     handler,
-                    backlog=Backlog(
-                        by_key_unless_null, concurrency, concurrency + self._settings.max_poll_records
-                    ),
+                    backlog=Backlog(concurrency, concurrency + self._settings.max_poll_records),
+                    ordering_key=by_key_unless_null,
                     policy=policy,
                     dead_letters=dead_letters,
                     replays=self._replays,

@@ -16,7 +16,7 @@ from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.consuming.dead_letters import DeadLetters
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.admin.committed_offsets import CommittedOffset
-from ottla.client.core.backlog import Job
+from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.handled_ranges import HandledRanges
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.runtime.timed_call import TimedCall
@@ -81,6 +81,9 @@ def _hold_back_one_record_after_a_rebalance() -> Plant:
         rebalanced.add(stream)
         set_paused(stream, is_paused=is_paused)
 
+    def delay_alone(backlog: Backlog, pending: PendingRecord) -> None:
+        backlog.delay(pending, asyncio.get_running_loop().time() + 0.5)
+
     def refuse_once(stream: RecordStream, *given: Any) -> bool:
         is_refused = stream in rebalanced
         rebalanced.discard(stream)
@@ -89,7 +92,7 @@ def _hold_back_one_record_after_a_rebalance() -> Plant:
     return all_of(
         instead(RecordStream, "set_paused", note_rebalance),
         instead(RecordStream, "may_start", refuse_once),
-        instead(Job, "is_untried", False),  # delays the record alone, instead of pausing its partition
+        instead(Backlog, "pause", delay_alone),
     )
 
 

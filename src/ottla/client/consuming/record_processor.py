@@ -1,8 +1,8 @@
 """Calls a handler for each record or batch, with retries and concurrent calls.
 
 Records finish out of order, but each ordering key must stay in order, and a crash must not skip a record. The
-`Backlog` decides which records may start, and groups them into a job for each call. This module runs the
-job's attempts, and tells the source when its records are finished, so that their offsets can be committed.
+`Backlog` decides which record may start. This module runs the attempt, and tells the source when the record
+is finished, which allows its offset to be committed.
 
 Invariants:
 
@@ -25,7 +25,6 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, S
 from contextlib import AbstractContextManager, ExitStack, suppress
 from enum import Enum, auto
 from functools import partial
-from itertools import filterfalse
 from typing import Any, Final, Generic, Protocol, TypeVar
 
 from ottla.client.connecting.cluster import cluster_of
@@ -34,9 +33,9 @@ from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.group_replays import Processor
 from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.consuming.processing_state import HandlerCall, ProcessingState
-from ottla.client.consuming.record_queue import first_of_each_partition, partition_of
+from ottla.client.consuming.record_queue import first_of_each_partition
 from ottla.client.consuming.user_code import as_async, call_in_loop, check_handler
-from ottla.client.core.backlog import Backlog, Job
+from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.failure_policy import (
     Action,
@@ -67,8 +66,6 @@ class _Outcome(Enum):
     FINISHED = auto()
     PAUSED = auto()
     FAILED = auto()
-    SPLIT = auto()
-    """A batch didn't run, because some of its records no longer need a handler call."""
 
 
 class RecordSource(Protocol):
@@ -135,6 +132,7 @@ class RecordProcessor(Generic[Key, Value]):
         handler: Handler[Key, Value] | BatchHandler[Key, Value],
         *,
         backlog: Backlog,
+        ordering_key: Callable[[RawRecord], Hashable],
         policy: FailurePolicy,
         dead_letters: DeadLetters | None,
         replays: Replays,
@@ -147,6 +145,7 @@ class RecordProcessor(Generic[Key, Value]):
         self._state = state
         self._handler = as_async(handler, state.threads)
         self._backlog = backlog
+        self._ordering_key = ordering_key
         self._policy = policy
         self._dead_letters = dead_letters
         self._replays = replays
@@ -159,9 +158,9 @@ class RecordProcessor(Generic[Key, Value]):
         self._has_no_replays = asyncio.Event()
         self._loop = asyncio.get_running_loop()
         self._yielder = LoopYielder()
-        self._attempts: dict[Job, asyncio.Task[_Outcome]] = {}
+        self._attempts: dict[PendingRecord, asyncio.Task[_Outcome]] = {}
         self._timer: asyncio.TimerHandle | None = None
-        self._wants_records = asyncio.Event()
+        self._wants_record = asyncio.Event()
         self._has_loaded_requests = False
         self._is_ending = False
         self._failure: asyncio.Future[None] = self._loop.create_future()
@@ -193,7 +192,7 @@ class RecordProcessor(Generic[Key, Value]):
 
     def pending_records(self) -> list[RawRecord]:
         """Return the records that have been read but not yet finished."""
-        return list(self._backlog)
+        return [pending.record for pending in self._backlog]
 
     def waiting_records(self) -> Sequence[WaitingRecord]:
         return self._state.waiting_records()
@@ -205,10 +204,9 @@ class RecordProcessor(Generic[Key, Value]):
 
         if not self._state.progress.is_unfinished(partition, offset):
             return
-        for job in self._backlog.jobs:
-            # A batch has just been abandoned, and will be retried record by record.
-            if len(job.records) == 1 and job.is_open and place_of(job.record) == (*partition, offset):
-                job.final_error = error
+        for pending in self._backlog:
+            if pending.is_open and place_of(pending.record) == (*partition, offset):
+                pending.final_error = error
                 self._backlog.end_delays(lambda delayed: delayed.final_error is error)
                 self._dispatch()
                 return
@@ -218,13 +216,24 @@ class RecordProcessor(Generic[Key, Value]):
         await self._replays.wait_until_loaded()
         self._has_loaded_requests = True
         while not self._state.stopped.is_set():
-            if not self._backlog.wants_records:
-                self._wants_records.clear()
-                await self._wants_records.wait()
-            elif self._backlog.add(self._source.take(), self._loop.time()):
+            if not self._backlog.wants_record:
+                self._wants_record.clear()
+                await self._wants_record.wait()
+            elif self._fill_backlog():
                 self._dispatch()
             else:
                 await call_in_loop(self._source.wait)  # this also raises listener errors
+
+    def _fill_backlog(self) -> int:
+        """Move as many ready records into the backlog as it will accept, and return the count."""
+        now_s = self._loop.time()
+        count = 0
+        for record in self._source.take():
+            self._backlog.add(record, self._ordering_key(record), now_s)
+            count += 1
+            if not self._backlog.wants_record:
+                break
+        return count
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         """Add replays to the backlog, and wait briefly for them to finish.
@@ -233,7 +242,7 @@ class RecordProcessor(Generic[Key, Value]):
         """
         for replay in replays:
             self._replayed[id(replay.record)] = replay
-            self._backlog.add_replay(replay.record, self._loop.time())
+            self._backlog.add(replay.record, self._ordering_key(replay.record), self._loop.time())
 
         if replays:
             self._has_no_replays.clear()
@@ -250,7 +259,7 @@ class RecordProcessor(Generic[Key, Value]):
 
     async def _watch_source(self) -> None:
         while (failure := self._source.failure) is None:
-            self._backlog.end_delays(lambda job: not self._owns(job.record))
+            self._backlog.end_delays(lambda pending: not self._owns(pending.record))
             self._backlog.resume()  # the next attempt shows whether a partition is still paused
             self._dispatch()
             await asyncio.sleep(_CHECK_INTERVAL_S)
@@ -268,65 +277,61 @@ class RecordProcessor(Generic[Key, Value]):
             return
 
         now_s = self._loop.time()
-        while job := self._backlog.start_next(now_s):
-            attempt = self._attempt(job) if len(job.records) == 1 else self._attempt_batch(job)
-            self._attempts[job] = asyncio.create_task(attempt)
-            self._attempts[job].add_done_callback(partial(self._on_end, job))
+        while pending := self._backlog.start_next(now_s):
+            batch = self._backlog.fill_batch(pending, partial(self._may_join_batch, set()))
+            attempt = self._attempt(pending) if len(batch) == 1 else self._attempt_batch(batch)
+            self._attempts[pending] = asyncio.create_task(attempt)
+            self._attempts[pending].add_done_callback(partial(self._on_end, batch))
 
         if (due_s := self._backlog.next_due_s) is not None:
             self._timer = self._loop.call_later(max(due_s - now_s, 0.001), self._dispatch)
-        if self._backlog.wants_records:
-            self._wants_records.set()
+        if self._backlog.wants_record:
+            self._wants_record.set()
 
-    def _on_end(self, job: Job, task: "asyncio.Task[_Outcome]") -> None:
-        del self._attempts[job]
+    def _on_end(self, batch: list[PendingRecord], task: "asyncio.Task[_Outcome]") -> None:
+        del self._attempts[batch[0]]
         if task.cancelled() and self._is_ending:
             return
 
         error = RuntimeError("A handler's task was cancelled.") if task.cancelled() else task.exception()
         if error is None:
-            self._apply_outcome(job, task.result())
+            self._apply_outcome(batch, task.result())
         elif not self._failure.done():
             self._failure.set_exception(error)
 
         # Refill the free slot here, because waking `_read` would cost another turn of the event loop.
-        if self._has_loaded_requests and self._backlog.wants_records and not self._is_stopping:
-            self._backlog.add(self._source.take(), self._loop.time())
+        if self._has_loaded_requests and self._backlog.wants_record and not self._is_stopping:
+            self._fill_backlog()
         self._dispatch()
 
-    def _apply_outcome(self, job: Job, outcome: _Outcome) -> None:
+    def _apply_outcome(self, batch: list[PendingRecord], outcome: _Outcome) -> None:
+        pending = batch[0]
         if outcome is _Outcome.FINISHED:
-            self._backlog.remove(job)
-            if self._replayed.pop(id(job.records[0]), None) and not self._replayed:
+            self._backlog.remove(pending)
+            if self._replayed.pop(id(pending.record), None) and not self._replayed:
                 self._has_no_replays.set()
-            for record in first_of_each_partition(job.records):
+            for record in first_of_each_partition([finished.record for finished in batch]):
                 self._state.finish(record)  # the attempt called `begin` only for these records
-            self._state.end_outage(job)
+            self._state.end_outage(pending)
+        elif len(batch) > 1:
+            self._backlog.requeue(pending, has_failed=outcome is _Outcome.FAILED)
         elif outcome is _Outcome.PAUSED:
-            self._pause(job)
-        elif len(job.records) > 1:
-            self._backlog.requeue(job, has_failed=outcome is _Outcome.FAILED)
+            self._state.finish(pending.record)  # a deliberate pause must not count as a stall
+            if pending.record.is_replay:  # it may be waiting for its request, which mustn't block others
+                self._backlog.delay(pending, self._loop.time() + _CHECK_INTERVAL_S)
+            else:
+                self._backlog.pause(pending)
         else:
-            self._backlog.delay_after_failure(job, self._loop.time())
+            self._backlog.delay_after_failure(pending, self._loop.time())
 
-    def _pause(self, job: Job) -> None:
-        firsts = first_of_each_partition(job.records)
-        for record in firsts:
-            self._state.finish(record)  # a deliberate pause must not count as a stall
-
-        if job.is_untried and not job.records[0].is_replay:
-            self._backlog.pause(job, map(partition_of, filterfalse(self._source.may_start, firsts)))
-        else:
-            self._backlog.delay(job, self._loop.time() + _CHECK_INTERVAL_S)
-
-    async def _attempt(self, job: Job) -> _Outcome:
+    async def _attempt(self, pending: PendingRecord) -> _Outcome:
         """Make one attempt to finish a record.
 
         The attempt lasts until its handler call has returned, so that calls for the same key never overlap.
         """
         if self._yielder.is_due:
             await self._yielder.yield_if_due()
-        record = job.record
+        record = pending.record
         if record.is_replay and not await self._confirm_replay(record):
             return _Outcome.PAUSED
 
@@ -338,13 +343,13 @@ class RecordProcessor(Generic[Key, Value]):
 
         self._state.begin(record)
         with self._source.working(record):
-            call = await self._try_handler(job)
-            is_finished = await self._try_finish(job)
+            call = await self._try_handler(pending)
+            is_finished = await self._try_finish(pending)
 
         # Wait outside `working`, so that a hung call blocks its key but not a rebalance.
         while call is not None and not (call.has_ended or self._is_ending):
             await asyncio.sleep(_CHECK_INTERVAL_S if call.is_hung else _CANCELLING_CHECK_S)
-            is_finished = is_finished or not self._owns(record) or await self._try_finish(job)
+            is_finished = is_finished or not self._owns(record) or await self._try_finish(pending)
             self._state.forget_ended_calls()
         return _Outcome.FINISHED if is_finished else _Outcome.FAILED
 
@@ -356,21 +361,27 @@ class RecordProcessor(Generic[Key, Value]):
                 raise
             return False  # `run` has closed the client that reads requests, so the replay stays open
 
-    async def _attempt_batch(self, job: Job) -> _Outcome:
+    def _may_join_batch(self, checked: set[tuple[str, int]], pending: PendingRecord) -> bool:
+        """Return whether a record may join a batch. `checked` collects the partitions of its records."""
+        record = pending.record
+        if (record.topic, record.partition) not in checked:
+            if not (self._source.owns(record) and self._source.may_start(record)):
+                return False
+            checked.add((record.topic, record.partition))
+        return pending.is_open and not self._requests.is_skipped(record)
+
+    async def _attempt_batch(self, batch: list[PendingRecord]) -> _Outcome:
         """Call the handler with several records. A failure doesn't show which record is at fault."""
         if self._yielder.is_due:
             await self._yielder.yield_if_due()
-        records = job.records
+        records = [pending.record for pending in batch]
         firsts = first_of_each_partition(records)
 
         call = None
         try:
-            if unwanted := await self._find_unwanted(records, firsts):
-                self._backlog.isolate(job, unwanted)
-                return _Outcome.SPLIT
-            if not all(map(self._source.may_start, firsts)):
+            await self._note_earlier_letters(batch)
+            if not all(map(partial(self._may_join_batch, set()), batch)):
                 return _Outcome.PAUSED
-
             with ExitStack() as working:
                 for record in firsts:
                     self._state.begin(record)
@@ -381,7 +392,7 @@ class RecordProcessor(Generic[Key, Value]):
                 await writes.wait()
                 self._source.finish(records)
         except Exception as error:  # noqa: BLE001  # the policy only judges records that fail alone
-            self._state.fail_batch(len(records), firsts, error)
+            self._state.fail_batch(len(batch), firsts, error)
         else:
             return _Outcome.FINISHED
 
@@ -390,99 +401,87 @@ class RecordProcessor(Generic[Key, Value]):
             self._state.forget_ended_calls()
         return _Outcome.FAILED
 
-    async def _find_unwanted(self, records: list[RawRecord], firsts: Iterable[RawRecord]) -> list[RawRecord]:
-        """Return the records of a batch that no longer need a handler call.
-
-        Args:
-            firsts: The batch's oldest record in each partition.
-        """
-        unwanted = []
-        if self._earlier_letters:
-            unwanted += [record for record in records if await self._has_earlier_letter(record)]
-        if self._requests.skips:
-            unwanted += filter(self._requests.is_skipped, records)
-
-        # Check after the awaits above, during which a partition may have been revoked.
-        if not all(map(self._source.owns, firsts)):
-            unwanted += filterfalse(self._source.owns, records)
-        return unwanted
-
     def _start_call(self, records: list[RawRecord], writes: EnqueuedWrites, failures: int) -> HandlerCall:
         as_list = self._backlog.has_batches
         return self._state.start_call(self._handler, records, writes, failures=failures, as_list=as_list)
 
-    async def _try_handler(self, job: Job) -> HandlerCall | None:
-        """Call the handler if needed, store the outcome in `job`, and return the call."""
+    async def _try_handler(self, pending: PendingRecord) -> HandlerCall | None:
+        """Call the handler if needed, store the outcome in `pending`, and return the call."""
         call = None
         try:
-            if self._earlier_letters and job.is_open and await self._has_earlier_letter(job.record):
-                job.is_handled = True
-                job.final_error = None
-            if job.is_open and self._requests.is_skipped(job.record):
-                job.final_error = SkippedByOperator()
+            if self._earlier_letters is not None:
+                await self._note_earlier_letters([pending])
+            if pending.is_open and self._requests.is_skipped(pending.record):
+                pending.final_error = SkippedByOperator()
 
-            if job.is_open:
+            if pending.is_open:
                 writes = EnqueuedWrites()
-                call = self._start_call([job.record], writes, job.decision.attempts)
+                call = self._start_call([pending.record], writes, pending.decision.attempts)
                 await self._state.result_of(call)
                 if not writes.is_complete:
-                    self._backlog.release_slot_early(job)
+                    self._backlog.release_slot_early(pending)
                     self._dispatch()
                     await writes.wait()
                 writes.raise_failure()
-                job.is_handled = True
-                job.final_error = None  # any skip request arrived too late
+                pending.is_handled = True
+                pending.final_error = None  # any skip request arrived too late
         except Exception as error:  # noqa: BLE001  # the failure policy decides what happens next
-            self._on_failure(job, error)
+            self._on_failure(pending, error)
         return call
 
-    async def _has_earlier_letter(self, record: RawRecord) -> bool:
-        """Return whether a consumer with stored offsets has already dead-lettered this record."""
+    async def _note_earlier_letters(self, batch: list[PendingRecord]) -> None:
+        """Mark any records that were already dead-lettered as handled."""
         earlier = self._earlier_letters
         letters = self._dead_letters
-        if earlier is None or letters is None or letters.reader is None or record.is_replay:
-            return False
-        return await earlier.cover(record, cluster_of(letters.producer), letters.topic, letters.reader)
+        if earlier is None or letters is None or letters.reader is None:
+            return
 
-    def _on_failure(self, job: Job, error: Exception) -> None:
+        cluster = cluster_of(letters.producer)
+        for pending in batch:
+            needs_check = pending.is_open and not pending.record.is_replay
+            if needs_check and await earlier.cover(pending.record, cluster, letters.topic, letters.reader):
+                pending.is_handled = True
+                pending.final_error = None
+
+    def _on_failure(self, pending: PendingRecord, error: Exception) -> None:
         has_letters = self._dead_letters is not None
         # Don't retry a replay, because that would block all later replays.
-        is_permanent = has_letters and job.record.is_replay
-        job.decision = decide(
+        is_permanent = has_letters and pending.record.is_replay
+        pending.decision = decide(
             self._policy,
-            job.final_error or error,
-            job.decision,
+            pending.final_error or error,
+            pending.decision,
             has_letters=has_letters,
             is_permanent=is_permanent,
         )
 
-        self._state.fail(job, job.record, error, job.decision)
-        if job.decision.action is Action.GIVE_UP:
-            job.final_error = job.final_error or error
+        self._state.fail(pending, pending.record, error, pending.decision)
+        if pending.decision.action is Action.GIVE_UP:
+            pending.final_error = pending.final_error or error
 
-    async def _try_finish(self, job: Job) -> bool:
+    async def _try_finish(self, pending: PendingRecord) -> bool:
         """Write the record's dead letter and receipt, if any, and return whether it is finished."""
-        record = job.record
+        record = pending.record
         letters = self._dead_letters
-        if job.final_error is None and not job.is_handled:
+        if pending.final_error is None and not pending.is_handled:
             return False
-        if job.final_error is not None and letters is None:
-            raise job.final_error
+        if pending.final_error is not None and letters is None:
+            raise pending.final_error
 
         try:
             # Write the dead letter first. Once the record is finished, a crash won't redeliver it.
-            if letters and job.final_error is not None:
-                await letters.send(record, job.final_error, job.decision.attempts)
+            if letters and pending.final_error is not None:
+                await letters.send(record, pending.final_error, pending.decision.attempts)
                 self._state.count_dead_letters()
             if letters and (replay := self._replayed.get(id(record))):
                 await replay.receipt.send(letters.producer)
             else:
-                self._source.finish([record], job.final_error)
+                self._source.finish([record], pending.final_error)
         except Exception as error:
             if not is_kafka_outage(error):
                 raise
-            job.decision = outage_decision(job.decision)
-            self._state.fail(job, record, error, job.decision)
+            pending.decision = outage_decision(pending.decision)
+            self._state.fail(pending, record, error, pending.decision)
             return False
         return True
 

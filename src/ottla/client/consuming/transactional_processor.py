@@ -48,7 +48,7 @@ from ottla.client.consuming.record_reader import RecordReader
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.consuming.user_code import as_async, call_in_loop, check_handler
 from ottla.client.core.admin.committed_offsets import CommittedOffset
-from ottla.client.core.backlog import Backlog, Job
+from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.batch_sizes import BatchSizes
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
@@ -183,7 +183,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         its record until the next `_forget_moved`, which is why `_history_of` checks the offset.
         """
         self._is_skipped = replays.requests.is_skipped
-        self._replayed = Backlog(by_partition, concurrency=1, records_max=1)
+        self._replayed = Backlog(concurrency=1, records_max=1)
         """The unfinished replays. A delayed replay only blocks later replays for the same partition."""
 
         self._backoff = SharedBackoff()
@@ -232,7 +232,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         """Dead-letter a waiting record, even if its handler call is hung."""
         self._state.abandon_call(partition, offset, SkippedByOperator())
         self._stream.end_postponement(partition, offset)
-        self._replayed.end_delays(lambda job: self._is_skipped(job.record))
+        self._replayed.end_delays(lambda pending: self._is_skipped(pending.record))
 
     async def _poll(self) -> list[RawRecord]:
         """Settle the last transaction, then return the next records, or [] after an idle second."""
@@ -546,12 +546,12 @@ class TransactionalProcessor(Generic[Key, Value]):
     async def replay(self, replays: Sequence[Replay]) -> None:
         """Process the replays that are due, each in its own transaction, until one has to wait."""
         for replay in replays:
-            self._replayed.add_replay(replay.record, self._now_s())
+            self._replayed.add(replay.record, by_partition(replay.record), self._now_s())
 
-        while job := self._replayed.start_next(self._now_s()):
+        while pending := self._replayed.start_next(self._now_s()):
             try:
                 async with self._using_producer:
-                    is_finished = await self._try_replay(job)
+                    is_finished = await self._try_replay(pending)
             except _RecordFailed as failed:
                 raise failed.error from None
             except Exception as error:  # noqa: BLE001  # the abort policy decides what happens next
@@ -559,18 +559,18 @@ class TransactionalProcessor(Generic[Key, Value]):
                 is_finished = False
 
             if not is_finished:
-                return self._replayed.delay_after_failure(job, self._now_s())
-            self._replayed.remove(job)
-            self._state.finish(job.record)
-            self._state.end_outage(job)
+                return self._replayed.delay_after_failure(pending, self._now_s())
+            self._replayed.remove(pending)
+            self._state.finish(pending.record)
+            self._state.end_outage(pending)
         return None
 
     def waiting_replays(self) -> Iterable[RawRecord]:
-        return list(self._replayed)
+        return [pending.record for pending in self._replayed]
 
-    async def _try_replay(self, job: Job) -> bool:
+    async def _try_replay(self, pending: PendingRecord) -> bool:
         """Attempt a replay unless it has been withdrawn, and return whether it is finished."""
-        record = job.record
+        record = pending.record
         if not await self._wait_for_turn(record):
             return False
         await self._settle()  # an interrupted transaction may contain the receipt
@@ -591,10 +591,10 @@ class TransactionalProcessor(Generic[Key, Value]):
         else:
             return True
 
-        job.decision = decide(self._policy, error, job.decision, has_letters=True, is_permanent=True)
-        self._state.fail(job, record, error, job.decision)
-        if is_given_up := job.decision.action is Action.GIVE_UP:
-            await self._transact_dead_letter(transact, error, job.decision)
+        pending.decision = decide(self._policy, error, pending.decision, has_letters=True, is_permanent=True)
+        self._state.fail(pending, record, error, pending.decision)
+        if is_given_up := pending.decision.action is Action.GIVE_UP:
+            await self._transact_dead_letter(transact, error, pending.decision)
         return is_given_up
 
     async def _transact_replay(self, replay: Replay, process: _Process) -> None:
