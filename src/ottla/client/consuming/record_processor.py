@@ -87,8 +87,8 @@ class RecordSource(Protocol):
     def owns(self, record: RawRecord) -> bool:
         """Return whether an unfinished record still needs handling.
 
-        A seek or a revocation drops all of a partition's unfinished records at once. So if a consumer owns a
-        record, it also owns the records that it has read from that partition since.
+        The result is False after a revocation or seek. A log truncation can also replace a single record, so
+        a partition's oldest record says nothing about the others.
         """
 
     def may_start(self, record: RawRecord) -> bool:
@@ -362,13 +362,13 @@ class RecordProcessor(Generic[Key, Value]):
             return False  # `run` has closed the client that reads requests, so the replay stays open
 
     def _may_join_batch(self, checked: set[tuple[str, int]], pending: PendingRecord) -> bool:
-        """Return whether a record may join a batch. `checked` collects the partitions of its records."""
+        """Return whether a record may join a batch. `checked` collects the partitions that may start."""
         record = pending.record
         if (record.topic, record.partition) not in checked:
-            if not (self._source.owns(record) and self._source.may_start(record)):
+            if not self._source.may_start(record):
                 return False
             checked.add((record.topic, record.partition))
-        return pending.is_open and not self._requests.is_skipped(record)
+        return pending.is_open and self._source.owns(record) and not self._requests.is_skipped(record)
 
     async def _attempt_batch(self, batch: list[PendingRecord]) -> _Outcome:
         """Call the handler with several records. A failure doesn't show which record is at fault."""

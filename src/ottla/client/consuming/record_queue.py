@@ -165,6 +165,10 @@ class RecordQueue:
         """Return the records from `take` that haven't been passed to `finish` yet, by offset."""
         return self._unfinished.get(partition, {})
 
+    def is_unfinished(self, record: RawRecord) -> bool:
+        """Return whether this very record is unfinished, rather than another one with the same offset."""
+        return self._unfinished.get(_topic_and_partition(record), {}).get(record.offset) is record
+
     def finish(self, records: Iterable[RawRecord]) -> None:
         """Mark records from `take` as handled, unless a seek or a revocation has dropped them."""
         for partition, finished in groupby(records, _topic_and_partition):

@@ -128,7 +128,7 @@ class RecordStream:
 
         The result is False once a seek, a revocation or a log truncation has dropped the record.
         """
-        return self.queue.unfinished(partition_of(record)).get(record.offset) is record
+        return self.queue.is_unfinished(record)
 
     def may_start(self, record: RawRecord) -> bool:
         """Return False while the record must wait for a rebalance, or for `resume`."""
