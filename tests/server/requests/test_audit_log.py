@@ -6,13 +6,17 @@ from pathlib import Path
 from typing import Any
 
 from ottla.protocol.authorization import ANONYMOUS, Operation, Principal, Resource, ResourceType, Session
+from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.messages.config_record import ConfigRecord
+from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
+from ottla.protocol.wire.messages.partition_record import PartitionRecord
+from ottla.protocol.wire.messages.topic_record import TopicRecord
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.loader import MetadataLoader
 from ottla.server.core.security.authorizer import Decision
 from ottla.server.node.security.audit_file import append_line
 from ottla.server.requests.audit_log import AuditLog
-from ottla.server.requests.audited_changes import changes
+from ottla.server.requests.audited_changes import AuditedChange, changes
 from ottla.server.runtime.loop.clock import Clock
 
 TOPIC = Resource(ResourceType.TOPIC, "topic")
@@ -101,3 +105,19 @@ def test_logins_are_still_recorded_for_a_constantly_denied_client() -> None:
 def test_other_local_users_cannot_read_the_file(tmp_path: Path) -> None:
     append_line(str(tmp_path / "audit.log"), "")
     assert not (tmp_path / "audit.log").stat().st_mode & stat.S_IRWXO
+
+
+def test_a_reassignment_is_recorded_with_the_old_and_new_replicas() -> None:
+    topic_id = Uuid(b"t" * 16)
+    created = PartitionRecord(partition_id=0, topic_id=topic_id, replicas=[1], isr=[1], leader=1)
+    loader = MetadataLoader(EMPTY)
+    loader.load_batch([TopicRecord(name="orders", topic_id=topic_id), created], 0, 0, 0)
+    loader.publish()
+
+    reassigned = PartitionChangeRecord(partition_id=0, topic_id=topic_id, replicas=[1, 2])
+    loader.load_batch([reassigned], 2, 0, 0)
+    delta = loader.publish()
+    assert delta is not None
+    assert list(changes(delta)) == [
+        AuditedChange("partition", "orders-0", {"replicas": (1,)}, {"replicas": (1, 2)})
+    ]

@@ -207,3 +207,22 @@ def test_the_fast_path_is_not_used_if_flush_messages_is_set(configs: dict[str, s
             assert any(isinstance(path, RepeatedProduce) for path in kept) == is_built
 
     asyncio.run(run())
+
+
+def test_repeats_that_are_written_together_wait_until_they_are_committed() -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            request = a_produce_request(await node.create_topic("topic"))
+            request.timeout_ms = 1
+            await client.ask("produce", 13, request)
+            (partition,) = partitions_of(node.node)
+            joined = PartitionRecord(replicas=[1, 2], isr=[1, 2], leader=1, leader_epoch=0, partition_epoch=1)
+            partition.step(StateChanged(partition_of(joined)), Clock().now())  # broker 2 never fetches
+
+            client.send(a_frame("produce", 13, request) * 3)
+            for _ in range(3):
+                (result,) = decoded(await client.receive(), "produce", 13).responses[0].partition_responses
+                assert result.error_code == ErrorCode.REQUEST_TIMED_OUT
+            assert (partition.high_watermark, partition.log.log_end_offset) == (1, 4)
+
+    asyncio.run(run())

@@ -10,7 +10,7 @@ import pytest
 from ottla.protocol.ids import LeaderEpoch
 from ottla.protocol.records.batch import NO_PRODUCER_ID, batches
 from ottla.protocol.records.batch_builder import build_batch
-from ottla.protocol.records.control import ControlType, build_end_transaction, control_type
+from ottla.protocol.records.control import ControlType, build_end_transaction, control_key, control_type
 from ottla.protocol.records.records import Record, records
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.coordinator_records import encode_coordinator_key, encode_coordinator_value
@@ -152,3 +152,10 @@ def test_only_the_markers_that_end_records_are_replayed() -> None:
     load(RecordingMachine(GroupsConfig(), EMPTY), written, len(written))
 
     assert replayed == [3]
+
+
+def test_a_control_record_that_is_not_a_marker_is_ignored() -> None:
+    machine = GroupMachine(GroupsConfig(), EMPTY)
+    other = build_batch([Record(0, 0, control_key(ControlType.LEADER_CHANGE), b"")], control=True)
+    loaded = load(machine, [data(offset_commit(0, 5)), other], 2)
+    assert loaded.state._replace(next_offset=1) == load(machine, [data(offset_commit(0, 5))], 1).state

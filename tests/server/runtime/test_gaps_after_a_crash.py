@@ -2,7 +2,11 @@
 records."""
 
 import asyncio
+import errno
+from collections.abc import Callable
 from typing import cast
+
+import pytest
 
 from ottla.protocol.ids import BrokerId, Offset, TopicPartition
 from ottla.protocol.uuid import Uuid
@@ -23,7 +27,7 @@ from ottla.server.runtime.partitions.log_directory import LogDirectory
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
 from tests.server.core.log.a_log import START_MS, a_batch, at, contents, put
-from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk
+from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk, MemoryFile
 from tests.server.core.replication.a_partition import a_state
 
 ORDERS = Topic("orders", Uuid(b"o" * 16))
@@ -45,7 +49,7 @@ def a_directory(disk: MemoryDisk) -> LogDirectory:
     )
 
 
-def after_a_crash(*kept: int) -> Partitions:
+def after_a_crash(*kept: int, on_disk_failure: Callable[..., None] = unexpected) -> Partitions:
     """Broker 1 after a crash that left `kept` of the two batches in each of three segments."""
     disk = MemoryDisk()
     log = a_directory(disk).create(TopicPartition("orders", 0), ORDERS.id, at())
@@ -56,15 +60,15 @@ def after_a_crash(*kept: int) -> Partitions:
     directory = a_directory(disk)
     for _ in directory.load(at()):
         pass
-    return partitions_in(directory)
+    return partitions_in(directory, on_disk_failure)
 
 
-def partitions_in(directory: LogDirectory) -> Partitions:
+def partitions_in(directory: LogDirectory, on_disk_failure: Callable[..., None] = unexpected) -> Partitions:
     clock = Clock(lambda: 0, lambda: START_MS / 1000)
     directories = LogDirectories([directory], clock)
     config, deadlines = ReplicationConfig(), Deadlines(clock)
     return Partitions(
-        BrokerId(1), directories, lambda: EMPTY, config, clock, deadlines, unexpected, unexpected
+        BrokerId(1), directories, lambda: EMPTY, config, clock, deadlines, on_disk_failure, unexpected
     )
 
 
@@ -136,3 +140,31 @@ def test_truncation_lowers_the_checkpoints_so_new_records_are_recovered_and_comp
     disk.run_steps(apply_effects(partition, partition.replica, [TruncateTo(Offset(3))], at()))
     assert read_offsets(disk, f"/data/{RECOVERY_POINTS}") == {name: 2}  # a roll at 3 may follow
     assert directory.cleaned_offset(name) == 2
+
+
+def test_a_disk_error_while_truncating_at_a_gap_is_reported_instead_of_raised(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    failure = OSError(errno.EIO, "Input/output error")
+    reported: list[OSError] = []
+
+    def fail(*_: object) -> None:
+        raise failure
+
+    partitions = after_a_crash(
+        1, 2, 2, on_disk_failure=lambda partition, doing, error: reported.append(error)
+    )
+    follow(partitions, a_state(leader=NO_LEADER, leader_epoch=5))
+    monkeypatch.setattr(MemoryFile, "read", fail)
+    prepare(partitions, a_state(leader=2, leader_epoch=6))
+    assert reported == [failure]
+
+
+def test_a_truncation_at_a_gap_is_abandoned_if_the_directory_fails_meanwhile() -> None:
+    partitions = after_a_crash(1, 2, 2)
+    partition = follow(partitions, a_state(leader=NO_LEADER, leader_epoch=5))
+    assert partition is not None
+
+    for _ in partitions.prepare(ORDERS, 0, a_state(leader=2, leader_epoch=6)):
+        partition.take_offline(at())
+    assert offsets(partition.log) == [0, 2, 3, 4, 5]

@@ -5,6 +5,8 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
+import pytest
+
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.server.core.state_machine.decision import Command, Context, Timer
@@ -348,5 +350,37 @@ def test_a_decision_with_an_oversized_record_rejects_its_commands_once() -> None
         await an_iteration()
         bench.commit()
         assert bench.heard == ["UNKNOWN_SERVER_ERROR"] * 2 + [2]
+
+    asyncio.run(run())
+
+
+def test_a_closed_runner_ignores_events() -> None:
+    async def run() -> None:
+        bench = Bench()
+        bench.runner.close(ErrorCode.NOT_COORDINATOR)
+        bench.runner.post(AddLater(1))
+        await an_iteration()
+        assert (bench.runner.state, bench.log.appends) == (0, [])
+
+    asyncio.run(run())
+
+
+class Crash(Add):
+    """Raises an exception after it has written its number."""
+
+    def decide(self, context: SumContext) -> Response:
+        super().decide(context)
+        raise ValueError("a bug")
+
+
+def test_a_command_that_raises_changes_nothing_and_does_not_affect_the_next() -> None:
+    async def run() -> None:
+        bench = Bench()
+        with pytest.raises(ValueError, match="a bug"):
+            bench.submit(Crash(1))
+        bench.submit(Add(2))
+        await an_iteration()
+        bench.commit()
+        assert (bench.log.appends, bench.heard) == ([[2]], [2])
 
     asyncio.run(run())

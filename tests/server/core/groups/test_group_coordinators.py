@@ -573,3 +573,12 @@ def write(
 def fetched(partition: Partition, host: CoordinatorHost) -> None:
     """Let the follower fetch everything."""
     partition.step(Fetched(2, -1, partition.log.log_end_offset, 0), host.clock.now())
+
+
+def test_loading_stops_when_the_log_directory_fails() -> None:
+    async def story(host: CoordinatorHost) -> None:
+        host.elect_all()[PARTITION_OF_G].take_offline(host.clock.now())
+        await asyncio.sleep(0.1)
+        assert await host.ask(commits()) == NOT_COORDINATOR
+
+    in_virtual_time(story)

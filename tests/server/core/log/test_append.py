@@ -301,3 +301,9 @@ def test_a_timestamp_that_overflows_64_bits_is_rejected_even_without_limits() ->
     batch[:61] = pack_header(read_header(batch)._replace(base_timestamp=2**63 - 1))
     seal(batch, 0, len(batch))
     assert code(log, batch) is ErrorCode.INVALID_TIMESTAMP
+
+
+def test_a_batch_that_claims_to_be_shorter_than_its_header_is_corrupt() -> None:
+    batch = a_batch(b"x")
+    batch[8:12] = (20).to_bytes(4)  # the length
+    assert code(a_log(), batch) is ErrorCode.CORRUPT_MESSAGE

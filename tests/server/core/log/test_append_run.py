@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ottla.protocol.ids import LeaderEpoch, Offset
+from ottla.protocol.records.batch import LOG_APPEND_TIME
 from ottla.protocol.records.buffer import Buffer
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
@@ -166,3 +167,9 @@ def test_a_run_appends_nothing_after_a_disk_failure() -> None:
     log.fail(OSError("no space left"))
 
     assert put_run(log, a_batch(b"a")) == []
+
+
+def test_batches_that_need_the_log_append_time_are_left_for_single_appends() -> None:
+    log = a_log(message_timestamp_type=LOG_APPEND_TIME)
+    assert put_run(log, a_batch(b"a"), a_batch(b"b")) == []
+    assert log.log_end_offset == 0

@@ -136,3 +136,12 @@ def test_a_follower_indexes_every_aborted_transaction_in_a_response() -> None:
     follow(follower, read_all(leader))
 
     assert follower.aborted_transactions(Offset(0), Offset(4)) == [(1, 0), (1, 2)]
+
+
+def test_the_size_limit_applies_to_a_raft_leader_but_not_to_a_follower() -> None:
+    log, batch = a_log(max_message_bytes=100), copied(b"x" * 100, base=0)
+    with pytest.raises(AppendRefused) as refused:
+        log.append_as_raft_leader(batch, LeaderEpoch(0), at())
+    assert refused.value.error is ErrorCode.MESSAGE_TOO_LARGE
+    follow(log, batch)
+    assert log.log_end_offset == 1

@@ -1,5 +1,6 @@
 """Tests for looking up offsets by timestamp."""
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -8,7 +9,8 @@ from ottla.protocol.records.batch import LOG_APPEND_TIME
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.records import Record
-from ottla.server.core.log.offset_lookup import FoundOffset
+from ottla.protocol.records.work import WorkBudget
+from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
 from tests.server.core.log.a_log import START_MS, a_batch, a_log, at, first_since, newest_record, put
 
 
@@ -71,3 +73,24 @@ def test_an_index_lookup_matches_a_full_scan_for_ascending_timestamps(
     largest = newest_record(log)
     assert largest is not None
     assert largest.offset == times.index(max(times))
+
+
+def test_a_timestamp_lookup_moves_on_if_the_matching_records_of_a_batch_are_deleted() -> None:
+    log = a_log()
+    put(log, build_batch([Record(0, START_MS + 9, None, b"deleted"), Record(1, START_MS, None, b"old")]))
+    put(log, a_batch(b"x", ms=7))
+    log.advance_log_start(Offset(1))
+    assert first_since(log, START_MS + 5) == FoundOffset(START_MS + 7, 2, 0)
+
+
+def test_a_timestamp_lookup_fails_if_the_log_is_truncated_while_a_worker_reads_the_batch() -> None:
+    log = a_log()
+    put(log, a_batch(b"x" * 1_000, compression=Codec.LZ4))
+    used_up = WorkBudget()
+    used_up.spend(used_up.steps)
+    steps = log.offset_for_timestamp(START_MS, used_up)
+    next(steps)  # a job for the worker
+
+    log.truncate_to(Offset(0), at())
+    with pytest.raises(LogGone):
+        next(steps)

@@ -71,3 +71,11 @@ def test_corruption_is_detected() -> None:
     del disk.files["/d/0.txnindex"][34:]
     with pytest.raises(IndexDamaged, match="version"):
         an_index(disk).check()
+
+
+def test_an_index_whose_file_has_shrunk_is_reported_as_damaged() -> None:
+    disk = MemoryDisk()
+    index = an_index(disk, FIRST, SECOND)
+    del disk.files[index.path][-1:]
+    with pytest.raises(IndexDamaged, match="ends before"):
+        index.check()

@@ -164,3 +164,13 @@ def test_a_throttled_partition_is_not_fetched_while_its_rate_is_exceeded() -> No
     assert [each.partitions for each in fetch(handler, 1).forgotten_topics_data] == [[1]]
     handler.handle_response(fetch_response(), at(1))
     assert named(fetch(handler, 1_500)) == [1]
+
+
+def test_a_new_session_is_opened_after_a_backoff_if_the_whole_fetch_is_rejected() -> None:
+    handler = a_handler(ONE)
+    fetch(handler)
+    handler.handle_response(fetch_response(error=ErrorCode.CLUSTER_AUTHORIZATION_FAILED), at())
+    assert len(handler) == 1
+    assert handler.next_request(at(199)) is None
+    request = fetch(handler, 200)
+    assert (request.session_id, request.session_epoch, named(request)) == (0, 0, [0])

@@ -49,3 +49,24 @@ def test_a_result_cannot_be_set_twice() -> None:
     deferred.settle(1)
     with pytest.raises(AssertionError, match="set once"):
         deferred.settle(2)
+
+
+def test_the_first_exception_is_delivered_whether_it_is_read_before_or_after_the_failure() -> None:
+    results: list[int] = []
+    faults: list[Exception] = []
+    first, second = ValueError("first"), ValueError("second")
+    early, late = Deferred[int](), Deferred[int]()
+
+    late.on_result(results.append, faults.append)
+    for deferred in (early, late):
+        deferred.fail(first)
+        deferred.fail(second)
+    early.on_result(results.append, faults.append)
+    assert (results, faults) == ([], [first, first])
+
+
+def test_an_exception_is_raised_if_the_reader_does_not_handle_it() -> None:
+    deferred = Deferred[int]()
+    deferred.on_result(lambda number: None)
+    with pytest.raises(ValueError, match="a bug"):
+        deferred.fail(ValueError("a bug"))
