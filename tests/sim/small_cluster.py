@@ -55,12 +55,12 @@ class SmallCluster:
         (found,) = (await self.ask(self.brokers[0], request)).coordinators
         return next(each for each in self.brokers if each.host == found.host)
 
-    async def ask(self, machine: SimMachine, request: Message) -> Any:
+    async def ask(self, machine: SimMachine, request: Message, version: int | None = None) -> Any:
         """Send a request to one node."""
         port = CLIENT_PORT if machine in self.members.brokers else CONTROLLER_PORT
         channel = Channel(machine.host, port, "asker")
         await channel.open()
-        response = await channel.request(request)
+        response = await channel.request(request, version=version)
         channel.close()
         return response
 
