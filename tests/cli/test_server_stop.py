@@ -24,6 +24,7 @@ def test_the_error_for_a_missing_ps_names_the_package_to_install(
     assert "procps" in capsys.readouterr().err
 
 
+@pytest.mark.integration  # it runs a script, which a temporary directory may not allow
 @pytest.mark.parametrize(
     ("option", "setting"), [("--node-id=2", "node.id=2"), ("--process-role=broker", "process.roles=broker")]
 )
