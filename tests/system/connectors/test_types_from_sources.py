@@ -134,7 +134,8 @@ class Feed:
 
 CSV = "born,dose,admitted\n03/02/1980,0830,20260211213015\n"
 POLLED = {"mode": "incrementing", "table.whitelist": "stays"}
-CAPTURED = {"slot.name": "typed_stays"}
+# The sink writes to the same database. If its table were captured too, the row would go around in a loop.
+CAPTURED = {"slot.name": "typed_stays", "table.include.list": "public.stays"}
 SOURCES: dict[str, tuple[Callable[[Feed], None], str]] = {
     "csv": (lambda feed: feed.folder("csv", CSV, FROM_STRINGS), "born dose admitted"),
     "hl7": (lambda feed: feed.folder("hl7", f"{MESSAGE}BTS|1\r", FROM_HL7), "born admitted"),
