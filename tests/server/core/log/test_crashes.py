@@ -7,6 +7,7 @@ and the indexes match rebuilt ones.
 """
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import pairwise
 from random import Random
@@ -342,3 +343,24 @@ def test_a_log_remains_usable_after_the_disk_fills_up() -> None:
     assert [record.value for record in contents(log)] == [b"a", b"b"]
     again, _ = opened(disk)
     assert [record.value for record in contents(again)] == [b"a", b"b"]
+
+
+@pytest.mark.parametrize("changes", range(1, 8))
+def test_a_kill_during_local_retention_keeps_the_producers_of_tiered_segments(changes: int) -> None:
+    tiered: dict[str, Any] = {"remote_storage_enable": True, "local_retention_bytes": 0}
+    disk = CrashingDisk()
+    log = a_log(disk, **tiered)
+    for producer in (1, 2):
+        put(log, an_idempotent_batch(b"x", sequence=0, producer=producer))
+        log.roll(at())
+    log.sync()
+    log.delete_copied(1, at())
+
+    disk.crash_at = disk.changes_made + changes
+    with suppress(Crash):
+        log.delete_copied(2, at())
+    disk.revive()
+
+    # The checkpoint of the recovery point may be older than the deletion.
+    recovered, _ = opened(disk, recovery_point=0, **tiered)
+    assert sorted(entry.producer_id for entry in recovered.producers()) == [1, 2]

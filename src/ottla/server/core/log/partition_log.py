@@ -604,8 +604,9 @@ class PartitionLog(ReadableLog):
         for segment in to_delete:
             assert segment in self.segments, "only segments of this log are deleted"
             self.segments.remove(segment)
-            self._producers.snapshots.remove(segment.base_offset)
+            # The segment goes first, because recovery needs the snapshot of the oldest segment that it finds.
             self._partition_dir.discard(segment, self.config, now)
+            self._producers.snapshots.remove(segment.base_offset)
 
         if len(self.segments):  # truncations also write snapshots in the middle of a segment
             self._producers.snapshots.remove_below(self.segments.first.base_offset)
