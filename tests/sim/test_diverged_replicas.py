@@ -20,7 +20,8 @@ async def _delete_all_records(cluster: SmallCluster) -> None:
     assert deleted[ORDERS] == (end, ErrorCode.NONE)
 
 
-def test_a_former_leader_forgets_a_transaction_whose_marker_was_deleted() -> None:
+@pytest.mark.parametrize("diverged", [10, 1], ids=["past the leader's log start", "exactly up to it"])
+def test_a_former_leader_forgets_a_transaction_whose_marker_was_deleted(diverged: int) -> None:
     async def check(cluster: SmallCluster) -> None:
         former, *others = cluster.brokers
         routes = [(former.host, other.host) for other in others]
@@ -28,7 +29,7 @@ def test_a_former_leader_forgets_a_transaction_whose_marker_was_deleted() -> Non
             producer.begin_transaction()
             await producer.send(ORDERS.topic, b"x")
             cluster.world.network.cut(routes)
-            await cluster.produce(10, acks=1)
+            await cluster.produce(diverged, acks=1)
             former.kill()
             cluster.world.network.restore(routes)
             await producer.abort_transaction()

@@ -97,6 +97,24 @@ def test_diverged_records_do_not_count_as_committed_while_the_log_waits_to_be_em
     assert follower.high_watermark == 9
 
 
+def test_uncommitted_records_that_the_leader_deleted_before_comparing_them_are_discarded() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0), high_watermark=1)
+    effects = follower.step(LeaderResponse(3, records=b"more", high_watermark=4, log_start=3), at())
+    assert (effects, follower.high_watermark) == ([TruncateFullyAndStartAt(Offset(3))], 1)
+
+
+@pytest.mark.parametrize(("high_watermark", "has_fetched_before"), [(3, False), (1, True)])
+def test_records_that_the_leader_has_deleted_are_kept_if_they_were_committed_or_compared(
+    high_watermark: int, has_fetched_before: bool
+) -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0), high_watermark)
+    if has_fetched_before:
+        follower.step(LeaderResponse(3, high_watermark=1, log_start=0), at())
+
+    (effect,) = follower.step(LeaderResponse(3, high_watermark=3, log_start=3), at())
+    assert isinstance(effect, AdvanceLogStart)
+
+
 def test_a_log_that_extends_past_the_leader_log_end_is_truncated() -> None:
     follower = a_follower(a_log_of_epochs(0, 0, 0))
     assert follower.step(LeaderResponse(3, ErrorCode.OFFSET_OUT_OF_RANGE), at()) == [

@@ -10,7 +10,8 @@ Invariants:
 - Records are appended only if they were fetched from the current log end, and the leader saw no divergence.
 - The follower's high watermark never passes the follower's log end, even if the leader's high watermark is
   further ahead. It never covers diverged records either, even while they are waiting to be removed.
-- If the logs diverge at or before the leader's log start offset, the follower discards all of its records.
+- If the logs diverge at or before the leader's log start offset, the follower discards all of its records. It
+  does the same if they may have diverged there, and the leader can no longer tell.
 
 For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader, so the follower truncates to
 100. If the leader has already deleted everything below 100, the follower instead empties its log and restarts
@@ -137,6 +138,7 @@ class FollowerReplica:
     __slots__ = (
         "_backoff_ms",
         "_committed",
+        "_has_matched",
         "_is_locating",
         "_is_stopped",
         "_log",
@@ -164,6 +166,8 @@ class FollowerReplica:
         self._committed = high_watermark
         self._backoff_ms = backoff_ms
         self._not_before_ms = 0
+        self._has_matched = False
+        """Whether this leader has accepted a fetch, which shows that this log is a prefix of the leader's."""
         self._is_locating = False
         self._is_stopped = False
         self.is_truncating = False
@@ -219,6 +223,10 @@ class FollowerReplica:
                 # Check this first: the leader's high watermark doesn't apply to diverged records.
                 if response.diverging is not None:
                     return self._truncate_to_common_offset(*response.diverging, response.log_start)
+                if not self._has_matched and self.high_watermark < response.offset == response.log_start:
+                    # The leader has deleted all of our uncommitted records, so it couldn't compare them.
+                    return self._truncate_fully(response.log_start)
+                self._has_matched = True
                 return self._append(response)
             case ErrorCode.OFFSET_OUT_OF_RANGE:
                 return self._locate(OffsetSpec.LATEST)
