@@ -10,18 +10,27 @@ from ottla.protocol.ids import TopicPartition
 from ottla.server.core.tiering.layout import INDEXES, LOG, MANIFEST
 from ottla.sim.cluster.log_start_checker import LogStartChecker
 from ottla.sim.invariants import Invariant, Violation
+from ottla.sim.machine import SimMachine
 from tests.sim.scenarios.tiering.store import SimObjects
 
 _CHECK_INTERVAL_S: Final = 0.1
 _CLEAN_WITHIN_S: Final = 60
+_LATE_UPLOAD_S: Final = 3600
+"""How long an upload may stay if it arrived after its own deletion, and its broker was killed."""
 
 
 class StoreChecker:
     """The methods raise Violation."""
 
     def __init__(
-        self, store: SimObjects, starts: LogStartChecker, partitions: Sequence[TopicPartition]
+        self,
+        store: SimObjects,
+        brokers: Sequence[SimMachine],
+        starts: LogStartChecker,
+        partitions: Sequence[TopicPartition],
     ) -> None:
+        self._store = store
+        self._brokers = brokers
         self._objects = store.objects
         self._starts = starts
         self._partitions = partitions
@@ -40,23 +49,42 @@ class StoreChecker:
 
     async def until_only_history_is_left(self) -> None:
         """Wait until each object belongs to a complete copy with records that have not expired."""
-        for _ in range(_CLEAN_WITHIN_S):
-            if not self._orphans():
-                return
-            await asyncio.sleep(1)
-        raise Violation(Invariant.NO_ORPHANS, f"the store still has {', '.join(self._orphans()[:3])}")
+        orphans = await self._lasting_orphans()
+        if orphans and self._store.deleted.issuperset(orphans):
+            for broker in self._brokers:  # simulating the hour would take minutes
+                broker.clock_error_s += _LATE_UPLOAD_S
+            orphans = await self._lasting_orphans()
+
+        if orphans:
+            raise Violation(Invariant.NO_ORPHANS, f"the store still has {', '.join(orphans[:3])}")
 
     def forget_partitions(self) -> None:
         """Allow the deletion of all history, because the topics are about to be deleted."""
         self._partitions = ()
 
+    async def _lasting_orphans(self) -> list[str]:
+        for _ in range(_CLEAN_WITHIN_S):
+            if not self._orphans():
+                break
+            await asyncio.sleep(1)
+        return self._orphans()
+
     def _orphans(self) -> list[str]:
         needed = {
             name
             for name, (partition, offsets) in self._complete_copies().items()
-            if partition in self._partitions and offsets.stop > self._starts.deleted_below(partition)
+            if partition in self._partitions and offsets.stop > self._served_from(partition)
         }
         return [key for key in self._objects if key.rpartition(".")[0] not in needed]
+
+    def _served_from(self, partition: TopicPartition) -> int:
+        """Return the first offset that consumers can read.
+
+        If a leader is replaced before the followers learn of its new log start, the records return.
+        """
+        leaders = (replica for _, replica in self._starts.replicas(partition) if replica.leader is not None)
+        starts = (leader.log.log_start_offset for leader in leaders)
+        return min(starts, default=self._starts.deleted_below(partition))
 
     def _check_history(self, partition: TopicPartition, copied: list[range]) -> None:
         end = self._starts.deleted_below(partition)

@@ -47,7 +47,7 @@ class TieredRun(ClusterRun):
         for broker in brokers:
             broker.object_store = self._store
         self._starts.watch(LEDGER)
-        self._checker = StoreChecker(self._store, self._starts, _TIERED)
+        self._checker = StoreChecker(self._store, brokers, self._starts, _TIERED)
 
     def _create_members(self, settings: dict[str, str]) -> Members:
         return super()._create_members(settings | _SETTINGS | self._draw(_SETTING_CHOICES))

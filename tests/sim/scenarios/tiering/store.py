@@ -20,6 +20,8 @@ class SimObjects(SimStore):
     def __init__(self, random: Random, hosts: Sequence[str]) -> None:
         super().__init__(random)
         self.stopping = False
+        self.deleted: set[str] = set()
+        """Every key whose deletion has succeeded, even if it had no object."""
         self._random = random
         self._hosts = hosts
         self._mean_delay_s = random.choice([0.001, 0.02, 0.1])
@@ -39,6 +41,10 @@ class SimObjects(SimStore):
         content = await super().get(key, positions)
         await self._travel()
         return content
+
+    async def delete(self, keys: Sequence[str]) -> None:
+        await super().delete(keys)
+        self.deleted.update(keys)
 
     async def _travel(self) -> None:
         await asyncio.sleep(self._random.expovariate(1 / self._mean_delay_s))
