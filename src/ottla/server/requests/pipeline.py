@@ -40,7 +40,7 @@ from ottla.server.requests.data.large_frame import UnreadableSlice
 from ottla.server.requests.error_texts import truncate_error_messages
 from ottla.server.requests.large_requests import LargeRequests
 from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
-from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_metric_name
+from ottla.server.requests.request_metrics import RequestCounts, fetch_metric_name
 from ottla.server.requests.steps import Item, Result, Steps
 from ottla.server.requests.throttler import QuotaUsage, is_charged
 from ottla.server.runtime.limited_log import LimitedLog
@@ -263,7 +263,7 @@ class RequestPipeline:
                 counts.errors[error] += 1
             return counts.count_sent(*response.encode(header))
 
-        count_errors(response, counts.errors)
+        response.count_errors(counts.errors)
         out = frame_class(_HEAD.pack(0, header.correlation_id))
         if header.version >= api.entry.flexible_from and header.key != _API_VERSIONS:
             out.append(0)
