@@ -107,7 +107,7 @@ class Batch:
     def split(self) -> "tuple[Batch, Batch]":
         """Split the batch in two, after the broker has rejected it as too large."""
         assert self.count > 1, "both halves have records"
-        first, second = (Batch(self.partition, self.created_ms, self._size_max) for _ in range(2))
+        first, second = [Batch(self.partition, self.created_ms, self._size_max) for _ in range(2)]
         first.number = second.number = self.number
         middle = self.count // 2
 

@@ -1,0 +1,48 @@
+"""Tests that a simulation does exactly the same on the wide build as when it is interpreted."""
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Iterable
+
+import pytest
+
+from tests.sim.observations import Observations
+from tests.sim.scenarios.worlds import CLUSTER, NODE, SECURITY, SLOW_STEPS, TRANSACTIONS, WORLDS
+from tests.support.paths import ROOT
+from tests.support.seeded import EFFORT
+
+pytestmark = pytest.mark.needs("wide")
+
+_SHORT_FORM = [(NODE, 1), (CLUSTER, 1), (SECURITY, 1), (SLOW_STEPS, 4), (TRANSACTIONS, 1)]
+_OBSERVE = "from tests.sim.observations import main\n{}\nmain()"
+
+
+def observed(form: str, world: str, seeds: Iterable[int], plant: str = "") -> list[Observations]:
+    """Run simulations in a process with only the variable `form` set, after the code `plant`."""
+    environment = os.environ | {"OTTLA_INTERPRETED": "", "OTTLA_WIDE": "", form: "1"}
+    command = [sys.executable, "-c", _OBSERVE.format(plant), world, *map(str, seeds)]
+    lines = subprocess.check_output(command, cwd=ROOT, env=environment, text=True).splitlines()
+    return [Observations(*json.loads(line)) for line in lines]
+
+
+@pytest.mark.parametrize(
+    ("world", "seeds"),
+    [
+        *(pytest.param(world, [seed], id=f"{world}-{seed}") for world, seed in _SHORT_FORM),
+        *(
+            pytest.param(world, [first, first + 1], id=f"{world}-{first}-{first + 1}", marks=pytest.mark.slow)
+            for first in range(1, 2 * EFFORT, 2)
+            for world in WORLDS
+        ),
+    ],
+)
+def test_both_forms_do_exactly_the_same(world: str, seeds: list[int]) -> None:
+    forms = observed("OTTLA_WIDE", world, seeds), observed("OTTLA_INTERPRETED", world, seeds)
+
+    for seed, wide, interpreted in zip(seeds, *forms, strict=True):
+        replay = f"make simulate WIDE=1 ARGS='--{world} {seed}'"
+        assert wide.log == interpreted.log, replay
+        assert wide.requests == interpreted.requests, replay
+        assert wide.trace == interpreted.trace, replay

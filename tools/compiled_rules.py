@@ -1,0 +1,147 @@
+"""Rejects constructs that pass mypy, but behave differently when compiled: `python -m tools.compiled_rules`.
+
+This only reads the syntax, so it needs no compiler. CONTRIBUTING.md explains the rules that it can't check.
+"""
+
+import ast
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+from ottla.compiled import ROOT, WIDE_MODULES, source_of
+
+_Problem = tuple[ast.expr | ast.stmt | ast.ExceptHandler, str]
+_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+_CONSUMERS = {
+    "all",
+    "any",
+    "dict",
+    "frozenset",
+    "list",
+    "max",
+    "min",
+    "next",
+    "set",
+    "sorted",
+    "sum",
+    "tuple",
+}
+"""The functions whose generator argument mypyc compiles without changing its meaning."""
+_CONSUMING_METHODS = {"extend", "join", "update"}
+_ATTRIBUTE_HOOKS = {"__getattr__", "__getattribute__", "__setattr__"}
+_COROUTINES = {"ottla.client.consuming.raw_iterator": "__anext__"}
+"""The only compiled coroutine, which has its own tests."""
+_NODE_PACKAGES = ("ottla.net.", "ottla.protocol.", "ottla.server.")
+
+
+def problems(module: str, source: str) -> list[str]:
+    """Return a line for each violation in a module, with its position and its remedy."""
+    tree = ast.parse(source)
+    found = list(_reflection(tree, is_compiled=module in WIDE_MODULES))
+    if module in WIDE_MODULES:
+        found += _generator_expressions(tree)
+        found += _conditional_imports(tree)
+        for function in ast.walk(tree):
+            if isinstance(function, _FUNCTIONS):
+                found += _function_problems(module, function)
+
+    found.sort(key=lambda problem: problem[0].lineno)
+    return [f"{source_of(module, 'src')}:{node.lineno}: {text}" for node, text in found]
+
+
+def _reflection(tree: ast.Module, *, is_compiled: bool) -> Iterator[_Problem]:
+    """Check any module of a node. In an interpreted one, only `self` is certain not to be compiled."""
+    for node in ast.walk(tree):
+        match node:
+            case ast.Attribute(value=subject, attr="__annotations__" | "__slots__"):
+                remedy = "A compiled class doesn't list its fields. Name them, as `Message.FIELDS` does."
+            case ast.Attribute(value=subject, attr="__dict__") | ast.Call(ast.Name("vars"), [subject]) if (
+                is_compiled
+            ):
+                remedy = "A compiled object has no dictionary. Name its fields, as `Message.FIELDS` does."
+            case ast.Call(
+                ast.Name("copy" | "deepcopy") | ast.Attribute(ast.Name("copy"), "copy" | "deepcopy"),
+                [subject],
+            ):
+                remedy = "Most compiled objects can't be copied. Call the constructor."
+            case _:
+                continue
+
+        if is_compiled or ast.unparse(subject) != "self":
+            yield node, remedy
+
+
+def _generator_expressions(tree: ast.Module) -> Iterator[_Problem]:
+    consumed = [
+        call.args[0]
+        for call in ast.walk(tree)
+        if isinstance(call, ast.Call) and call.args and _consumes_generator(call.func)
+    ]
+    for node in ast.walk(tree):
+        if isinstance(node, ast.GeneratorExp) and node not in consumed:
+            yield (
+                node,
+                "mypyc would turn this generator into a list. Write a list, a loop or a generator function.",
+            )
+
+
+def _consumes_generator(function: ast.expr) -> bool:
+    if isinstance(function, ast.Attribute):
+        return function.attr in _CONSUMING_METHODS
+    return isinstance(function, ast.Name) and function.id in _CONSUMERS
+
+
+def _conditional_imports(tree: ast.Module) -> Iterator[_Problem]:
+    for node in ast.walk(tree):
+        match node:
+            case ast.If(test=ast.UnaryOp(ast.Not(), ast.Name("TYPE_CHECKING"))):
+                yield node, "mypyc can't compile code that mypy skips. Move it to an interpreted module."
+            case ast.If(test=ast.Name("TYPE_CHECKING"), orelse=[skipped, *_]):
+                yield skipped, "mypyc can't compile code that mypy skips. Move it to an interpreted module."
+
+
+def _function_problems(module: str, function: ast.FunctionDef | ast.AsyncFunctionDef) -> Iterator[_Problem]:
+    if isinstance(function, ast.AsyncFunctionDef) and _COROUTINES.get(module) != function.name:
+        yield function, "A compiled coroutine isn't a real one. Move it to an interpreted module."
+    if function.name in _ATTRIBUTE_HOOKS:
+        yield function, f"Compiled code bypasses {function.name}. Move the class to an interpreted module."
+
+    caught: dict[str, str] = {}
+    for node in ast.walk(function):
+        match node:
+            case ast.FunctionDef(decorator_list=[_, *_]) if node is not function:
+                yield (
+                    node,
+                    "A decorated function can't be nested when compiled. Move it, or drop the decorator.",
+                )
+            case ast.ExceptHandler(type=ast.expr() as classes, name=str(name)):
+                if caught.setdefault(name, ast.dump(classes)) != ast.dump(classes):
+                    yield (
+                        node,
+                        f"A compiled variable has one type, and `{name}` has another above. Rename it.",
+                    )
+            case ast.Yield() | ast.YieldFrom() if ".requests.apis." in module and _is_handler(
+                module, function
+            ):
+                yield node, "The pipeline doesn't recognize a compiled generator. Don't compile this handler."
+
+
+def _is_handler(module: str, function: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
+    return function.name == module.rpartition(".")[2]
+
+
+def main() -> int:
+    paths = sorted(Path(ROOT).glob("ottla/**/*.py"))
+    modules = {".".join(path.relative_to(ROOT).with_suffix("").parts): path for path in paths}
+    lines = [
+        line
+        for module, path in modules.items()
+        if module in WIDE_MODULES or module.startswith(_NODE_PACKAGES)
+        for line in problems(module, path.read_text(encoding="utf-8"))
+    ]
+    print("\n".join(lines) or f"The {len(WIDE_MODULES)} compiled modules follow the rules.")
+    return 1 if lines else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
