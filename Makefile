@@ -198,7 +198,7 @@ fuzz: $(VENV)/integration compiled $(BUILD)
 # By default, `make bench` runs the cases that users ask about. Aiven's plug-in is only needed for the others.
 BENCH_PEERS = debezium avro-converter apicurio $(if $(filter-out --docs --quick --again,$(ARGS)),aiven)
 ## Benchmark Ottla against Apache Kafka and other peers
-bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(BENCH_PEERS:%=build/peers/%/complete)
+bench: $(VENV)/integration compiled wide $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(BENCH_PEERS:%=build/peers/%/complete)
 	@$(if $(findstring --before,$(ARGS)),$(INSTALL) compile)
 	@$(RUN) -m bench $(ARGS)
 

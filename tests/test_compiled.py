@@ -97,3 +97,46 @@ def test_the_interpreted_modules_pass_the_same_tests(paths: list[str]) -> None:
     ]
     done = subprocess.run(command, cwd=ROOT, env=_INTERPRETED, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-3_000:]
+
+
+_TYPED_TRAPS = {
+    "ottla.client.core.producer.partitioner": (
+        """
+import ottla.protocol.authorization as elsewhere
+def name_of(resource: elsewhere.Resource) -> str:
+    return resource.name
+""",
+        "inlines this from ottla.protocol.authorization",
+    ),
+    "ottla.server.core.log.incoming": (
+        """
+def largest(scan: RecordScan) -> int:
+    return 2**63 + scan._delta_max
+""",
+        "overflow silently",
+    ),
+    "ottla.server.runtime.loop.deadlines": (
+        """
+def is_cancelled_by(action: Callable[[], None], deadline: Deadline) -> bool:
+    deadline.action = action
+    action()
+    return deadline.action is None
+""",
+        "no call has changed this attribute",
+    ),
+}
+
+
+@pytest.mark.integration
+def test_the_only_traps_that_the_types_reveal_are_the_planted_ones(tmp_path: Path) -> None:
+    shutil.copytree(ROOT / "src/ottla", tmp_path / "ottla", ignore=shutil.ignore_patterns("__pycache__"))
+    for module, (source, _) in _TYPED_TRAPS.items():
+        with Path(source_of(module, str(tmp_path))).open("a") as file:
+            file.write(source)
+
+    command = [sys.executable, "-m", "tools.compiled_types", str(tmp_path)]
+    lines = subprocess.run(command, cwd=ROOT, capture_output=True, text=True).stderr.splitlines()
+    assert len(lines) == len(_TYPED_TRAPS), "\n".join(lines)
+    for line, (module, (_, remedy)) in zip(lines, _TYPED_TRAPS.items(), strict=True):
+        assert line.startswith(source_of(module, "src"))
+        assert remedy in line

@@ -73,9 +73,9 @@ def compile_wide_into(folder: Path) -> None:
 def _translate(scratch: str) -> list[_Extension]:
     """Translate the modules to C, and list every source that mypyc has read in `WIDE_SOURCES`."""
     paths = [source_of(module, ".") for module in WIDE_MODULES]
-    run_compiler(
-        [sys.executable, "-c", _TO_C, _GROUP, *MYPY_FLAGS, "--timing-stats=read.txt", *paths], scratch
-    )
+    # mypyc compiles a branch that mypy considers unreachable as an error, even if it can be reached.
+    flags = [*MYPY_FLAGS, "--warn-unreachable", "--timing-stats=read.txt"]
+    run_compiler([sys.executable, "-c", _TO_C, _GROUP, *flags, *paths], scratch)
 
     modules = [line.split()[0] for line in Path(scratch, "read.txt").read_text().splitlines()]
     assert set(modules) >= set(WIDE_MODULES), "mypy's statistics have a line for each module that it has read"
@@ -100,9 +100,8 @@ def _compile(library: _Extension, shims: list[_Extension], scratch: str) -> None
         return f"{name}.o"
 
     def link(extension: _Extension, objects: list[str]) -> None:
-        path = Path(
-            scratch, "result", extension.name.replace(".", "/") + sysconfig.get_config_var("EXT_SUFFIX")
-        )
+        name = extension.name.replace(".", "/") + sysconfig.get_config_var("EXT_SUFFIX")
+        path = Path(scratch, "result", name)
         path.parent.mkdir(parents=True, exist_ok=True)
         run_compiler([*linker, *objects, "-o", str(path)], scratch)
 

@@ -5,7 +5,8 @@ This only reads the syntax, so it needs no compiler. CONTRIBUTING.md explains th
 
 import ast
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from functools import cache
 from pathlib import Path
 
 from ottla.compiled import ROOT, WIDE_MODULES, source_of
@@ -37,13 +38,21 @@ _NODE_PACKAGES = ("ottla.net.", "ottla.protocol.", "ottla.server.")
 def problems(module: str, source: str) -> list[str]:
     """Return a line for each violation in a module, with its position and its remedy."""
     tree = ast.parse(source)
-    found = list(_reflection(tree, is_compiled=module in WIDE_MODULES))
-    if module in WIDE_MODULES:
+    found: list[_Problem] = []
+    if module in WIDE_MODULES or module.startswith(_NODE_PACKAGES):
+        found += _reflection(tree, is_compiled=module in WIDE_MODULES)
+
+    if module not in WIDE_MODULES:
+        found += _compiled_bases(tree)
+    else:
         found += _generator_expressions(tree)
         found += _conditional_imports(tree)
-        for function in ast.walk(tree):
-            if isinstance(function, _FUNCTIONS):
-                found += _function_problems(module, function)
+        found += _suspensions(tree)
+        for node in ast.walk(tree):
+            if isinstance(node, _FUNCTIONS):
+                found += _function_problems(module, node)
+            elif isinstance(node, ast.ClassDef):
+                found += _class_problems(node)
 
     found.sort(key=lambda problem: problem[0].lineno)
     return [f"{source_of(module, 'src')}:{node.lineno}: {text}" for node, text in found]
@@ -69,6 +78,38 @@ def _reflection(tree: ast.Module, *, is_compiled: bool) -> Iterator[_Problem]:
 
         if is_compiled or ast.unparse(subject) != "self":
             yield node, remedy
+
+
+def _compiled_bases(tree: ast.Module) -> Iterator[_Problem]:
+    """Find interpreted classes whose instances compiled code would reject, including exceptions."""
+    closed = _imported_closed_classes(ast.walk(tree))
+    for node in ast.walk(tree):
+        if isinstance(node, ast.ClassDef):
+            bases = {ast.unparse(base).partition("[")[0] for base in node.bases}
+            for name in bases & closed if "Protocol" not in bases else ():
+                yield node, f"{name} is compiled, and needs `@mypyc_attr(allow_interpreted_subclasses=True)`."
+
+
+def _imported_closed_classes(nodes: Iterable[ast.AST]) -> set[str]:
+    return {
+        alias.asname or alias.name
+        for node in nodes
+        if isinstance(node, ast.ImportFrom) and node.module in WIDE_MODULES
+        for alias in node.names
+        if alias.name in _closed_classes(node.module)
+    }
+
+
+@cache
+def _closed_classes(module: str) -> set[str]:
+    """Return the classes in a compiled module's namespace that only compiled classes may inherit from."""
+    statements = ast.parse(Path(source_of(module)).read_text(encoding="utf-8")).body
+    return _imported_closed_classes(statements) | {
+        node.name
+        for node in statements
+        if isinstance(node, ast.ClassDef)
+        and not any("allow_interpreted_subclasses" in ast.unparse(line) for line in node.decorator_list)
+    }
 
 
 def _generator_expressions(tree: ast.Module) -> Iterator[_Problem]:
@@ -100,11 +141,39 @@ def _conditional_imports(tree: ast.Module) -> Iterator[_Problem]:
                 yield skipped, "mypyc can't compile code that mypy skips. Move it to an interpreted module."
 
 
+def _suspensions(tree: ast.Module) -> Iterator[_Problem]:
+    """Find the places where a compiled generator can't pause safely."""
+    for node in ast.walk(tree):
+        match node:
+            case ast.ExceptHandler():
+                remedy = (
+                    "A compiled generator would leak this exception to its caller. Yield after the block."
+                )
+            case ast.Try(finalbody=[_, *_]):
+                remedy = (
+                    "A compiled generator skips `finally` if it is dropped. Move it to an interpreted module."
+                )
+            case ast.With(items) if not all(ast.unparse(item).startswith("suppress(") for item in items):
+                remedy = "A compiled generator doesn't exit `with` if it is dropped. Yield outside the block."
+            case _:
+                continue
+
+        yield from (
+            (pause, remedy) for pause in ast.walk(node) if isinstance(pause, ast.Yield | ast.YieldFrom)
+        )
+
+
+def _class_problems(class_: ast.ClassDef) -> Iterator[_Problem]:
+    methods = {node.name: node for node in class_.body if isinstance(node, _FUNCTIONS)}
+    if "__len__" in methods and "__bool__" not in methods:
+        yield methods["__len__"], "Compiled code can take an empty instance for true. Define `__bool__` too."
+    for name in _ATTRIBUTE_HOOKS & methods.keys():
+        yield methods[name], f"Compiled code bypasses {name}. Move the class to an interpreted module."
+
+
 def _function_problems(module: str, function: ast.FunctionDef | ast.AsyncFunctionDef) -> Iterator[_Problem]:
     if isinstance(function, ast.AsyncFunctionDef) and _COROUTINES.get(module) != function.name:
         yield function, "A compiled coroutine isn't a real one. Move it to an interpreted module."
-    if function.name in _ATTRIBUTE_HOOKS:
-        yield function, f"Compiled code bypasses {function.name}. Move the class to an interpreted module."
 
     caught: dict[str, str] = {}
     for node in ast.walk(function):
@@ -136,7 +205,6 @@ def main() -> int:
     lines = [
         line
         for module, path in modules.items()
-        if module in WIDE_MODULES or module.startswith(_NODE_PACKAGES)
         for line in problems(module, path.read_text(encoding="utf-8"))
     ]
     print("\n".join(lines) or f"The {len(WIDE_MODULES)} compiled modules follow the rules.")

@@ -36,21 +36,49 @@ MODULES = (
     "ottla.client.core.producer.partitioner",
 )
 """The modules of the standard build. See CONTRIBUTING.md for the rules that their code must follow."""
-INDIRECT_SOURCES = ()
-"""Modules that `MODULES` don't import, but whose constants or named tuples they use."""
 C_FLAGS = (
     "-O3 -g0 -fno-semantic-interposition --param=max-inline-insns-auto=300 --param=inline-unit-growth=300"
 )
 """The flags for `MODULES`. The raised limits let the compiler inline small functions into loops."""
 
-_REQUEST_PATH: dict[str, tuple[str, ...]] = {}
+_REQUEST_PATH = {
+    "protocol.records": "batch batch_builder",
+    "protocol.wire": "coordinator_records headers message primitives",
+    "protocol.wire.messages": (
+        "fetch_request fetch_response produce_request produce_response "
+        "offset_commit_key offset_commit_request offset_commit_response offset_commit_value"
+    ),
+    "net": "connection",
+    "server.network": "connection loop_batch waiting_requests waiting_responses",
+    "server.requests": "context offset_commits pipeline request_metrics",
+    "server.requests.apis.data": "fetch produce",
+    "server.requests.apis.groups": "offset_commit",
+    "server.requests.data": "fetch_params fetch_response_frame implicit_sessions large_frame produced_batch",
+    "server.requests.fast": "gathered_produce repeated_produce",
+    "server.core.groups": "apply context machine offsets.commit records",
+    "server.core.log": (
+        "assigned_offsets flusher incoming leader_epochs partition_log read_plan readable_log segments "
+        "producer_entry producer_log producer_rules producer_state"
+    ),
+    "server.core.replication": (
+        "ack_waiters append_steps follower follower_state leader throttle "
+        "fetch_plan fetch_session_handler fetch_sessions"
+    ),
+    "server.core.state_machine": "decision deferred maps",
+    "server.runtime": "machine_runner",
+    "server.runtime.coordinators": "coordinator_log coordinators",
+    "server.runtime.disk": "descriptors local_file",
+    "server.runtime.loop": "clock deadlines",
+    "server.runtime.partitions": "fetching follower_effects partition partitions",
+}
+"""The modules that a fetch, a write or an offset commit passes through, by package."""
 WIDE_MODULES = (
     *MODULES,
-    *(f"ottla.{path}.{name}" for path, names in _REQUEST_PATH.items() for name in names),
+    *(f"ottla.{path}.{name}" for path, names in _REQUEST_PATH.items() for name in names.split()),
 )
 """The modules of the wide build."""
 WIDE_C_FLAGS = "-O1 -g0"
-"""The flags for the request path. It gains nothing from `C_FLAGS`, which would take five times as long."""
+"""The flags for the request path. `C_FLAGS` wouldn't make it faster, and take five times as long."""
 WIDE_SOURCES = "sources.txt"
 """The file, beside the wide builds, that lists every module that the compiler read for the latest one."""
 
@@ -65,17 +93,22 @@ def source_of(module: str, root: str = ROOT) -> str:
     return f"{root}/{module.replace('.', '/')}.py"
 
 
+def standard_sources(root: str) -> dict[str, bytes]:
+    """Return the sources of the standard build, by module.
+
+    They include imported modules, because the compiler inlines constants and the layout of named tuples.
+    `tools/compiled_types.py` checks that it inlines nothing from any other module.
+    """
+    sources = {module: _read(source_of(module, root)) for module in MODULES}
+    lines = [line.lstrip() for text in sources.values() for line in text.splitlines() if b"from " in line]
+    imported = {line.split()[1].decode() for line in lines if line.startswith(b"from ottla.")} - set(MODULES)
+    return sources | {module: _read(source_of(module, root)) for module in sorted(imported)}
+
+
 @cache
 def build_name(root: str = ROOT) -> str:
-    """Return the name of the standard build that matches the current sources in `root`.
-
-    The hash also covers imported modules, because the compiler inlines their constants.
-    """
-    sources = [_read(source_of(module, root)) for module in MODULES]
-    imports = [line.lstrip() for source in sources for line in source.splitlines() if b"from ottla." in line]
-    imported = {line.split()[1].decode() for line in imports if line.startswith(b"from ")} - set(MODULES)
-    sources += [_read(source_of(module, root)) for module in (*sorted(imported), *INDIRECT_SOURCES)]
-    return _name((MODULES, C_FLAGS), sources)
+    """Return the name of the standard build that matches the current sources in `root`."""
+    return _name((MODULES, C_FLAGS), list(standard_sources(root).values()))
 
 
 def wide_build_name(folder: str, root: str = ROOT) -> str:
@@ -146,18 +179,18 @@ def install() -> None:
 def use_wide_build() -> None:
     """Load the wide build instead of the standard one, if this installation has one for its sources.
 
-    Exits if `OTTLA_WIDE` asks for a checkout's wide build, and that build is missing or stale. Raises
-    RuntimeError if it is too late, because one of the build's modules has already been imported.
+    Exits if `OTTLA_WIDE` asks for a checkout's wide build, and that build is stale. Raises RuntimeError if it
+    is too late, because one of the build's modules has already been imported.
     """
     if CompiledFinder not in sys.meta_path or CompiledFinder.wide_build is not None:
         return
 
-    is_required = bool(os.environ.get("OTTLA_WIDE"))
-    folder = f"{ROOT}/../build/{'wide' if is_required else 'nodes'}"
+    is_requested = bool(os.environ.get("OTTLA_WIDE"))
+    folder = f"{ROOT}/../build/{'wide' if is_requested else 'nodes'}"
     build = f"{folder}/{wide_build_name(folder)}"
     if not os.path.isdir(build):
-        if is_required:
-            sys.exit("OTTLA_WIDE is set, but these sources have no wide build. Run `make wide` first.")
+        if is_requested and os.path.isdir(folder):
+            sys.exit("OTTLA_WIDE is set, but the wide build is stale. Run `make wide` first.")
         return
 
     if imported := [name for name in WIDE_MODULES if name in sys.modules]:

@@ -1,8 +1,3 @@
 """Simulations. With `OTTLA_WIDE=1`, they run on the wide build."""
 
-import os
-
-from ottla.compiled import use_wide_build
-
-if os.environ.get("OTTLA_WIDE"):
-    use_wide_build()
+import tests.support.chosen_build  # noqa: F401

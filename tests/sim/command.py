@@ -89,7 +89,7 @@ def _run_many(options: argparse.Namespace) -> int:
     started_s = time.monotonic()
     reported_s = started_s
     runs = _runs(options, started_s)
-    with ProcessPoolExecutor(options.jobs, initializer=_collect_garbage_rarely) as pool:
+    with ProcessPoolExecutor(options.jobs, initializer=collect_garbage_rarely) as pool:
         pending = {pool.submit(_try, run) for run in islice(runs, options.jobs)}
         while pending:
             done, pending = wait(pending, return_when=FIRST_COMPLETED)
@@ -103,7 +103,7 @@ def _run_many(options: argparse.Namespace) -> int:
     return 1 if tally.failed else 0
 
 
-def _collect_garbage_rarely() -> None:
+def collect_garbage_rarely() -> None:
     """Collect garbage rarely: nearly all objects of a simulation live until it ends."""
     gc.freeze()
     gc.set_threshold(_OBJECTS_BETWEEN_COLLECTIONS)

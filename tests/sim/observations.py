@@ -13,6 +13,8 @@ from typing import Any, NamedTuple
 
 from ottla.server.node.node import Node
 from ottla.sim import machine
+from ottla.sim.world import SimWorld
+from tests.sim.command import collect_garbage_rarely
 from tests.sim.planted.planting import instead
 from tests.sim.scenarios.worlds import Run
 
@@ -42,16 +44,29 @@ class _Lines(logging.Handler):
 def observe(run: Run) -> Observations:
     """Run a simulation. Raises Violation."""
     nodes: list[Node] = []
+    requests: list[str] = []
+    log = _Lines()
+    close = SimWorld.close
 
     def new_node(*arguments: Any) -> Node:
         nodes.append(Node(*arguments))
         return nodes[-1]
 
-    log = _Lines()
+    def close_unobserved(world: SimWorld) -> None:
+        """Like the trace, leave out the cancellation of the remaining tasks, whose order varies."""
+        requests.extend(line for node in nodes for line in _request_metrics(node))
+        nodes.clear()
+        count = len(log.lines)
+        close(world)
+        del log.lines[count:]
+
     logging.basicConfig(level=logging.INFO, handlers=[log], force=True)
-    with instead(machine, "Node", new_node):
+    with instead(machine, "Node", new_node), instead(SimWorld, "close", close_unobserved):
         trace = run.outcome().trace
-    return Observations(trace, log.lines, [line for node in nodes for line in _request_metrics(node)])
+
+    assert log.lines, "nodes log their startup"
+    assert requests, "nodes have served requests"
+    return Observations(trace, log.lines, requests)
 
 
 def _request_metrics(node: Node) -> Iterator[str]:
@@ -63,6 +78,7 @@ def _request_metrics(node: Node) -> Iterator[str]:
 
 def main() -> None:
     world, *seeds = sys.argv[1:]
+    collect_garbage_rarely()
     for seed in seeds:
         sys.stdout.write(json.dumps(observe(Run(world, int(seed)))) + "\n")
 

@@ -16,6 +16,7 @@ from tests.support.seeded import EFFORT
 pytestmark = pytest.mark.needs("wide")
 
 _SHORT_FORM = [(NODE, 1), (CLUSTER, 1), (SECURITY, 1), (SLOW_STEPS, 4), (TRANSACTIONS, 1)]
+_FORMS = ("OTTLA_WIDE", "OTTLA_INTERPRETED")
 _OBSERVE = "from tests.sim.observations import main\n{}\nmain()"
 
 
@@ -39,10 +40,35 @@ def observed(form: str, world: str, seeds: Iterable[int], plant: str = "") -> li
     ],
 )
 def test_both_forms_do_exactly_the_same(world: str, seeds: list[int]) -> None:
-    forms = observed("OTTLA_WIDE", world, seeds), observed("OTTLA_INTERPRETED", world, seeds)
+    forms = [observed(form, world, seeds) for form in _FORMS]
 
     for seed, wide, interpreted in zip(seeds, *forms, strict=True):
         replay = f"make simulate WIDE=1 ARGS='--{world} {seed}'"
         assert wide.log == interpreted.log, replay
         assert wide.requests == interpreted.requests, replay
         assert wide.trace == interpreted.trace, replay
+
+
+@pytest.mark.parametrize(
+    ("module", "function", "replacement", "differences"),
+    [
+        ("requests.apis.data.produce", "_success_result", "without_log_start", {"trace"}),
+        ("core.log.incoming", "_check_client", "logging_first", {"log"}),
+    ],
+    ids=["in a response", "only in the log"],
+)
+def test_a_planted_difference_is_caught(
+    module: str, function: str, replacement: str, differences: set[str]
+) -> None:
+    """Compiled code ignores a replaced function of its own module, so a patch changes only one form."""
+    plant = f"""
+import logging, ottla.server.{module} as module
+original = module.{function}
+logging_first = lambda *arguments: logging.getLogger("kafka").info("planted") or original(*arguments)
+without_log_start = lambda index, appended: original(index, appended._replace(log_start_offset=-1))
+module.{function} = {replacement}
+"""
+    (wide,), (interpreted,) = (observed(form, NODE, [1], plant) for form in _FORMS)
+    assert {
+        name for name in ("trace", "log") if getattr(wide, name) != getattr(interpreted, name)
+    } == differences

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import wraps
 
 _RUN = """
-import pickle, sys, tests.support.wide_build
+import pickle, sys, tests.support.chosen_build
 test, arguments = pickle.load(sys.stdin.buffer)
 test.__wrapped__(**arguments)
 """

@@ -6,7 +6,6 @@ Compiled code calls its own functions directly, is invisible to tracers, and rej
 any of these have the mark `interpreted`. A wide run leaves them out, and `-m interpreted` selects them.
 """
 
-import os
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,13 +14,10 @@ from typing import Any
 
 import pytest
 
-from ottla.compiled import ROOT, WIDE_MODULES, use_wide_build, wide_build_name
+from ottla.compiled import ROOT, WIDE_MODULES, wide_build_name
+from tests.support.chosen_build import IS_WIDE
 
-IS_WIDE = bool(os.environ.get("OTTLA_WIDE"))
 _running: pytest.Item | None = None
-
-if IS_WIDE:
-    use_wide_build()
 
 
 def wide_build() -> Path:

@@ -23,6 +23,10 @@ _TRAPS = {
     "class Missing:\n    def __getattr__(self, name): ...": "bypasses __getattr__",
     "if not TYPE_CHECKING:\n    from rpds import Map": "mypy skips",
     "if TYPE_CHECKING:\n    from immutables import Map\nelse:\n    from rpds import Map": "mypy skips",
+    "class Segments:\n    def __len__(self): ...": "Define `__bool__`",
+    "def steps():\n    try: ...\n    except OSError: yield": "leak this exception",
+    "def steps():\n    try: yield\n    finally: release()": "skips `finally`",
+    "def steps():\n    with lock: yield from wait()": "doesn't exit `with`",
     "names = self.__slots__": "doesn't list its fields",
     "fields = vars(request)": "no dictionary",
     "fields = request.__dict__": "no dictionary",
@@ -43,6 +47,13 @@ def test_an_interpreted_module_may_not_inspect_or_copy_other_objects(source: str
     assert problem.startswith("src/ottla/server/requests/forwarding.py:2: ")
 
 
+def test_an_interpreted_class_may_only_inherit_from_a_compiled_class_that_allows_it() -> None:
+    source = "from ottla.{} import {name}\nclass Mine({name}[int]): ..."
+    assert problems(_INTERPRETED, source.format("protocol.wire.message", name="Message")) == []
+    (problem,) = problems(_INTERPRETED, source.format("server.core.state_machine.deferred", name="Deferred"))
+    assert "allow_interpreted_subclasses" in problem
+
+
 @pytest.mark.parametrize(
     "source",
     [
@@ -50,6 +61,7 @@ def test_an_interpreted_module_may_not_inspect_or_copy_other_objects(source: str
         "size = sum(segment.size for segment in segments)",
         "names = ', '.join(str(segment) for segment in segments)",
         "if TYPE_CHECKING:\n    from mypy_extensions import i64",
+        "def steps():\n    with suppress(OSError): yield",
         "class Log:\n    @property\n    def size(self): ...",
     ],
 )

@@ -1,10 +1,12 @@
 """Tests that a batch that is slow to read does not block the event loop."""
 
 import asyncio
+import sys
 import time
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from itertools import pairwise
+from typing import Any
 
 import pytest
 
@@ -13,6 +15,7 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records import record_scan
 from ottla.protocol.records.compression import Codec
+from ottla.protocol.records.work import Job
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.share_fetch_request import FetchPartition, FetchTopic, ShareFetchRequest
 from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
@@ -30,7 +33,7 @@ from tests.server.requests.test_checked_records import (
     produce_frame,
     produced,
 )
-from tests.support.interpreted import interpreted
+from tests.support.interpreted import interpreted, needs_compiled
 from tests.support.waiting import wait_until_async
 
 pytestmark = pytest.mark.integration
@@ -39,13 +42,13 @@ WAIT_MAX_S = 0.5
 SIZES = pytest.mark.parametrize("headers", [1_500_000, pytest.param(5_000_000, marks=pytest.mark.slow)])
 
 
-def with_headers(count: int) -> bytes:
-    """Return a small batch whose only record is a tombstone with `count` empty headers."""
+def with_headers(count: int, codec: Codec = Codec.ZSTD) -> bytes:
+    """Return a batch whose only record is a tombstone with `count` empty headers."""
     body, record = bytearray(b"\0\0\0\x02k\x01"), bytearray()
     put_unsigned_varint(body, 2 * count)
     body += bytes(2 * count)
     put_unsigned_varint(record, 2 * len(body))
-    return a_batch(bytes(record + body), 1, Codec.ZSTD)
+    return a_batch(bytes(record + body), 1, codec)
 
 
 @asynccontextmanager
@@ -85,6 +88,7 @@ async def first_acquired_offset(client: Client, topic_id: bytes) -> int:
     return int(response.responses[0].partitions[0].acquired_records[0].first_offset)
 
 
+@pytest.mark.interpreted
 @SIZES
 def test_millions_of_headers_are_validated_searched_and_compacted_without_blocking(
     headers: int, monkeypatch: pytest.MonkeyPatch
@@ -106,6 +110,34 @@ def test_millions_of_headers_are_validated_searched_and_compacted_without_blocki
                 await wait_until_async(lambda: original not in partition.log.segments, interval_s=0.01)
 
     asyncio.run(live())
+
+
+@needs_compiled
+def test_a_worker_that_validates_a_batch_lets_go_of_the_gil(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A worker can only give up the GIL in the interpreter, and compiled code can loop without entering it.
+
+    The event loop uses no CPU time while it waits for the GIL, so `a_free_event_loop` can't notice that.
+    """
+    longest_shares: list[float] = []
+    run = Job.run
+
+    def run_and_measure(job: Job[Any]) -> None:
+        entries_s = [time.thread_time()]
+        sys.setprofile(lambda *_: entries_s.append(time.thread_time()))
+        run(job)
+        sys.setprofile(None)
+        longest_s = max(later - earlier for earlier, later in pairwise(entries_s))
+        longest_shares.append(longest_s / (entries_s[-1] - entries_s[0]))
+
+    async def live() -> None:
+        async with a_node() as node, node.connection() as client:
+            await node.create_topic("t", configs={"max.message.bytes": "30000000"})
+            await produced(client, with_headers(10_000_000, Codec.NONE))
+
+    monkeypatch.setattr(Job, "run", run_and_measure)
+    asyncio.run(live())
+    (longest_share,) = longest_shares
+    assert longest_share < 0.5
 
 
 def test_a_by_duration_share_offset_reset_does_not_block_the_event_loop() -> None:

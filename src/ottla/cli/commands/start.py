@@ -95,7 +95,8 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
 
     _check(arguments)
     check_server_is_installed()
-    use_wide_build()
+    if arguments.nodes == 1:  # otherwise, this process only starts the nodes
+        use_wide_build()
     with freeze_new_objects():
         from ottla.config.config_exception import ConfigException
         from ottla.server.node.process import CannotStart

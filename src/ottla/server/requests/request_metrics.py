@@ -1,14 +1,14 @@
 """Request counters and timings, which Kafka publishes as `kafka.network:type=RequestMetrics`."""
 
 from collections import defaultdict
-from typing import Any
+from typing import Any, Final
 
 from ottla.protocol.wire.primitives import Bytes
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.network.waiting_responses import ResponseFrame
 from ottla.server.runtime.loop.clock import Clock
 
-REQUESTS_PER_TIMING = 16
+REQUESTS_PER_TIMING: Final = 16
 """On the fast path, only one in this many requests is timed, because reading the clock costs more than
 counting."""
 

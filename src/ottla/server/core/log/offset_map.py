@@ -37,6 +37,9 @@ class OffsetMap:
     def __len__(self) -> int:
         return self._count
 
+    def __bool__(self) -> bool:
+        return len(self) > 0
+
     @property
     def is_full(self) -> bool:
         return self._count >= self._entries_max
