@@ -1,8 +1,8 @@
-"""Prints everything that can be observed in simulations: `python -m tests.sim.observations WORLD SEED...`.
+"""Prints everything that can be observed in a simulation: `python -m tests.sim.observations WORLD SEED`.
 
-A simulation can pass in two forms of the code and still behave differently, so `test_wide_traces.py` compares
-this output. A trace covers the network and the disks. The log and the request metrics show the differences
-that never leave a node.
+A simulation can pass in two forms of the code and still behave differently, so `test_compiled_traces.py`
+compares this output. A trace covers the network and the disks. The log and the request metrics show the
+differences that never leave a node.
 """
 
 import json
@@ -77,10 +77,9 @@ def _request_metrics(node: Node) -> Iterator[str]:
 
 
 def main() -> None:
-    world, *seeds = sys.argv[1:]
+    world, seed = sys.argv[1:]
     collect_garbage_rarely()
-    for seed in seeds:
-        sys.stdout.write(json.dumps(observe(Run(world, int(seed)))) + "\n")
+    json.dump(observe(Run(world, int(seed))), sys.stdout)
 
 
 if __name__ == "__main__":

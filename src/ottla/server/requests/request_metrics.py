@@ -1,14 +1,18 @@
 """Request counters and timings, which Kafka publishes as `kafka.network:type=RequestMetrics`."""
 
+import sys
 from collections import defaultdict
-from typing import Any, Final
+from functools import cache
+from re import findall
+from typing import Any, NamedTuple
 
+from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.primitives import Bytes
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.network.waiting_responses import ResponseFrame
 from ottla.server.runtime.loop.clock import Clock
 
-REQUESTS_PER_TIMING: Final = 16
+REQUESTS_PER_TIMING = 16
 """On the fast path, only one in this many requests is timed, because reading the clock costs more than
 counting."""
 
@@ -109,3 +113,42 @@ def fetch_metric_name(request: Any) -> str:
     """Return Kafka's metric name for a fetch request, which differs for followers and consumers."""
     is_from_follower = request.replica_id >= 0 or request.replica_state.replica_id >= 0
     return "FetchFollower" if is_from_follower else "FetchConsumer"
+
+
+def count_errors(response: Message, errors: defaultdict[int, int]) -> None:
+    """Add every error code in a response, including the nested ones, to `errors`."""
+    _count(response, _error_fields(type(response)), errors)  # type: ignore[arg-type]  # classes are hashable
+
+
+def _count(message: Any, fields: "_ErrorFields", errors: defaultdict[int, int]) -> None:
+    has_error_code, lists = fields
+    if has_error_code and message.error_code:
+        errors[message.error_code] += 1
+
+    for name, item_fields in lists:
+        items = getattr(message, name) or ()
+        if item_fields.lists:
+            for item in items:
+                _count(item, item_fields, errors)
+        else:
+            for item in items:  # avoid a call per item, since there may be thousands
+                if item.error_code:
+                    errors[item.error_code] += 1
+
+
+class _ErrorFields(NamedTuple):
+    """The fields in a message class that contain error codes."""
+
+    has_error_code: bool
+    lists: "tuple[tuple[str, _ErrorFields], ...]"
+
+
+@cache
+def _error_fields(message: type[Message]) -> _ErrorFields:
+    scope = vars(sys.modules[message.__module__])
+    lists = [
+        (name, _error_fields(scope[item]))
+        for name, annotation in message.__annotations__.items()
+        for item in findall(r"^list\[([A-Z]\w+)\]", annotation)
+    ]
+    return _ErrorFields("error_code" in message.__slots__, tuple(entry for entry in lists if any(entry[1])))

@@ -27,8 +27,6 @@ from ottla.server.core.metadata.replay import apply
 from ottla.server.core.quotas.quota_manager import QuotaManager
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.core.state_machine.deferred import Deferred
-from ottla.server.network.connection import Connection
-from ottla.server.network.connection_resources import ConnectionResources
 from ottla.server.network.listener import Listener
 from ottla.server.requests import apis
 from ottla.server.requests.api import served_apis
@@ -94,14 +92,7 @@ class OurConnection:
 
     def __init__(self, broker: OurBroker, client_id: str) -> None:
         self._broker, self._client_id = broker, client_id
-        services = broker.pipeline.services
-        resources = ConnectionResources(
-            services.clock, services.deadlines, services.response_memory, lambda gathered: None
-        )
-        self._connection = Connection(
-            broker.pipeline, resources, identity=1, frame_bytes_max=0, on_close=lambda connection: None
-        )
-        self._connection.session = Session(ANONYMOUS, "127.0.0.1")
+        self._connection = SimpleNamespace(session=Session(ANONYMOUS, "127.0.0.1"), repeated=None, sasl=None)
         self._waiting: deque[tuple[str, int, list[Any]]] = deque()
 
     def send(self, api: str, version: int, request: Message) -> None:
@@ -116,7 +107,7 @@ class OurConnection:
         put_request_header(frame, REQUESTS[api].key, version, 7, self._client_id)
         request.write(frame, version)
         self._waiting.append((api, version, response))
-        given = self._broker.pipeline.accept(memoryview(frame), self._connection)
+        given = self._broker.pipeline.accept(memoryview(frame), cast("Any", self._connection))
         if isinstance(given, Deferred):
             given.on_result(response.append)
         else:

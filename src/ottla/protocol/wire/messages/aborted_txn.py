@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_QQQQ: Final = Struct(">qqqq")
+_QQQQ = Struct(">qqqq")
 
 
 class AbortedTxn(Message):
-    FIELDS: ClassVar = ("producer_id", "first_offset", "last_offset", "last_stable_offset")
-    __slots__ = FIELDS
+    __slots__ = ("producer_id", "first_offset", "last_offset", "last_stable_offset")
 
-    VERSIONS: ClassVar = (0, 0)
+    VERSIONS = (0, 0)
 
     producer_id: int
     first_offset: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,22 +16,21 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_QH: Final = Struct(">qh")
-_QHZ: Final = Struct(">qh?")
+_QH = Struct(">qh")
+_QHZ = Struct(">qh?")
 
 
 class AddPartitionsToTxnRequest(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "transactions",
         "v3_and_below_transactional_id",
         "v3_and_below_producer_id",
         "v3_and_below_producer_epoch",
         "v3_and_below_topics",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 24
-    VERSIONS: ClassVar = (0, 5)
+    KEY = 24
+    VERSIONS = (0, 5)
 
     transactions: list[AddPartitionsToTxnTransaction]  # 4+
     v3_and_below_transactional_id: str  # 0-3
@@ -42,11 +41,11 @@ class AddPartitionsToTxnRequest(Message):
     def __init__(
         self,
         *,
-        transactions: list[AddPartitionsToTxnTransaction] | Unset = UNSET,
+        transactions: list[AddPartitionsToTxnTransaction] = UNSET,
         v3_and_below_transactional_id: str = "",
         v3_and_below_producer_id: int = 0,
         v3_and_below_producer_epoch: int = 0,
-        v3_and_below_topics: list[AddPartitionsToTxnTopic] | Unset = UNSET,
+        v3_and_below_topics: list[AddPartitionsToTxnTopic] = UNSET,
     ) -> None:
         self.transactions = [] if transactions is UNSET else transactions
         self.v3_and_below_transactional_id = v3_and_below_transactional_id
@@ -129,8 +128,7 @@ class AddPartitionsToTxnRequest(Message):
 
 
 class AddPartitionsToTxnTransaction(Message):
-    FIELDS: ClassVar = ("transactional_id", "producer_id", "producer_epoch", "verify_only", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("transactional_id", "producer_id", "producer_epoch", "verify_only", "topics")
 
     transactional_id: str
     producer_id: int
@@ -145,7 +143,7 @@ class AddPartitionsToTxnTransaction(Message):
         producer_id: int = 0,
         producer_epoch: int = 0,
         verify_only: bool = False,
-        topics: list[AddPartitionsToTxnTopic] | Unset = UNSET,
+        topics: list[AddPartitionsToTxnTopic] = UNSET,
     ) -> None:
         self.transactional_id = transactional_id
         self.producer_id = producer_id
@@ -172,8 +170,7 @@ class AddPartitionsToTxnTransaction(Message):
 
 
 class AddPartitionsToTxnTopic(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[int]
@@ -182,7 +179,7 @@ class AddPartitionsToTxnTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions

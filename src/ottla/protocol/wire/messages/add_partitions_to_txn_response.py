@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,21 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH: Final = Struct(">ih")
-_IHT: Final = Struct(">ihB")
+_IH = Struct(">ih")
+_IHT = Struct(">ihB")
 
 
 class AddPartitionsToTxnResponse(Message):
-    FIELDS: ClassVar = (
-        "throttle_time_ms",
-        "error_code",
-        "results_by_transaction",
-        "results_by_topic_v3_and_below",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "results_by_transaction", "results_by_topic_v3_and_below")
 
-    KEY: ClassVar = 24
-    VERSIONS: ClassVar = (0, 5)
+    KEY = 24
+    VERSIONS = (0, 5)
 
     throttle_time_ms: int
     error_code: int  # 4+
@@ -41,8 +34,8 @@ class AddPartitionsToTxnResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        results_by_transaction: list[AddPartitionsToTxnResult] | Unset = UNSET,
-        results_by_topic_v3_and_below: list[AddPartitionsToTxnTopicResult] | Unset = UNSET,
+        results_by_transaction: list[AddPartitionsToTxnResult] = UNSET,
+        results_by_topic_v3_and_below: list[AddPartitionsToTxnTopicResult] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -105,14 +98,9 @@ class AddPartitionsToTxnResponse(Message):
         if version >= 3:
             out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class AddPartitionsToTxnResult(Message):
-    FIELDS: ClassVar = ("transactional_id", "topic_results")
-    __slots__ = FIELDS
+    __slots__ = ("transactional_id", "topic_results")
 
     transactional_id: str
     topic_results: list[AddPartitionsToTxnTopicResult]
@@ -121,7 +109,7 @@ class AddPartitionsToTxnResult(Message):
         self,
         *,
         transactional_id: str = "",
-        topic_results: list[AddPartitionsToTxnTopicResult] | Unset = UNSET,
+        topic_results: list[AddPartitionsToTxnTopicResult] = UNSET,
     ) -> None:
         self.transactional_id = transactional_id
         self.topic_results = [] if topic_results is UNSET else topic_results
@@ -145,8 +133,7 @@ class AddPartitionsToTxnResult(Message):
 
 
 class AddPartitionsToTxnTopicResult(Message):
-    FIELDS: ClassVar = ("name", "results_by_partition")
-    __slots__ = FIELDS
+    __slots__ = ("name", "results_by_partition")
 
     name: str
     results_by_partition: list[AddPartitionsToTxnPartitionResult]
@@ -155,7 +142,7 @@ class AddPartitionsToTxnTopicResult(Message):
         self,
         *,
         name: str = "",
-        results_by_partition: list[AddPartitionsToTxnPartitionResult] | Unset = UNSET,
+        results_by_partition: list[AddPartitionsToTxnPartitionResult] = UNSET,
     ) -> None:
         self.name = name
         self.results_by_partition = [] if results_by_partition is UNSET else results_by_partition
@@ -191,8 +178,7 @@ class AddPartitionsToTxnTopicResult(Message):
 
 
 class AddPartitionsToTxnPartitionResult(Message):
-    FIELDS: ClassVar = ("partition_index", "partition_error_code")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "partition_error_code")
 
     partition_index: int
     partition_error_code: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -17,17 +17,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_DZ: Final = Struct(">d?")
-_DZT: Final = Struct(">d?B")
-_ZT: Final = Struct(">?B")
+_DZ = Struct(">d?")
+_DZT = Struct(">d?B")
+_ZT = Struct(">?B")
 
 
 class AlterClientQuotasRequest(Message):
-    FIELDS: ClassVar = ("entries", "validate_only")
-    __slots__ = FIELDS
+    __slots__ = ("entries", "validate_only")
 
-    KEY: ClassVar = 49
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 49
+    VERSIONS = (0, 1)
 
     entries: list[EntryData]
     validate_only: bool
@@ -35,7 +34,7 @@ class AlterClientQuotasRequest(Message):
     def __init__(
         self,
         *,
-        entries: list[EntryData] | Unset = UNSET,
+        entries: list[EntryData] = UNSET,
         validate_only: bool = False,
     ) -> None:
         self.entries = [] if entries is UNSET else entries
@@ -72,8 +71,7 @@ class AlterClientQuotasRequest(Message):
 
 
 class EntryData(Message):
-    FIELDS: ClassVar = ("entity", "ops")
-    __slots__ = FIELDS
+    __slots__ = ("entity", "ops")
 
     entity: list[EntityData]
     ops: list[OpData]
@@ -81,8 +79,8 @@ class EntryData(Message):
     def __init__(
         self,
         *,
-        entity: list[EntityData] | Unset = UNSET,
-        ops: list[OpData] | Unset = UNSET,
+        entity: list[EntityData] = UNSET,
+        ops: list[OpData] = UNSET,
     ) -> None:
         self.entity = [] if entity is UNSET else entity
         self.ops = [] if ops is UNSET else ops
@@ -118,8 +116,7 @@ class EntryData(Message):
 
 
 class EntityData(Message):
-    FIELDS: ClassVar = ("entity_type", "entity_name")
-    __slots__ = FIELDS
+    __slots__ = ("entity_type", "entity_name")
 
     entity_type: str
     entity_name: str | None
@@ -156,8 +153,7 @@ class EntityData(Message):
 
 
 class OpData(Message):
-    FIELDS: ClassVar = ("key", "value", "remove")
-    __slots__ = FIELDS
+    __slots__ = ("key", "value", "remove")
 
     key: str
     value: float

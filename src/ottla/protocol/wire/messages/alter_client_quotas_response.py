@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -19,11 +18,10 @@ from ottla.protocol.wire.primitives import (
 
 
 class AlterClientQuotasResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "entries")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "entries")
 
-    KEY: ClassVar = 49
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 49
+    VERSIONS = (0, 1)
 
     throttle_time_ms: int
     entries: list[EntryData]
@@ -32,7 +30,7 @@ class AlterClientQuotasResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        entries: list[EntryData] | Unset = UNSET,
+        entries: list[EntryData] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.entries = [] if entries is UNSET else entries
@@ -64,15 +62,9 @@ class AlterClientQuotasResponse(Message):
             for entry_data in self.entries:
                 entry_data.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for entry_data in self.entries:
-            if entry_data.error_code:
-                errors[entry_data.error_code] += 1
-
 
 class EntryData(Message):
-    FIELDS: ClassVar = ("error_code", "error_message", "entity")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "error_message", "entity")
 
     error_code: int
     error_message: str | None
@@ -83,7 +75,7 @@ class EntryData(Message):
         *,
         error_code: int = 0,
         error_message: str | None = "",
-        entity: list[EntityData] | Unset = UNSET,
+        entity: list[EntityData] = UNSET,
     ) -> None:
         self.error_code = error_code
         self.error_message = error_message
@@ -118,8 +110,7 @@ class EntryData(Message):
 
 
 class EntityData(Message):
-    FIELDS: ClassVar = ("entity_type", "entity_name")
-    __slots__ = FIELDS
+    __slots__ = ("entity_type", "entity_name")
 
     entity_type: str
     entity_name: str | None

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,15 +14,14 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IZ: Final = Struct(">i?")
+_IZ = Struct(">i?")
 
 
 class AlterPartitionReassignmentsRequest(Message):
-    FIELDS: ClassVar = ("timeout_ms", "allow_replication_factor_change", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("timeout_ms", "allow_replication_factor_change", "topics")
 
-    KEY: ClassVar = 45
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 45
+    VERSIONS = (0, 1)
 
     timeout_ms: int
     allow_replication_factor_change: bool  # 1+
@@ -33,7 +32,7 @@ class AlterPartitionReassignmentsRequest(Message):
         *,
         timeout_ms: int = 60000,
         allow_replication_factor_change: bool = True,
-        topics: list[ReassignableTopic] | Unset = UNSET,
+        topics: list[ReassignableTopic] = UNSET,
     ) -> None:
         self.timeout_ms = timeout_ms
         self.allow_replication_factor_change = allow_replication_factor_change
@@ -69,8 +68,7 @@ class AlterPartitionReassignmentsRequest(Message):
 
 
 class ReassignableTopic(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[ReassignablePartition]
@@ -79,7 +77,7 @@ class ReassignableTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[ReassignablePartition] | Unset = UNSET,
+        partitions: list[ReassignablePartition] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -101,8 +99,7 @@ class ReassignableTopic(Message):
 
 
 class ReassignablePartition(Message):
-    FIELDS: ClassVar = ("partition_index", "replicas")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "replicas")
 
     partition_index: int
     replicas: list[int] | None

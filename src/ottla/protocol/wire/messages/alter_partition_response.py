@@ -2,24 +2,22 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_int32s
 
-_BIT: Final = Struct(">biB")
-_IH: Final = Struct(">ih")
-_IHII: Final = Struct(">ihii")
+_BIT = Struct(">biB")
+_IH = Struct(">ih")
+_IHII = Struct(">ihii")
 
 
 class AlterPartitionResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "topics")
 
-    KEY: ClassVar = 56
-    VERSIONS: ClassVar = (2, 3)
+    KEY = 56
+    VERSIONS = (2, 3)
 
     throttle_time_ms: int
     error_code: int
@@ -30,7 +28,7 @@ class AlterPartitionResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        topics: list[TopicData] | Unset = UNSET,
+        topics: list[TopicData] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -55,18 +53,9 @@ class AlterPartitionResponse(Message):
             topic_data.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for topic_data in self.topics:
-            for partition_data in topic_data.partitions:
-                if partition_data.error_code:
-                    errors[partition_data.error_code] += 1
-
 
 class TopicData(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -75,7 +64,7 @@ class TopicData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -97,7 +86,7 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "partition_index",
         "error_code",
         "leader_id",
@@ -106,7 +95,6 @@ class PartitionData(Message):
         "leader_recovery_state",
         "partition_epoch",
     )
-    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -123,7 +111,7 @@ class PartitionData(Message):
         error_code: int = 0,
         leader_id: int = 0,
         leader_epoch: int = 0,
-        isr: list[int] | Unset = UNSET,
+        isr: list[int] = UNSET,
         leader_recovery_state: int = 0,
         partition_epoch: int = 0,
     ) -> None:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,18 +17,17 @@ from ottla.protocol.wire.primitives import (
 
 
 class AlterReplicaLogDirsRequest(Message):
-    FIELDS: ClassVar = ("dirs",)
-    __slots__ = FIELDS
+    __slots__ = ("dirs",)
 
-    KEY: ClassVar = 34
-    VERSIONS: ClassVar = (1, 2)
+    KEY = 34
+    VERSIONS = (1, 2)
 
     dirs: list[AlterReplicaLogDir]
 
     def __init__(
         self,
         *,
-        dirs: list[AlterReplicaLogDir] | Unset = UNSET,
+        dirs: list[AlterReplicaLogDir] = UNSET,
     ) -> None:
         self.dirs = [] if dirs is UNSET else dirs
 
@@ -59,8 +58,7 @@ class AlterReplicaLogDirsRequest(Message):
 
 
 class AlterReplicaLogDir(Message):
-    FIELDS: ClassVar = ("path", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("path", "topics")
 
     path: str
     topics: list[AlterReplicaLogDirTopic]
@@ -69,7 +67,7 @@ class AlterReplicaLogDir(Message):
         self,
         *,
         path: str = "",
-        topics: list[AlterReplicaLogDirTopic] | Unset = UNSET,
+        topics: list[AlterReplicaLogDirTopic] = UNSET,
     ) -> None:
         self.path = path
         self.topics = [] if topics is UNSET else topics
@@ -103,8 +101,7 @@ class AlterReplicaLogDir(Message):
 
 
 class AlterReplicaLogDirTopic(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[int]
@@ -113,7 +110,7 @@ class AlterReplicaLogDirTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions

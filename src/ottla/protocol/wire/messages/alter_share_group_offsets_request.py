@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_IQT: Final = Struct(">iqB")
+_IQT = Struct(">iqB")
 
 
 class AlterShareGroupOffsetsRequest(Message):
-    FIELDS: ClassVar = ("group_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics")
 
-    KEY: ClassVar = 91
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 91
+    VERSIONS = (0, 0)
 
     group_id: str
     topics: list[AlterShareGroupOffsetsRequestTopic]
@@ -25,7 +24,7 @@ class AlterShareGroupOffsetsRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[AlterShareGroupOffsetsRequestTopic] | Unset = UNSET,
+        topics: list[AlterShareGroupOffsetsRequestTopic] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -53,8 +52,7 @@ class AlterShareGroupOffsetsRequest(Message):
 
 
 class AlterShareGroupOffsetsRequestTopic(Message):
-    FIELDS: ClassVar = ("topic_name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_name", "partitions")
 
     topic_name: str
     partitions: list[AlterShareGroupOffsetsRequestPartition]
@@ -63,7 +61,7 @@ class AlterShareGroupOffsetsRequestTopic(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[AlterShareGroupOffsetsRequestPartition] | Unset = UNSET,
+        partitions: list[AlterShareGroupOffsetsRequestPartition] = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -87,8 +85,7 @@ class AlterShareGroupOffsetsRequestTopic(Message):
 
 
 class AlterShareGroupOffsetsRequestPartition(Message):
-    FIELDS: ClassVar = ("partition_index", "start_offset")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "start_offset")
 
     partition_index: int
     start_offset: int

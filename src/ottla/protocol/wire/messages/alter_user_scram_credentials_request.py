@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_bytes, put_compact_string
 
-_BI: Final = Struct(">bi")
-_BT: Final = Struct(">bB")
+_BI = Struct(">bi")
+_BT = Struct(">bB")
 
 
 class AlterUserScramCredentialsRequest(Message):
-    FIELDS: ClassVar = ("deletions", "upsertions")
-    __slots__ = FIELDS
+    __slots__ = ("deletions", "upsertions")
 
-    KEY: ClassVar = 51
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 51
+    VERSIONS = (0, 0)
 
     deletions: list[ScramCredentialDeletion]
     upsertions: list[ScramCredentialUpsertion]
@@ -25,8 +24,8 @@ class AlterUserScramCredentialsRequest(Message):
     def __init__(
         self,
         *,
-        deletions: list[ScramCredentialDeletion] | Unset = UNSET,
-        upsertions: list[ScramCredentialUpsertion] | Unset = UNSET,
+        deletions: list[ScramCredentialDeletion] = UNSET,
+        upsertions: list[ScramCredentialUpsertion] = UNSET,
     ) -> None:
         self.deletions = [] if deletions is UNSET else deletions
         self.upsertions = [] if upsertions is UNSET else upsertions
@@ -56,8 +55,7 @@ class AlterUserScramCredentialsRequest(Message):
 
 
 class ScramCredentialDeletion(Message):
-    FIELDS: ClassVar = ("name", "mechanism")
-    __slots__ = FIELDS
+    __slots__ = ("name", "mechanism")
 
     name: str
     mechanism: int
@@ -86,8 +84,7 @@ class ScramCredentialDeletion(Message):
 
 
 class ScramCredentialUpsertion(Message):
-    FIELDS: ClassVar = ("name", "mechanism", "iterations", "salt", "salted_password")
-    __slots__ = FIELDS
+    __slots__ = ("name", "mechanism", "iterations", "salt", "salted_password")
 
     name: str
     mechanism: int

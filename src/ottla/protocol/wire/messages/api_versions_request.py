@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_nullable_string, put_compact_string
 
-_IT: Final = Struct(">iB")
+_IT = Struct(">iB")
 
 
 class ApiVersionsRequest(Message):
-    FIELDS: ClassVar = ("client_software_name", "client_software_version", "cluster_id", "node_id")
-    __slots__ = FIELDS
+    __slots__ = ("client_software_name", "client_software_version", "cluster_id", "node_id")
 
-    KEY: ClassVar = 18
-    VERSIONS: ClassVar = (0, 5)
+    KEY = 18
+    VERSIONS = (0, 5)
 
     client_software_name: str  # 3+
     client_software_version: str  # 3+

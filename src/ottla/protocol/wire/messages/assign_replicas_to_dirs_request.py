@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array
 
-_IQ: Final = Struct(">iq")
-_IT: Final = Struct(">iB")
+_IQ = Struct(">iq")
+_IT = Struct(">iB")
 
 
 class AssignReplicasToDirsRequest(Message):
-    FIELDS: ClassVar = ("broker_id", "broker_epoch", "directories")
-    __slots__ = FIELDS
+    __slots__ = ("broker_id", "broker_epoch", "directories")
 
-    KEY: ClassVar = 73
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 73
+    VERSIONS = (0, 0)
 
     broker_id: int
     broker_epoch: int
@@ -28,7 +27,7 @@ class AssignReplicasToDirsRequest(Message):
         *,
         broker_id: int = 0,
         broker_epoch: int = -1,
-        directories: list[DirectoryData] | Unset = UNSET,
+        directories: list[DirectoryData] = UNSET,
     ) -> None:
         self.broker_id = broker_id
         self.broker_epoch = broker_epoch
@@ -55,8 +54,7 @@ class AssignReplicasToDirsRequest(Message):
 
 
 class DirectoryData(Message):
-    FIELDS: ClassVar = ("id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("id", "topics")
 
     id: bytes
     topics: list[TopicData]
@@ -65,7 +63,7 @@ class DirectoryData(Message):
         self,
         *,
         id: bytes = ZERO_UUID,
-        topics: list[TopicData] | Unset = UNSET,
+        topics: list[TopicData] = UNSET,
     ) -> None:
         self.id = id
         self.topics = [] if topics is UNSET else topics
@@ -87,8 +85,7 @@ class DirectoryData(Message):
 
 
 class TopicData(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -97,7 +94,7 @@ class TopicData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -119,8 +116,7 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = ("partition_index",)
-    __slots__ = FIELDS
+    __slots__ = ("partition_index",)
 
     partition_index: int
 

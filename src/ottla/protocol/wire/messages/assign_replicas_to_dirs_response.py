@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array
 
-_IH: Final = Struct(">ih")
-_IHT: Final = Struct(">ihB")
+_IH = Struct(">ih")
+_IHT = Struct(">ihB")
 
 
 class AssignReplicasToDirsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "directories")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "directories")
 
-    KEY: ClassVar = 73
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 73
+    VERSIONS = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -29,7 +27,7 @@ class AssignReplicasToDirsResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        directories: list[DirectoryData] | Unset = UNSET,
+        directories: list[DirectoryData] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -54,19 +52,9 @@ class AssignReplicasToDirsResponse(Message):
             directory_data.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for directory_data in self.directories:
-            for topic_data in directory_data.topics:
-                for partition_data in topic_data.partitions:
-                    if partition_data.error_code:
-                        errors[partition_data.error_code] += 1
-
 
 class DirectoryData(Message):
-    FIELDS: ClassVar = ("id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("id", "topics")
 
     id: bytes
     topics: list[TopicData]
@@ -75,7 +63,7 @@ class DirectoryData(Message):
         self,
         *,
         id: bytes = ZERO_UUID,
-        topics: list[TopicData] | Unset = UNSET,
+        topics: list[TopicData] = UNSET,
     ) -> None:
         self.id = id
         self.topics = [] if topics is UNSET else topics
@@ -97,8 +85,7 @@ class DirectoryData(Message):
 
 
 class TopicData(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -107,7 +94,7 @@ class TopicData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -129,8 +116,7 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = ("partition_index", "error_code")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "error_code")
 
     partition_index: int
     error_code: int

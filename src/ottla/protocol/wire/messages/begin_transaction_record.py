@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_nullable_string, put_tags
 
 
 class BeginTransactionRecord(Message):
-    FIELDS: ClassVar = ("name",)
-    __slots__ = FIELDS
+    __slots__ = ("name",)
 
-    KEY: ClassVar = 23
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 23
+    VERSIONS = (0, 0)
 
     name: str | None
 

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int8, pack_uuid, put_compact_array, put_tags
 
-_IQ: Final = Struct(">iq")
+_IQ = Struct(">iq")
 
 
 class BrokerRegistrationChangeRecord(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "broker_id",
         "broker_epoch",
         "fenced",
@@ -20,10 +20,9 @@ class BrokerRegistrationChangeRecord(Message):
         "log_dirs",
         "cordoned_log_dirs",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 17
-    VERSIONS: ClassVar = (0, 3)
+    KEY = 17
+    VERSIONS = (0, 3)
 
     broker_id: int
     broker_epoch: int
@@ -39,7 +38,7 @@ class BrokerRegistrationChangeRecord(Message):
         broker_epoch: int = 0,
         fenced: int = 0,
         in_controlled_shutdown: int = 0,
-        log_dirs: list[bytes] | Unset = UNSET,
+        log_dirs: list[bytes] = UNSET,
         cordoned_log_dirs: list[bytes] | None = None,
     ) -> None:
         self.broker_id = broker_id

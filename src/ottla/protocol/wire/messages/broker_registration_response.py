@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IHQT: Final = Struct(">ihqB")
+_IHQT = Struct(">ihqB")
 
 
 class BrokerRegistrationResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "broker_epoch")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "broker_epoch")
 
-    KEY: ClassVar = 62
-    VERSIONS: ClassVar = (0, 4)
+    KEY = 62
+    VERSIONS = (0, 4)
 
     throttle_time_ms: int
     error_code: int
@@ -48,7 +46,3 @@ class BrokerRegistrationResponse(Message):
         if not 0 <= version <= 4:
             raise cannot_write(self, version)
         out += _IHQT.pack(self.throttle_time_ms, self.error_code, self.broker_epoch, 0)
-
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
 
 class ClearElrRecord(Message):
-    FIELDS: ClassVar = ("topic_name",)
-    __slots__ = FIELDS
+    __slots__ = ("topic_name",)
 
-    KEY: ClassVar = 28
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 28
+    VERSIONS = (0, 0)
 
     topic_name: str
 

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int8, put_compact_nullable_string, put_compact_string
 
 
 class ConfigRecord(Message):
-    FIELDS: ClassVar = ("resource_type", "resource_name", "name", "value")
-    __slots__ = FIELDS
+    __slots__ = ("resource_type", "resource_name", "name", "value")
 
-    KEY: ClassVar = 4
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 4
+    VERSIONS = (0, 0)
 
     resource_type: int
     resource_name: str

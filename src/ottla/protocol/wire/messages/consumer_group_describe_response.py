@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -19,17 +18,16 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_BT: Final = Struct(">bB")
-_II: Final = Struct(">ii")
-_IT: Final = Struct(">iB")
+_BT = Struct(">bB")
+_II = Struct(">ii")
+_IT = Struct(">iB")
 
 
 class ConsumerGroupDescribeResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "groups")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "groups")
 
-    KEY: ClassVar = 69
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 69
+    VERSIONS = (0, 1)
 
     throttle_time_ms: int
     groups: list[DescribedGroup]
@@ -38,7 +36,7 @@ class ConsumerGroupDescribeResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        groups: list[DescribedGroup] | Unset = UNSET,
+        groups: list[DescribedGroup] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.groups = [] if groups is UNSET else groups
@@ -62,14 +60,9 @@ class ConsumerGroupDescribeResponse(Message):
             described_group.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for described_group in self.groups:
-            if described_group.error_code:
-                errors[described_group.error_code] += 1
-
 
 class DescribedGroup(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "error_code",
         "error_message",
         "group_id",
@@ -80,7 +73,6 @@ class DescribedGroup(Message):
         "members",
         "authorized_operations",
     )
-    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None
@@ -102,7 +94,7 @@ class DescribedGroup(Message):
         group_epoch: int = 0,
         assignment_epoch: int = 0,
         assignor_name: str = "",
-        members: list[Member] | Unset = UNSET,
+        members: list[Member] = UNSET,
         authorized_operations: int = -2147483648,
     ) -> None:
         self.error_code = error_code
@@ -144,7 +136,7 @@ class DescribedGroup(Message):
 
 
 class Member(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "member_id",
         "instance_id",
         "rack_id",
@@ -157,7 +149,6 @@ class Member(Message):
         "target_assignment",
         "member_type",
     )
-    __slots__ = FIELDS
 
     member_id: str
     instance_id: str | None
@@ -180,10 +171,10 @@ class Member(Message):
         member_epoch: int = 0,
         client_id: str = "",
         client_host: str = "",
-        subscribed_topic_names: list[str] | Unset = UNSET,
+        subscribed_topic_names: list[str] = UNSET,
         subscribed_topic_regex: str | None = None,
-        assignment: Assignment | Unset = UNSET,
-        target_assignment: Assignment | Unset = UNSET,
+        assignment: Assignment = UNSET,
+        target_assignment: Assignment = UNSET,
         member_type: int = -1,
     ) -> None:
         self.member_id = member_id
@@ -240,15 +231,14 @@ class Member(Message):
 
 
 class Assignment(Message):
-    FIELDS: ClassVar = ("topic_partitions",)
-    __slots__ = FIELDS
+    __slots__ = ("topic_partitions",)
 
     topic_partitions: list[TopicPartitions]
 
     def __init__(
         self,
         *,
-        topic_partitions: list[TopicPartitions] | Unset = UNSET,
+        topic_partitions: list[TopicPartitions] = UNSET,
     ) -> None:
         self.topic_partitions = [] if topic_partitions is UNSET else topic_partitions
 
@@ -267,8 +257,7 @@ class Assignment(Message):
 
 
 class TopicPartitions(Message):
-    FIELDS: ClassVar = ("topic_id", "topic_name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "topic_name", "partitions")
 
     topic_id: bytes
     topic_name: str
@@ -279,7 +268,7 @@ class TopicPartitions(Message):
         *,
         topic_id: bytes = ZERO_UUID,
         topic_name: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.topic_name = topic_name

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,7 +18,7 @@ from ottla.protocol.wire.primitives import (
 
 
 class ConsumerGroupHeartbeatRequest(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "group_id",
         "member_id",
         "member_epoch",
@@ -30,10 +30,9 @@ class ConsumerGroupHeartbeatRequest(Message):
         "server_assignor",
         "topic_partitions",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 68
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 68
+    VERSIONS = (0, 1)
 
     group_id: str
     member_id: str
@@ -130,8 +129,7 @@ class ConsumerGroupHeartbeatRequest(Message):
 
 
 class TopicPartitions(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[int]
@@ -140,7 +138,7 @@ class TopicPartitions(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,12 +15,12 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH: Final = Struct(">ih")
-_II: Final = Struct(">ii")
+_IH = Struct(">ih")
+_II = Struct(">ii")
 
 
 class ConsumerGroupHeartbeatResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -30,10 +29,9 @@ class ConsumerGroupHeartbeatResponse(Message):
         "heartbeat_interval_ms",
         "assignment",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 68
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 68
+    VERSIONS = (0, 1)
 
     throttle_time_ms: int
     error_code: int
@@ -89,21 +87,16 @@ class ConsumerGroupHeartbeatResponse(Message):
             self.assignment.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class Assignment(Message):
-    FIELDS: ClassVar = ("topic_partitions",)
-    __slots__ = FIELDS
+    __slots__ = ("topic_partitions",)
 
     topic_partitions: list[TopicPartitions]
 
     def __init__(
         self,
         *,
-        topic_partitions: list[TopicPartitions] | Unset = UNSET,
+        topic_partitions: list[TopicPartitions] = UNSET,
     ) -> None:
         self.topic_partitions = [] if topic_partitions is UNSET else topic_partitions
 
@@ -122,8 +115,7 @@ class Assignment(Message):
 
 
 class TopicPartitions(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[int]
@@ -132,7 +124,7 @@ class TopicPartitions(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions

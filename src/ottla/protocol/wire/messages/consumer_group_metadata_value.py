@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, pack_int64, put_tags
 
 
 class ConsumerGroupMetadataValue(Message):
-    FIELDS: ClassVar = ("epoch", "metadata_hash")
-    __slots__ = FIELDS
+    __slots__ = ("epoch", "metadata_hash")
 
-    KEY: ClassVar = 3
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 3
+    VERSIONS = (0, 0)
 
     epoch: int
     metadata_hash: int

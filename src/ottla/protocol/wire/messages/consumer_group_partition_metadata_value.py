@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,18 +16,17 @@ from ottla.protocol.wire.primitives import (
 
 
 class ConsumerGroupPartitionMetadataValue(Message):
-    FIELDS: ClassVar = ("topics",)
-    __slots__ = FIELDS
+    __slots__ = ("topics",)
 
-    KEY: ClassVar = 4
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 4
+    VERSIONS = (0, 0)
 
     topics: list[TopicMetadata]
 
     def __init__(
         self,
         *,
-        topics: list[TopicMetadata] | Unset = UNSET,
+        topics: list[TopicMetadata] = UNSET,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
 
@@ -50,8 +49,7 @@ class ConsumerGroupPartitionMetadataValue(Message):
 
 
 class TopicMetadata(Message):
-    FIELDS: ClassVar = ("topic_id", "topic_name", "num_partitions", "partition_metadata")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "topic_name", "num_partitions", "partition_metadata")
 
     topic_id: bytes
     topic_name: str
@@ -64,7 +62,7 @@ class TopicMetadata(Message):
         topic_id: bytes = ZERO_UUID,
         topic_name: str = "",
         num_partitions: int = 0,
-        partition_metadata: list[PartitionMetadata] | Unset = UNSET,
+        partition_metadata: list[PartitionMetadata] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.topic_name = topic_name
@@ -94,8 +92,7 @@ class TopicMetadata(Message):
 
 
 class PartitionMetadata(Message):
-    FIELDS: ClassVar = ("partition", "racks")
-    __slots__ = FIELDS
+    __slots__ = ("partition", "racks")
 
     partition: int
     racks: list[str]
@@ -104,7 +101,7 @@ class PartitionMetadata(Message):
         self,
         *,
         partition: int = 0,
-        racks: list[str] | Unset = UNSET,
+        racks: list[str] = UNSET,
     ) -> None:
         self.partition = partition
         self.racks = [] if racks is UNSET else racks

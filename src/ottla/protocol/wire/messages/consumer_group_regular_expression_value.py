@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_QQT: Final = Struct(">qqB")
+_QQT = Struct(">qqB")
 
 
 class ConsumerGroupRegularExpressionValue(Message):
-    FIELDS: ClassVar = ("topics", "version", "timestamp")
-    __slots__ = FIELDS
+    __slots__ = ("topics", "version", "timestamp")
 
-    KEY: ClassVar = 16
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 16
+    VERSIONS = (0, 0)
 
     topics: list[str]
     version: int
@@ -25,7 +24,7 @@ class ConsumerGroupRegularExpressionValue(Message):
     def __init__(
         self,
         *,
-        topics: list[str] | Unset = UNSET,
+        topics: list[str] = UNSET,
         version: int = 0,
         timestamp: int = 0,
     ) -> None:

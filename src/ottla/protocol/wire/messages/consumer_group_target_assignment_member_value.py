@@ -2,25 +2,24 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_int32s
 
 
 class ConsumerGroupTargetAssignmentMemberValue(Message):
-    FIELDS: ClassVar = ("topic_partitions",)
-    __slots__ = FIELDS
+    __slots__ = ("topic_partitions",)
 
-    KEY: ClassVar = 7
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 7
+    VERSIONS = (0, 0)
 
     topic_partitions: list[TopicPartition]
 
     def __init__(
         self,
         *,
-        topic_partitions: list[TopicPartition] | Unset = UNSET,
+        topic_partitions: list[TopicPartition] = UNSET,
     ) -> None:
         self.topic_partitions = [] if topic_partitions is UNSET else topic_partitions
 
@@ -43,8 +42,7 @@ class ConsumerGroupTargetAssignmentMemberValue(Message):
 
 
 class TopicPartition(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[int]
@@ -53,7 +51,7 @@ class TopicPartition(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions

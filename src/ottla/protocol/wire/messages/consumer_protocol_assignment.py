@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_int32s, put_nullable_bytes, put_string
 
 
 class ConsumerProtocolAssignment(Message):
-    FIELDS: ClassVar = ("assigned_partitions", "user_data")
-    __slots__ = FIELDS
+    __slots__ = ("assigned_partitions", "user_data")
 
-    VERSIONS: ClassVar = (0, 3)
+    VERSIONS = (0, 3)
 
     assigned_partitions: list[TopicPartition]
     user_data: bytes | None
@@ -20,7 +19,7 @@ class ConsumerProtocolAssignment(Message):
     def __init__(
         self,
         *,
-        assigned_partitions: list[TopicPartition] | Unset = UNSET,
+        assigned_partitions: list[TopicPartition] = UNSET,
         user_data: bytes | None = None,
     ) -> None:
         self.assigned_partitions = [] if assigned_partitions is UNSET else assigned_partitions
@@ -45,8 +44,7 @@ class ConsumerProtocolAssignment(Message):
 
 
 class TopicPartition(Message):
-    FIELDS: ClassVar = ("topic", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "partitions")
 
     topic: str
     partitions: list[int]
@@ -55,7 +53,7 @@ class TopicPartition(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

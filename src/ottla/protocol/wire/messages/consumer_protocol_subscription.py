@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,10 +16,9 @@ from ottla.protocol.wire.primitives import (
 
 
 class ConsumerProtocolSubscription(Message):
-    FIELDS: ClassVar = ("topics", "user_data", "owned_partitions", "generation_id", "rack_id")
-    __slots__ = FIELDS
+    __slots__ = ("topics", "user_data", "owned_partitions", "generation_id", "rack_id")
 
-    VERSIONS: ClassVar = (0, 3)
+    VERSIONS = (0, 3)
 
     topics: list[str]
     user_data: bytes | None
@@ -30,9 +29,9 @@ class ConsumerProtocolSubscription(Message):
     def __init__(
         self,
         *,
-        topics: list[str] | Unset = UNSET,
+        topics: list[str] = UNSET,
         user_data: bytes | None = None,
-        owned_partitions: list[TopicPartition] | Unset = UNSET,
+        owned_partitions: list[TopicPartition] = UNSET,
         generation_id: int = -1,
         rack_id: str | None = None,
     ) -> None:
@@ -81,8 +80,7 @@ class ConsumerProtocolSubscription(Message):
 
 
 class TopicPartition(Message):
-    FIELDS: ClassVar = ("topic", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "partitions")
 
     topic: str
     partitions: list[int]
@@ -91,7 +89,7 @@ class TopicPartition(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int16
 
 
 class ControlRecordTypeSchema(Message):
-    FIELDS: ClassVar = ("type",)
-    __slots__ = FIELDS
+    __slots__ = ("type",)
 
-    VERSIONS: ClassVar = (0, 0)
+    VERSIONS = (0, 0)
 
     type: int
 

@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_array, put_compact_string
 
-_HHT: Final = Struct(">hhB")
-_IUZ: Final = Struct(">i16s?")
-_WHT: Final = Struct(">HhB")
+_HHT = Struct(">hhB")
+_IUZ = Struct(">i16s?")
+_WHT = Struct(">HhB")
 
 
 class ControllerRegistrationRequest(Message):
-    FIELDS: ClassVar = ("controller_id", "incarnation_id", "zk_migration_ready", "listeners", "features")
-    __slots__ = FIELDS
+    __slots__ = ("controller_id", "incarnation_id", "zk_migration_ready", "listeners", "features")
 
-    KEY: ClassVar = 70
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 70
+    VERSIONS = (0, 0)
 
     controller_id: int
     incarnation_id: bytes
@@ -32,8 +31,8 @@ class ControllerRegistrationRequest(Message):
         controller_id: int = 0,
         incarnation_id: bytes = ZERO_UUID,
         zk_migration_ready: bool = False,
-        listeners: list[Listener] | Unset = UNSET,
-        features: list[Feature] | Unset = UNSET,
+        listeners: list[Listener] = UNSET,
+        features: list[Feature] = UNSET,
     ) -> None:
         self.controller_id = controller_id
         self.incarnation_id = incarnation_id
@@ -66,8 +65,7 @@ class ControllerRegistrationRequest(Message):
 
 
 class Listener(Message):
-    FIELDS: ClassVar = ("name", "host", "port", "security_protocol")
-    __slots__ = FIELDS
+    __slots__ = ("name", "host", "port", "security_protocol")
 
     name: str
     host: str
@@ -104,8 +102,7 @@ class Listener(Message):
 
 
 class Feature(Message):
-    FIELDS: ClassVar = ("name", "min_supported_version", "max_supported_version")
-    __slots__ = FIELDS
+    __slots__ = ("name", "min_supported_version", "max_supported_version")
 
     name: str
     min_supported_version: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,23 +15,22 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_BB: Final = Struct(">bb")
-_BBT: Final = Struct(">bbB")
+_BB = Struct(">bb")
+_BBT = Struct(">bbB")
 
 
 class CreateAclsRequest(Message):
-    FIELDS: ClassVar = ("creations",)
-    __slots__ = FIELDS
+    __slots__ = ("creations",)
 
-    KEY: ClassVar = 30
-    VERSIONS: ClassVar = (1, 3)
+    KEY = 30
+    VERSIONS = (1, 3)
 
     creations: list[AclCreation]
 
     def __init__(
         self,
         *,
-        creations: list[AclCreation] | Unset = UNSET,
+        creations: list[AclCreation] = UNSET,
     ) -> None:
         self.creations = [] if creations is UNSET else creations
 
@@ -62,7 +61,7 @@ class CreateAclsRequest(Message):
 
 
 class AclCreation(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "resource_type",
         "resource_name",
         "resource_pattern_type",
@@ -71,7 +70,6 @@ class AclCreation(Message):
         "operation",
         "permission_type",
     )
-    __slots__ = FIELDS
 
     resource_type: int
     resource_name: str

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,15 +16,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_QT: Final = Struct(">qB")
+_QT = Struct(">qB")
 
 
 class CreateDelegationTokenRequest(Message):
-    FIELDS: ClassVar = ("owner_principal_type", "owner_principal_name", "renewers", "max_lifetime_ms")
-    __slots__ = FIELDS
+    __slots__ = ("owner_principal_type", "owner_principal_name", "renewers", "max_lifetime_ms")
 
-    KEY: ClassVar = 38
-    VERSIONS: ClassVar = (1, 3)
+    KEY = 38
+    VERSIONS = (1, 3)
 
     owner_principal_type: str | None  # 3+
     owner_principal_name: str | None  # 3+
@@ -36,7 +35,7 @@ class CreateDelegationTokenRequest(Message):
         *,
         owner_principal_type: str | None = "",
         owner_principal_name: str | None = "",
-        renewers: list[CreatableRenewers] | Unset = UNSET,
+        renewers: list[CreatableRenewers] = UNSET,
         max_lifetime_ms: int = 0,
     ) -> None:
         self.owner_principal_type = owner_principal_type
@@ -89,8 +88,7 @@ class CreateDelegationTokenRequest(Message):
 
 
 class CreatableRenewers(Message):
-    FIELDS: ClassVar = ("principal_type", "principal_name")
-    __slots__ = FIELDS
+    __slots__ = ("principal_type", "principal_name")
 
     principal_type: str
     principal_name: str

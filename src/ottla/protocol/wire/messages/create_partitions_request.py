@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,16 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IZ: Final = Struct(">i?")
-_IZT: Final = Struct(">i?B")
+_IZ = Struct(">i?")
+_IZT = Struct(">i?B")
 
 
 class CreatePartitionsRequest(Message):
-    FIELDS: ClassVar = ("topics", "timeout_ms", "validate_only")
-    __slots__ = FIELDS
+    __slots__ = ("topics", "timeout_ms", "validate_only")
 
-    KEY: ClassVar = 37
-    VERSIONS: ClassVar = (0, 3)
+    KEY = 37
+    VERSIONS = (0, 3)
 
     topics: list[CreatePartitionsTopic]
     timeout_ms: int
@@ -34,7 +33,7 @@ class CreatePartitionsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[CreatePartitionsTopic] | Unset = UNSET,
+        topics: list[CreatePartitionsTopic] = UNSET,
         timeout_ms: int = 0,
         validate_only: bool = False,
     ) -> None:
@@ -73,8 +72,7 @@ class CreatePartitionsRequest(Message):
 
 
 class CreatePartitionsTopic(Message):
-    FIELDS: ClassVar = ("name", "count", "assignments")
-    __slots__ = FIELDS
+    __slots__ = ("name", "count", "assignments")
 
     name: str
     count: int
@@ -85,7 +83,7 @@ class CreatePartitionsTopic(Message):
         *,
         name: str = "",
         count: int = 0,
-        assignments: list[CreatePartitionsAssignment] | None | Unset = UNSET,
+        assignments: list[CreatePartitionsAssignment] | None = UNSET,
     ) -> None:
         self.name = name
         self.count = count
@@ -136,15 +134,14 @@ class CreatePartitionsTopic(Message):
 
 
 class CreatePartitionsAssignment(Message):
-    FIELDS: ClassVar = ("broker_ids",)
-    __slots__ = FIELDS
+    __slots__ = ("broker_ids",)
 
     broker_ids: list[int]
 
     def __init__(
         self,
         *,
-        broker_ids: list[int] | Unset = UNSET,
+        broker_ids: list[int] = UNSET,
     ) -> None:
         self.broker_ids = [] if broker_ids is UNSET else broker_ids
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -18,17 +18,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH: Final = Struct(">ih")
-_IZ: Final = Struct(">i?")
-_IZT: Final = Struct(">i?B")
+_IH = Struct(">ih")
+_IZ = Struct(">i?")
+_IZT = Struct(">i?B")
 
 
 class CreateTopicsRequest(Message):
-    FIELDS: ClassVar = ("topics", "timeout_ms", "validate_only")
-    __slots__ = FIELDS
+    __slots__ = ("topics", "timeout_ms", "validate_only")
 
-    KEY: ClassVar = 19
-    VERSIONS: ClassVar = (2, 7)
+    KEY = 19
+    VERSIONS = (2, 7)
 
     topics: list[CreatableTopic]
     timeout_ms: int
@@ -37,7 +36,7 @@ class CreateTopicsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[CreatableTopic] | Unset = UNSET,
+        topics: list[CreatableTopic] = UNSET,
         timeout_ms: int = 60000,
         validate_only: bool = False,
     ) -> None:
@@ -76,8 +75,7 @@ class CreateTopicsRequest(Message):
 
 
 class CreatableTopic(Message):
-    FIELDS: ClassVar = ("name", "num_partitions", "replication_factor", "assignments", "configs")
-    __slots__ = FIELDS
+    __slots__ = ("name", "num_partitions", "replication_factor", "assignments", "configs")
 
     name: str
     num_partitions: int
@@ -91,8 +89,8 @@ class CreatableTopic(Message):
         name: str = "",
         num_partitions: int = 0,
         replication_factor: int = 0,
-        assignments: list[CreatableReplicaAssignment] | Unset = UNSET,
-        configs: list[CreatableTopicConfig] | Unset = UNSET,
+        assignments: list[CreatableReplicaAssignment] = UNSET,
+        configs: list[CreatableTopicConfig] = UNSET,
     ) -> None:
         self.name = name
         self.num_partitions = num_partitions
@@ -143,8 +141,7 @@ class CreatableTopic(Message):
 
 
 class CreatableReplicaAssignment(Message):
-    FIELDS: ClassVar = ("partition_index", "broker_ids")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "broker_ids")
 
     partition_index: int
     broker_ids: list[int]
@@ -153,7 +150,7 @@ class CreatableReplicaAssignment(Message):
         self,
         *,
         partition_index: int = 0,
-        broker_ids: list[int] | Unset = UNSET,
+        broker_ids: list[int] = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.broker_ids = [] if broker_ids is UNSET else broker_ids
@@ -179,8 +176,7 @@ class CreatableReplicaAssignment(Message):
 
 
 class CreatableTopicConfig(Message):
-    FIELDS: ClassVar = ("name", "value")
-    __slots__ = FIELDS
+    __slots__ = ("name", "value")
 
     name: str
     value: str | None

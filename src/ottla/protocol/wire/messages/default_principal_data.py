@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
-_ZT: Final = Struct(">?B")
+_ZT = Struct(">?B")
 
 
 class DefaultPrincipalData(Message):
-    FIELDS: ClassVar = ("type", "name", "token_authenticated")
-    __slots__ = FIELDS
+    __slots__ = ("type", "name", "token_authenticated")
 
-    VERSIONS: ClassVar = (0, 0)
+    VERSIONS = (0, 0)
 
     type: str
     name: str

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_QQQ: Final = Struct(">qqq")
+_QQQ = Struct(">qqq")
 
 
 class DelegationTokenRecord(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "owner",
         "requester",
         "renewers",
@@ -21,10 +21,9 @@ class DelegationTokenRecord(Message):
         "expiration_timestamp",
         "token_id",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 10
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 10
+    VERSIONS = (0, 0)
 
     owner: str
     requester: str
@@ -39,7 +38,7 @@ class DelegationTokenRecord(Message):
         *,
         owner: str = "",
         requester: str = "",
-        renewers: list[str] | Unset = UNSET,
+        renewers: list[str] = UNSET,
         issue_timestamp: int = 0,
         max_timestamp: int = 0,
         expiration_timestamp: int = 0,

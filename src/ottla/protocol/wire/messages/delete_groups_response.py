@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -18,11 +17,10 @@ from ottla.protocol.wire.primitives import (
 
 
 class DeleteGroupsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "results")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "results")
 
-    KEY: ClassVar = 42
-    VERSIONS: ClassVar = (0, 3)
+    KEY = 42
+    VERSIONS = (0, 3)
 
     throttle_time_ms: int
     results: list[DeletableGroupResult]
@@ -31,7 +29,7 @@ class DeleteGroupsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        results: list[DeletableGroupResult] | Unset = UNSET,
+        results: list[DeletableGroupResult] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
@@ -63,15 +61,9 @@ class DeleteGroupsResponse(Message):
             for deletable_group_result in self.results:
                 deletable_group_result.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for deletable_group_result in self.results:
-            if deletable_group_result.error_code:
-                errors[deletable_group_result.error_code] += 1
-
 
 class DeletableGroupResult(Message):
-    FIELDS: ClassVar = ("group_id", "error_code", "error_message")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "error_code", "error_message")
 
     group_id: str
     error_code: int

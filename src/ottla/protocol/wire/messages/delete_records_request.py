@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,17 +14,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IQ: Final = Struct(">iq")
-_IQT: Final = Struct(">iqB")
-_IT: Final = Struct(">iB")
+_IQ = Struct(">iq")
+_IQT = Struct(">iqB")
+_IT = Struct(">iB")
 
 
 class DeleteRecordsRequest(Message):
-    FIELDS: ClassVar = ("topics", "timeout_ms")
-    __slots__ = FIELDS
+    __slots__ = ("topics", "timeout_ms")
 
-    KEY: ClassVar = 21
-    VERSIONS: ClassVar = (0, 2)
+    KEY = 21
+    VERSIONS = (0, 2)
 
     topics: list[DeleteRecordsTopic]
     timeout_ms: int
@@ -32,7 +31,7 @@ class DeleteRecordsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[DeleteRecordsTopic] | Unset = UNSET,
+        topics: list[DeleteRecordsTopic] = UNSET,
         timeout_ms: int = 0,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
@@ -69,8 +68,7 @@ class DeleteRecordsRequest(Message):
 
 
 class DeleteRecordsTopic(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[DeleteRecordsPartition]
@@ -79,7 +77,7 @@ class DeleteRecordsTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[DeleteRecordsPartition] | Unset = UNSET,
+        partitions: list[DeleteRecordsPartition] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -113,8 +111,7 @@ class DeleteRecordsTopic(Message):
 
 
 class DeleteRecordsPartition(Message):
-    FIELDS: ClassVar = ("partition_index", "offset")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "offset")
 
     partition_index: int
     offset: int

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,16 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IQH: Final = Struct(">iqh")
-_IQHT: Final = Struct(">iqhB")
+_IQH = Struct(">iqh")
+_IQHT = Struct(">iqhB")
 
 
 class DeleteRecordsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "topics")
 
-    KEY: ClassVar = 21
-    VERSIONS: ClassVar = (0, 2)
+    KEY = 21
+    VERSIONS = (0, 2)
 
     throttle_time_ms: int
     topics: list[DeleteRecordsTopicResult]
@@ -33,7 +31,7 @@ class DeleteRecordsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[DeleteRecordsTopicResult] | Unset = UNSET,
+        topics: list[DeleteRecordsTopicResult] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -67,16 +65,9 @@ class DeleteRecordsResponse(Message):
             for delete_records_topic_result in self.topics:
                 delete_records_topic_result.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for delete_records_topic_result in self.topics:
-            for delete_records_partition_result in delete_records_topic_result.partitions:
-                if delete_records_partition_result.error_code:
-                    errors[delete_records_partition_result.error_code] += 1
-
 
 class DeleteRecordsTopicResult(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[DeleteRecordsPartitionResult]
@@ -85,7 +76,7 @@ class DeleteRecordsTopicResult(Message):
         self,
         *,
         name: str = "",
-        partitions: list[DeleteRecordsPartitionResult] | Unset = UNSET,
+        partitions: list[DeleteRecordsPartitionResult] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -121,8 +112,7 @@ class DeleteRecordsTopicResult(Message):
 
 
 class DeleteRecordsPartitionResult(Message):
-    FIELDS: ClassVar = ("partition_index", "low_watermark", "error_code")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "low_watermark", "error_code")
 
     partition_index: int
     low_watermark: int

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
 
 class DeleteShareGroupOffsetsRequest(Message):
-    FIELDS: ClassVar = ("group_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics")
 
-    KEY: ClassVar = 92
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 92
+    VERSIONS = (0, 0)
 
     group_id: str
     topics: list[DeleteShareGroupOffsetsRequestTopic]
@@ -22,7 +21,7 @@ class DeleteShareGroupOffsetsRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[DeleteShareGroupOffsetsRequestTopic] | Unset = UNSET,
+        topics: list[DeleteShareGroupOffsetsRequestTopic] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -50,8 +49,7 @@ class DeleteShareGroupOffsetsRequest(Message):
 
 
 class DeleteShareGroupOffsetsRequestTopic(Message):
-    FIELDS: ClassVar = ("topic_name",)
-    __slots__ = FIELDS
+    __slots__ = ("topic_name",)
 
     topic_name: str
 

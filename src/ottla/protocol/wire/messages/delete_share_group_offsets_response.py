@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,16 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH: Final = Struct(">ih")
-_UH: Final = Struct(">16sh")
+_IH = Struct(">ih")
+_UH = Struct(">16sh")
 
 
 class DeleteShareGroupOffsetsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "responses")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "error_message", "responses")
 
-    KEY: ClassVar = 92
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 92
+    VERSIONS = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -37,7 +35,7 @@ class DeleteShareGroupOffsetsResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = None,
-        responses: list[DeleteShareGroupOffsetsResponseTopic] | Unset = UNSET,
+        responses: list[DeleteShareGroupOffsetsResponseTopic] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -67,17 +65,9 @@ class DeleteShareGroupOffsetsResponse(Message):
             delete_share_group_offsets_response_topic.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for delete_share_group_offsets_response_topic in self.responses:
-            if delete_share_group_offsets_response_topic.error_code:
-                errors[delete_share_group_offsets_response_topic.error_code] += 1
-
 
 class DeleteShareGroupOffsetsResponseTopic(Message):
-    FIELDS: ClassVar = ("topic_name", "topic_id", "error_code", "error_message")
-    __slots__ = FIELDS
+    __slots__ = ("topic_name", "topic_id", "error_code", "error_message")
 
     topic_name: str
     topic_id: bytes

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_string
 
-_IT: Final = Struct(">iB")
+_IT = Struct(">iB")
 
 
 class DeleteShareGroupStateRequest(Message):
-    FIELDS: ClassVar = ("group_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics")
 
-    KEY: ClassVar = 86
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 86
+    VERSIONS = (0, 0)
 
     group_id: str
     topics: list[DeleteStateData]
@@ -25,7 +24,7 @@ class DeleteShareGroupStateRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[DeleteStateData] | Unset = UNSET,
+        topics: list[DeleteStateData] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -51,8 +50,7 @@ class DeleteShareGroupStateRequest(Message):
 
 
 class DeleteStateData(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -61,7 +59,7 @@ class DeleteStateData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -83,8 +81,7 @@ class DeleteStateData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = ("partition",)
-    __slots__ = FIELDS
+    __slots__ = ("partition",)
 
     partition: int
 

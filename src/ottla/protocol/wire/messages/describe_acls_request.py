@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int8, put_compact_nullable_string, put_nullable_string
 
-_BB: Final = Struct(">bb")
-_BBT: Final = Struct(">bbB")
+_BB = Struct(">bb")
+_BBT = Struct(">bbB")
 
 
 class DescribeAclsRequest(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "resource_type_filter",
         "resource_name_filter",
         "pattern_type_filter",
@@ -22,10 +22,9 @@ class DescribeAclsRequest(Message):
         "operation",
         "permission_type",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 29
-    VERSIONS: ClassVar = (1, 3)
+    KEY = 29
+    VERSIONS = (1, 3)
 
     resource_type_filter: int
     resource_name_filter: str | None

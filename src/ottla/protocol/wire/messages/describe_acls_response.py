@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -18,17 +17,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_BB: Final = Struct(">bb")
-_BBT: Final = Struct(">bbB")
-_IH: Final = Struct(">ih")
+_BB = Struct(">bb")
+_BBT = Struct(">bbB")
+_IH = Struct(">ih")
 
 
 class DescribeAclsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "resources")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "error_message", "resources")
 
-    KEY: ClassVar = 29
-    VERSIONS: ClassVar = (1, 3)
+    KEY = 29
+    VERSIONS = (1, 3)
 
     throttle_time_ms: int
     error_code: int
@@ -41,7 +39,7 @@ class DescribeAclsResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = "",
-        resources: list[DescribeAclsResource] | Unset = UNSET,
+        resources: list[DescribeAclsResource] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -81,14 +79,9 @@ class DescribeAclsResponse(Message):
             for describe_acls_resource in self.resources:
                 describe_acls_resource.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class DescribeAclsResource(Message):
-    FIELDS: ClassVar = ("resource_type", "resource_name", "pattern_type", "acls")
-    __slots__ = FIELDS
+    __slots__ = ("resource_type", "resource_name", "pattern_type", "acls")
 
     resource_type: int
     resource_name: str
@@ -101,7 +94,7 @@ class DescribeAclsResource(Message):
         resource_type: int = 0,
         resource_name: str = "",
         pattern_type: int = 3,
-        acls: list[AclDescription] | Unset = UNSET,
+        acls: list[AclDescription] = UNSET,
     ) -> None:
         self.resource_type = resource_type
         self.resource_name = resource_name
@@ -141,8 +134,7 @@ class DescribeAclsResource(Message):
 
 
 class AclDescription(Message):
-    FIELDS: ClassVar = ("principal", "host", "operation", "permission_type")
-    __slots__ = FIELDS
+    __slots__ = ("principal", "host", "operation", "permission_type")
 
     principal: str
     host: str

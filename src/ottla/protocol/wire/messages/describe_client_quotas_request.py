@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -18,15 +18,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZT: Final = Struct(">?B")
+_ZT = Struct(">?B")
 
 
 class DescribeClientQuotasRequest(Message):
-    FIELDS: ClassVar = ("components", "strict")
-    __slots__ = FIELDS
+    __slots__ = ("components", "strict")
 
-    KEY: ClassVar = 48
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 48
+    VERSIONS = (0, 1)
 
     components: list[ComponentData]
     strict: bool
@@ -34,7 +33,7 @@ class DescribeClientQuotasRequest(Message):
     def __init__(
         self,
         *,
-        components: list[ComponentData] | Unset = UNSET,
+        components: list[ComponentData] = UNSET,
         strict: bool = False,
     ) -> None:
         self.components = [] if components is UNSET else components
@@ -71,8 +70,7 @@ class DescribeClientQuotasRequest(Message):
 
 
 class ComponentData(Message):
-    FIELDS: ClassVar = ("entity_type", "match_type", "match")
-    __slots__ = FIELDS
+    __slots__ = ("entity_type", "match_type", "match")
 
     entity_type: str
     match_type: int

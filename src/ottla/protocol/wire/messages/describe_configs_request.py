@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -16,16 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZZ: Final = Struct(">??")
-_ZZT: Final = Struct(">??B")
+_ZZ = Struct(">??")
+_ZZT = Struct(">??B")
 
 
 class DescribeConfigsRequest(Message):
-    FIELDS: ClassVar = ("resources", "include_synonyms", "include_documentation")
-    __slots__ = FIELDS
+    __slots__ = ("resources", "include_synonyms", "include_documentation")
 
-    KEY: ClassVar = 32
-    VERSIONS: ClassVar = (1, 4)
+    KEY = 32
+    VERSIONS = (1, 4)
 
     resources: list[DescribeConfigsResource]
     include_synonyms: bool
@@ -34,7 +33,7 @@ class DescribeConfigsRequest(Message):
     def __init__(
         self,
         *,
-        resources: list[DescribeConfigsResource] | Unset = UNSET,
+        resources: list[DescribeConfigsResource] = UNSET,
         include_synonyms: bool = False,
         include_documentation: bool = False,
     ) -> None:
@@ -86,8 +85,7 @@ class DescribeConfigsRequest(Message):
 
 
 class DescribeConfigsResource(Message):
-    FIELDS: ClassVar = ("resource_type", "resource_name", "configuration_keys")
-    __slots__ = FIELDS
+    __slots__ = ("resource_type", "resource_name", "configuration_keys")
 
     resource_type: int
     resource_name: str
@@ -98,7 +96,7 @@ class DescribeConfigsResource(Message):
         *,
         resource_type: int = 0,
         resource_name: str = "",
-        configuration_keys: list[str] | None | Unset = UNSET,
+        configuration_keys: list[str] | None = UNSET,
     ) -> None:
         self.resource_type = resource_type
         self.resource_name = resource_name

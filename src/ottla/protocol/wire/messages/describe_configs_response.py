@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -19,16 +18,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_BT: Final = Struct(">bB")
-_ZBZ: Final = Struct(">?b?")
+_BT = Struct(">bB")
+_ZBZ = Struct(">?b?")
 
 
 class DescribeConfigsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "results")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "results")
 
-    KEY: ClassVar = 32
-    VERSIONS: ClassVar = (1, 4)
+    KEY = 32
+    VERSIONS = (1, 4)
 
     throttle_time_ms: int
     results: list[DescribeConfigsResult]
@@ -37,7 +35,7 @@ class DescribeConfigsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        results: list[DescribeConfigsResult] | Unset = UNSET,
+        results: list[DescribeConfigsResult] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
@@ -69,15 +67,9 @@ class DescribeConfigsResponse(Message):
             for describe_configs_result in self.results:
                 describe_configs_result.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for describe_configs_result in self.results:
-            if describe_configs_result.error_code:
-                errors[describe_configs_result.error_code] += 1
-
 
 class DescribeConfigsResult(Message):
-    FIELDS: ClassVar = ("error_code", "error_message", "resource_type", "resource_name", "configs")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "error_message", "resource_type", "resource_name", "configs")
 
     error_code: int
     error_message: str | None
@@ -92,7 +84,7 @@ class DescribeConfigsResult(Message):
         error_message: str | None = "",
         resource_type: int = 0,
         resource_name: str = "",
-        configs: list[DescribeConfigsResourceResult] | Unset = UNSET,
+        configs: list[DescribeConfigsResourceResult] = UNSET,
     ) -> None:
         self.error_code = error_code
         self.error_message = error_message
@@ -139,7 +131,7 @@ class DescribeConfigsResult(Message):
 
 
 class DescribeConfigsResourceResult(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "name",
         "value",
         "read_only",
@@ -149,7 +141,6 @@ class DescribeConfigsResourceResult(Message):
         "config_type",
         "documentation",
     )
-    __slots__ = FIELDS
 
     name: str
     value: str | None
@@ -168,7 +159,7 @@ class DescribeConfigsResourceResult(Message):
         read_only: bool = False,
         config_source: int = -1,
         is_sensitive: bool = False,
-        synonyms: list[DescribeConfigsSynonym] | Unset = UNSET,
+        synonyms: list[DescribeConfigsSynonym] = UNSET,
         config_type: int = 0,
         documentation: str | None = "",
     ) -> None:
@@ -236,8 +227,7 @@ class DescribeConfigsResourceResult(Message):
 
 
 class DescribeConfigsSynonym(Message):
-    FIELDS: ClassVar = ("name", "value", "source")
-    __slots__ = FIELDS
+    __slots__ = ("name", "value", "source")
 
     name: str
     value: str | None

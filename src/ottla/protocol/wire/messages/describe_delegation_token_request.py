@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,18 +15,17 @@ from ottla.protocol.wire.primitives import (
 
 
 class DescribeDelegationTokenRequest(Message):
-    FIELDS: ClassVar = ("owners",)
-    __slots__ = FIELDS
+    __slots__ = ("owners",)
 
-    KEY: ClassVar = 41
-    VERSIONS: ClassVar = (1, 3)
+    KEY = 41
+    VERSIONS = (1, 3)
 
     owners: list[DescribeDelegationTokenOwner] | None
 
     def __init__(
         self,
         *,
-        owners: list[DescribeDelegationTokenOwner] | None | Unset = UNSET,
+        owners: list[DescribeDelegationTokenOwner] | None = UNSET,
     ) -> None:
         self.owners = [] if owners is UNSET else owners
 
@@ -71,8 +70,7 @@ class DescribeDelegationTokenRequest(Message):
 
 
 class DescribeDelegationTokenOwner(Message):
-    FIELDS: ClassVar = ("principal_type", "principal_name")
-    __slots__ = FIELDS
+    __slots__ = ("principal_type", "principal_name")
 
     principal_type: str
     principal_name: str

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -18,16 +17,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IT: Final = Struct(">iB")
-_QQQ: Final = Struct(">qqq")
+_IT = Struct(">iB")
+_QQQ = Struct(">qqq")
 
 
 class DescribeDelegationTokenResponse(Message):
-    FIELDS: ClassVar = ("error_code", "tokens", "throttle_time_ms")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "tokens", "throttle_time_ms")
 
-    KEY: ClassVar = 41
-    VERSIONS: ClassVar = (1, 3)
+    KEY = 41
+    VERSIONS = (1, 3)
 
     error_code: int
     tokens: list[DescribedDelegationToken]
@@ -37,7 +35,7 @@ class DescribeDelegationTokenResponse(Message):
         self,
         *,
         error_code: int = 0,
-        tokens: list[DescribedDelegationToken] | Unset = UNSET,
+        tokens: list[DescribedDelegationToken] = UNSET,
         throttle_time_ms: int = 0,
     ) -> None:
         self.error_code = error_code
@@ -77,13 +75,9 @@ class DescribeDelegationTokenResponse(Message):
                 described_delegation_token.write(out, version)
             out += pack_int32(self.throttle_time_ms)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class DescribedDelegationToken(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "principal_type",
         "principal_name",
         "token_requester_principal_type",
@@ -95,7 +89,6 @@ class DescribedDelegationToken(Message):
         "hmac",
         "renewers",
     )
-    __slots__ = FIELDS
 
     principal_type: str
     principal_name: str
@@ -120,7 +113,7 @@ class DescribedDelegationToken(Message):
         max_timestamp: int = 0,
         token_id: str = "",
         hmac: bytes = b"",
-        renewers: list[DescribedDelegationTokenRenewer] | Unset = UNSET,
+        renewers: list[DescribedDelegationTokenRenewer] = UNSET,
     ) -> None:
         self.principal_type = principal_type
         self.principal_name = principal_name
@@ -196,8 +189,7 @@ class DescribedDelegationToken(Message):
 
 
 class DescribedDelegationTokenRenewer(Message):
-    FIELDS: ClassVar = ("principal_type", "principal_name")
-    __slots__ = FIELDS
+    __slots__ = ("principal_type", "principal_name")
 
     principal_type: str
     principal_name: str

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -15,15 +15,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZT: Final = Struct(">?B")
+_ZT = Struct(">?B")
 
 
 class DescribeGroupsRequest(Message):
-    FIELDS: ClassVar = ("groups", "include_authorized_operations")
-    __slots__ = FIELDS
+    __slots__ = ("groups", "include_authorized_operations")
 
-    KEY: ClassVar = 15
-    VERSIONS: ClassVar = (0, 6)
+    KEY = 15
+    VERSIONS = (0, 6)
 
     groups: list[str]
     include_authorized_operations: bool  # 3+
@@ -31,7 +30,7 @@ class DescribeGroupsRequest(Message):
     def __init__(
         self,
         *,
-        groups: list[str] | Unset = UNSET,
+        groups: list[str] = UNSET,
         include_authorized_operations: bool = False,
     ) -> None:
         self.groups = [] if groups is UNSET else groups

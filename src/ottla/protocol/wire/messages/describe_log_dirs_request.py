@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,18 +17,17 @@ from ottla.protocol.wire.primitives import (
 
 
 class DescribeLogDirsRequest(Message):
-    FIELDS: ClassVar = ("topics",)
-    __slots__ = FIELDS
+    __slots__ = ("topics",)
 
-    KEY: ClassVar = 35
-    VERSIONS: ClassVar = (1, 5)
+    KEY = 35
+    VERSIONS = (1, 5)
 
     topics: list[DescribableLogDirTopic] | None
 
     def __init__(
         self,
         *,
-        topics: list[DescribableLogDirTopic] | None | Unset = UNSET,
+        topics: list[DescribableLogDirTopic] | None = UNSET,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
 
@@ -73,8 +72,7 @@ class DescribeLogDirsRequest(Message):
 
 
 class DescribableLogDirTopic(Message):
-    FIELDS: ClassVar = ("topic", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "partitions")
 
     topic: str
     partitions: list[int]
@@ -83,7 +81,7 @@ class DescribableLogDirTopic(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -16,19 +15,18 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH: Final = Struct(">ih")
-_IQQZ: Final = Struct(">iqq?")
-_IQQZT: Final = Struct(">iqq?B")
-_QQT: Final = Struct(">qqB")
-_QQZT: Final = Struct(">qq?B")
+_IH = Struct(">ih")
+_IQQZ = Struct(">iqq?")
+_IQQZT = Struct(">iqq?B")
+_QQT = Struct(">qqB")
+_QQZT = Struct(">qq?B")
 
 
 class DescribeLogDirsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "results")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "results")
 
-    KEY: ClassVar = 35
-    VERSIONS: ClassVar = (1, 5)
+    KEY = 35
+    VERSIONS = (1, 5)
 
     throttle_time_ms: int
     error_code: int  # 3+
@@ -39,7 +37,7 @@ class DescribeLogDirsResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        results: list[DescribeLogDirsResult] | Unset = UNSET,
+        results: list[DescribeLogDirsResult] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -79,17 +77,9 @@ class DescribeLogDirsResponse(Message):
             for describe_log_dirs_result in self.results:
                 describe_log_dirs_result.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for describe_log_dirs_result in self.results:
-            if describe_log_dirs_result.error_code:
-                errors[describe_log_dirs_result.error_code] += 1
-
 
 class DescribeLogDirsResult(Message):
-    FIELDS: ClassVar = ("error_code", "log_dir", "topics", "total_bytes", "usable_bytes", "is_cordoned")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "log_dir", "topics", "total_bytes", "usable_bytes", "is_cordoned")
 
     error_code: int
     log_dir: str
@@ -103,7 +93,7 @@ class DescribeLogDirsResult(Message):
         *,
         error_code: int = 0,
         log_dir: str = "",
-        topics: list[DescribeLogDirsTopic] | Unset = UNSET,
+        topics: list[DescribeLogDirsTopic] = UNSET,
         total_bytes: int = -1,
         usable_bytes: int = -1,
         is_cordoned: bool = False,
@@ -166,8 +156,7 @@ class DescribeLogDirsResult(Message):
 
 
 class DescribeLogDirsTopic(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[DescribeLogDirsPartition]
@@ -176,7 +165,7 @@ class DescribeLogDirsTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[DescribeLogDirsPartition] | Unset = UNSET,
+        partitions: list[DescribeLogDirsPartition] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -210,8 +199,7 @@ class DescribeLogDirsTopic(Message):
 
 
 class DescribeLogDirsPartition(Message):
-    FIELDS: ClassVar = ("partition_index", "partition_size", "offset_lag", "is_future_key")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "partition_size", "offset_lag", "is_future_key")
 
     partition_index: int
     partition_size: int

@@ -2,25 +2,24 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string
 
 
 class DescribeProducersRequest(Message):
-    FIELDS: ClassVar = ("topics",)
-    __slots__ = FIELDS
+    __slots__ = ("topics",)
 
-    KEY: ClassVar = 61
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 61
+    VERSIONS = (0, 0)
 
     topics: list[TopicRequest]
 
     def __init__(
         self,
         *,
-        topics: list[TopicRequest] | Unset = UNSET,
+        topics: list[TopicRequest] = UNSET,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
 
@@ -43,8 +42,7 @@ class DescribeProducersRequest(Message):
 
 
 class TopicRequest(Message):
-    FIELDS: ClassVar = ("name", "partition_indexes")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partition_indexes")
 
     name: str
     partition_indexes: list[int]
@@ -53,7 +51,7 @@ class TopicRequest(Message):
         self,
         *,
         name: str = "",
-        partition_indexes: list[int] | Unset = UNSET,
+        partition_indexes: list[int] = UNSET,
     ) -> None:
         self.name = name
         self.partition_indexes = [] if partition_indexes is UNSET else partition_indexes

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,16 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH: Final = Struct(">ih")
-_QIIQIQT: Final = Struct(">qiiqiqB")
+_IH = Struct(">ih")
+_QIIQIQT = Struct(">qiiqiqB")
 
 
 class DescribeProducersResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "topics")
 
-    KEY: ClassVar = 61
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 61
+    VERSIONS = (0, 0)
 
     throttle_time_ms: int
     topics: list[TopicResponse]
@@ -33,7 +31,7 @@ class DescribeProducersResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[TopicResponse] | Unset = UNSET,
+        topics: list[TopicResponse] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -57,16 +55,9 @@ class DescribeProducersResponse(Message):
             topic_response.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for topic_response in self.topics:
-            for partition_response in topic_response.partitions:
-                if partition_response.error_code:
-                    errors[partition_response.error_code] += 1
-
 
 class TopicResponse(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[PartitionResponse]
@@ -75,7 +66,7 @@ class TopicResponse(Message):
         self,
         *,
         name: str = "",
-        partitions: list[PartitionResponse] | Unset = UNSET,
+        partitions: list[PartitionResponse] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -97,8 +88,7 @@ class TopicResponse(Message):
 
 
 class PartitionResponse(Message):
-    FIELDS: ClassVar = ("partition_index", "error_code", "error_message", "active_producers")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "error_code", "error_message", "active_producers")
 
     partition_index: int
     error_code: int
@@ -111,7 +101,7 @@ class PartitionResponse(Message):
         partition_index: int = 0,
         error_code: int = 0,
         error_message: str | None = None,
-        active_producers: list[ProducerState] | Unset = UNSET,
+        active_producers: list[ProducerState] = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
@@ -137,7 +127,7 @@ class PartitionResponse(Message):
 
 
 class ProducerState(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "producer_id",
         "producer_epoch",
         "last_sequence",
@@ -145,7 +135,6 @@ class ProducerState(Message):
         "coordinator_epoch",
         "current_txn_start_offset",
     )
-    __slots__ = FIELDS
 
     producer_id: int
     producer_epoch: int

@@ -3,27 +3,26 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_IT: Final = Struct(">iB")
+_IT = Struct(">iB")
 
 
 class DescribeQuorumRequest(Message):
-    FIELDS: ClassVar = ("topics",)
-    __slots__ = FIELDS
+    __slots__ = ("topics",)
 
-    KEY: ClassVar = 55
-    VERSIONS: ClassVar = (0, 2)
+    KEY = 55
+    VERSIONS = (0, 2)
 
     topics: list[TopicData]
 
     def __init__(
         self,
         *,
-        topics: list[TopicData] | Unset = UNSET,
+        topics: list[TopicData] = UNSET,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
 
@@ -46,8 +45,7 @@ class DescribeQuorumRequest(Message):
 
 
 class TopicData(Message):
-    FIELDS: ClassVar = ("topic_name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_name", "partitions")
 
     topic_name: str
     partitions: list[PartitionData]
@@ -56,7 +54,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -78,8 +76,7 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = ("partition_index",)
-    __slots__ = FIELDS
+    __slots__ = ("partition_index",)
 
     partition_index: int
 

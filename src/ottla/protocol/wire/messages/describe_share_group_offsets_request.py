@@ -2,25 +2,24 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string
 
 
 class DescribeShareGroupOffsetsRequest(Message):
-    FIELDS: ClassVar = ("groups",)
-    __slots__ = FIELDS
+    __slots__ = ("groups",)
 
-    KEY: ClassVar = 90
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 90
+    VERSIONS = (0, 1)
 
     groups: list[DescribeShareGroupOffsetsRequestGroup]
 
     def __init__(
         self,
         *,
-        groups: list[DescribeShareGroupOffsetsRequestGroup] | Unset = UNSET,
+        groups: list[DescribeShareGroupOffsetsRequestGroup] = UNSET,
     ) -> None:
         self.groups = [] if groups is UNSET else groups
 
@@ -45,8 +44,7 @@ class DescribeShareGroupOffsetsRequest(Message):
 
 
 class DescribeShareGroupOffsetsRequestGroup(Message):
-    FIELDS: ClassVar = ("group_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics")
 
     group_id: str
     topics: list[DescribeShareGroupOffsetsRequestTopic] | None
@@ -55,7 +53,7 @@ class DescribeShareGroupOffsetsRequestGroup(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[DescribeShareGroupOffsetsRequestTopic] | None | Unset = UNSET,
+        topics: list[DescribeShareGroupOffsetsRequestTopic] | None = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -84,8 +82,7 @@ class DescribeShareGroupOffsetsRequestGroup(Message):
 
 
 class DescribeShareGroupOffsetsRequestTopic(Message):
-    FIELDS: ClassVar = ("topic_name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_name", "partitions")
 
     topic_name: str
     partitions: list[int]
@@ -94,7 +91,7 @@ class DescribeShareGroupOffsetsRequestTopic(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions

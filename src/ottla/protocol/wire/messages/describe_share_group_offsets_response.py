@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,16 +17,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IQIH: Final = Struct(">iqih")
-_IQIQH: Final = Struct(">iqiqh")
+_IQIH = Struct(">iqih")
+_IQIQH = Struct(">iqiqh")
 
 
 class DescribeShareGroupOffsetsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "groups")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "groups")
 
-    KEY: ClassVar = 90
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 90
+    VERSIONS = (0, 1)
 
     throttle_time_ms: int
     groups: list[DescribeShareGroupOffsetsResponseGroup]
@@ -36,7 +34,7 @@ class DescribeShareGroupOffsetsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        groups: list[DescribeShareGroupOffsetsResponseGroup] | Unset = UNSET,
+        groups: list[DescribeShareGroupOffsetsResponseGroup] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.groups = [] if groups is UNSET else groups
@@ -62,19 +60,9 @@ class DescribeShareGroupOffsetsResponse(Message):
             describe_share_group_offsets_response_group.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for describe_share_group_offsets_response_group in self.groups:
-            if describe_share_group_offsets_response_group.error_code:
-                errors[describe_share_group_offsets_response_group.error_code] += 1
-            for describe_share_group_offsets_response_topic in describe_share_group_offsets_response_group.topics:
-                for describe_share_group_offsets_response_partition in describe_share_group_offsets_response_topic.partitions:
-                    if describe_share_group_offsets_response_partition.error_code:
-                        errors[describe_share_group_offsets_response_partition.error_code] += 1
-
 
 class DescribeShareGroupOffsetsResponseGroup(Message):
-    FIELDS: ClassVar = ("group_id", "topics", "error_code", "error_message")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics", "error_code", "error_message")
 
     group_id: str
     topics: list[DescribeShareGroupOffsetsResponseTopic]
@@ -85,7 +73,7 @@ class DescribeShareGroupOffsetsResponseGroup(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[DescribeShareGroupOffsetsResponseTopic] | Unset = UNSET,
+        topics: list[DescribeShareGroupOffsetsResponseTopic] = UNSET,
         error_code: int = 0,
         error_message: str | None = None,
     ) -> None:
@@ -117,8 +105,7 @@ class DescribeShareGroupOffsetsResponseGroup(Message):
 
 
 class DescribeShareGroupOffsetsResponseTopic(Message):
-    FIELDS: ClassVar = ("topic_name", "topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_name", "topic_id", "partitions")
 
     topic_name: str
     topic_id: bytes
@@ -129,7 +116,7 @@ class DescribeShareGroupOffsetsResponseTopic(Message):
         *,
         topic_name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[DescribeShareGroupOffsetsResponsePartition] | Unset = UNSET,
+        partitions: list[DescribeShareGroupOffsetsResponsePartition] = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.topic_id = topic_id
@@ -156,15 +143,7 @@ class DescribeShareGroupOffsetsResponseTopic(Message):
 
 
 class DescribeShareGroupOffsetsResponsePartition(Message):
-    FIELDS: ClassVar = (
-        "partition_index",
-        "start_offset",
-        "leader_epoch",
-        "lag",
-        "error_code",
-        "error_message",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "start_offset", "leader_epoch", "lag", "error_code", "error_message")
 
     partition_index: int
     start_offset: int

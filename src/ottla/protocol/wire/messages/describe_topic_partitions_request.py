@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_compact_string
 
-_IT: Final = Struct(">iB")
+_IT = Struct(">iB")
 
 
 class DescribeTopicPartitionsRequest(Message):
-    FIELDS: ClassVar = ("topics", "response_partition_limit", "cursor")
-    __slots__ = FIELDS
+    __slots__ = ("topics", "response_partition_limit", "cursor")
 
-    KEY: ClassVar = 75
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 75
+    VERSIONS = (0, 0)
 
     topics: list[TopicRequest]
     response_partition_limit: int
@@ -25,7 +24,7 @@ class DescribeTopicPartitionsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[TopicRequest] | Unset = UNSET,
+        topics: list[TopicRequest] = UNSET,
         response_partition_limit: int = 2000,
         cursor: Cursor | None = None,
     ) -> None:
@@ -60,8 +59,7 @@ class DescribeTopicPartitionsRequest(Message):
 
 
 class TopicRequest(Message):
-    FIELDS: ClassVar = ("name",)
-    __slots__ = FIELDS
+    __slots__ = ("name",)
 
     name: str
 
@@ -85,8 +83,7 @@ class TopicRequest(Message):
 
 
 class Cursor(Message):
-    FIELDS: ClassVar = ("topic_name", "partition_index")
-    __slots__ = FIELDS
+    __slots__ = ("topic_name", "partition_index")
 
     topic_name: str
     partition_index: int

@@ -2,25 +2,24 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
 
 class DescribeTransactionsRequest(Message):
-    FIELDS: ClassVar = ("transactional_ids",)
-    __slots__ = FIELDS
+    __slots__ = ("transactional_ids",)
 
-    KEY: ClassVar = 65
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 65
+    VERSIONS = (0, 0)
 
     transactional_ids: list[str]
 
     def __init__(
         self,
         *,
-        transactional_ids: list[str] | Unset = UNSET,
+        transactional_ids: list[str] = UNSET,
     ) -> None:
         self.transactional_ids = [] if transactional_ids is UNSET else transactional_ids
 

@@ -2,25 +2,24 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
 
 class DescribeUserScramCredentialsRequest(Message):
-    FIELDS: ClassVar = ("users",)
-    __slots__ = FIELDS
+    __slots__ = ("users",)
 
-    KEY: ClassVar = 50
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 50
+    VERSIONS = (0, 0)
 
     users: list[UserName] | None
 
     def __init__(
         self,
         *,
-        users: list[UserName] | None | Unset = UNSET,
+        users: list[UserName] | None = UNSET,
     ) -> None:
         self.users = [] if users is UNSET else users
 
@@ -50,8 +49,7 @@ class DescribeUserScramCredentialsRequest(Message):
 
 
 class UserName(Message):
-    FIELDS: ClassVar = ("name",)
-    __slots__ = FIELDS
+    __slots__ = ("name",)
 
     name: str
 

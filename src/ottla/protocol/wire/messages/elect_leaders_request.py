@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,15 +17,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IT: Final = Struct(">iB")
+_IT = Struct(">iB")
 
 
 class ElectLeadersRequest(Message):
-    FIELDS: ClassVar = ("election_type", "topic_partitions", "timeout_ms")
-    __slots__ = FIELDS
+    __slots__ = ("election_type", "topic_partitions", "timeout_ms")
 
-    KEY: ClassVar = 43
-    VERSIONS: ClassVar = (0, 2)
+    KEY = 43
+    VERSIONS = (0, 2)
 
     election_type: int  # 1+
     topic_partitions: list[TopicPartitions] | None
@@ -35,7 +34,7 @@ class ElectLeadersRequest(Message):
         self,
         *,
         election_type: int = 0,
-        topic_partitions: list[TopicPartitions] | None | Unset = UNSET,
+        topic_partitions: list[TopicPartitions] | None = UNSET,
         timeout_ms: int = 60000,
     ) -> None:
         self.election_type = election_type
@@ -95,8 +94,7 @@ class ElectLeadersRequest(Message):
 
 
 class TopicPartitions(Message):
-    FIELDS: ClassVar = ("topic", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "partitions")
 
     topic: str
     partitions: list[int]
@@ -105,7 +103,7 @@ class TopicPartitions(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

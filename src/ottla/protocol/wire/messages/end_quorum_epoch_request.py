@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,17 +18,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_III: Final = Struct(">iii")
-_IUT: Final = Struct(">i16sB")
-_WT: Final = Struct(">HB")
+_III = Struct(">iii")
+_IUT = Struct(">i16sB")
+_WT = Struct(">HB")
 
 
 class EndQuorumEpochRequest(Message):
-    FIELDS: ClassVar = ("cluster_id", "topics", "leader_endpoints")
-    __slots__ = FIELDS
+    __slots__ = ("cluster_id", "topics", "leader_endpoints")
 
-    KEY: ClassVar = 54
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 54
+    VERSIONS = (0, 1)
 
     cluster_id: str | None
     topics: list[TopicData]
@@ -38,8 +37,8 @@ class EndQuorumEpochRequest(Message):
         self,
         *,
         cluster_id: str | None = None,
-        topics: list[TopicData] | Unset = UNSET,
-        leader_endpoints: list[LeaderEndpoint] | Unset = UNSET,
+        topics: list[TopicData] = UNSET,
+        leader_endpoints: list[LeaderEndpoint] = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.topics = [] if topics is UNSET else topics
@@ -83,8 +82,7 @@ class EndQuorumEpochRequest(Message):
 
 
 class TopicData(Message):
-    FIELDS: ClassVar = ("topic_name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_name", "partitions")
 
     topic_name: str
     partitions: list[PartitionData]
@@ -93,7 +91,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -125,8 +123,7 @@ class TopicData(Message):
 
 
 class LeaderEndpoint(Message):
-    FIELDS: ClassVar = ("name", "host", "port")
-    __slots__ = FIELDS
+    __slots__ = ("name", "host", "port")
 
     name: str
     host: str
@@ -160,14 +157,13 @@ class LeaderEndpoint(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "partition_index",
         "leader_id",
         "leader_epoch",
         "preferred_successors",
         "preferred_candidates",
     )
-    __slots__ = FIELDS
 
     partition_index: int
     leader_id: int
@@ -181,8 +177,8 @@ class PartitionData(Message):
         partition_index: int = 0,
         leader_id: int = 0,
         leader_epoch: int = 0,
-        preferred_successors: list[int] | Unset = UNSET,
-        preferred_candidates: list[ReplicaInfo] | Unset = UNSET,
+        preferred_successors: list[int] = UNSET,
+        preferred_candidates: list[ReplicaInfo] = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.leader_id = leader_id
@@ -217,8 +213,7 @@ class PartitionData(Message):
 
 
 class ReplicaInfo(Message):
-    FIELDS: ClassVar = ("candidate_id", "candidate_directory_id")
-    __slots__ = FIELDS
+    __slots__ = ("candidate_id", "candidate_directory_id")
 
     candidate_id: int
     candidate_directory_id: bytes

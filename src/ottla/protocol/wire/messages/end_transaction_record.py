@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
 
 class EndTransactionRecord(Message):
-    FIELDS: ClassVar = ()
-    __slots__ = FIELDS
+    __slots__ = ()
 
-    KEY: ClassVar = 24
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 24
+    VERSIONS = (0, 0)
 
     def __init__(self) -> None:
         pass

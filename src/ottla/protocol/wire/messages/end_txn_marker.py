@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32
 
 
 class EndTxnMarker(Message):
-    FIELDS: ClassVar = ("coordinator_epoch",)
-    __slots__ = FIELDS
+    __slots__ = ("coordinator_epoch",)
 
-    VERSIONS: ClassVar = (0, 0)
+    VERSIONS = (0, 0)
 
     coordinator_epoch: int
 

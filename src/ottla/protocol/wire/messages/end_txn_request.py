@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string, put_string
 
-_QHZ: Final = Struct(">qh?")
-_QHZT: Final = Struct(">qh?B")
+_QHZ = Struct(">qh?")
+_QHZT = Struct(">qh?B")
 
 
 class EndTxnRequest(Message):
-    FIELDS: ClassVar = ("transactional_id", "producer_id", "producer_epoch", "committed")
-    __slots__ = FIELDS
+    __slots__ = ("transactional_id", "producer_id", "producer_epoch", "committed")
 
-    KEY: ClassVar = 26
-    VERSIONS: ClassVar = (0, 5)
+    KEY = 26
+    VERSIONS = (0, 5)
 
     transactional_id: str
     producer_id: int

@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_nullable_bytes
 
-_HT: Final = Struct(">hB")
+_HT = Struct(">hB")
 
 
 class EnvelopeResponse(Message):
-    FIELDS: ClassVar = ("response_data", "error_code")
-    __slots__ = FIELDS
+    __slots__ = ("response_data", "error_code")
 
-    KEY: ClassVar = 58
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 58
+    VERSIONS = (0, 0)
 
     response_data: bytes | None
     error_code: int
@@ -47,7 +45,3 @@ class EnvelopeResponse(Message):
             raise cannot_write(self, version)
         put_compact_nullable_bytes(out, self.response_data)
         out += _HT.pack(self.error_code, 0)
-
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1

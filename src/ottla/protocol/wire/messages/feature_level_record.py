@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
-_HT: Final = Struct(">hB")
+_HT = Struct(">hB")
 
 
 class FeatureLevelRecord(Message):
-    FIELDS: ClassVar = ("name", "feature_level")
-    __slots__ = FIELDS
+    __slots__ = ("name", "feature_level")
 
-    KEY: ClassVar = 12
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 12
+    VERSIONS = (0, 0)
 
     name: str
     feature_level: int

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IQT: Final = Struct(">iqB")
+_IQT = Struct(">iqB")
 
 
 class FenceBrokerRecord(Message):
-    FIELDS: ClassVar = ("id", "epoch")
-    __slots__ = FIELDS
+    __slots__ = ("id", "epoch")
 
-    KEY: ClassVar = 7
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 7
+    VERSIONS = (0, 0)
 
     id: int
     epoch: int

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -21,22 +20,21 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IHI: Final = Struct(">ihi")
-_IHQQ: Final = Struct(">ihqq")
-_IHQQQ: Final = Struct(">ihqqq")
-_IIT: Final = Struct(">iiB")
-_IQT: Final = Struct(">iqB")
-_QIT: Final = Struct(">qiB")
-_QQ: Final = Struct(">qq")
-_QQT: Final = Struct(">qqB")
+_IHI = Struct(">ihi")
+_IHQQ = Struct(">ihqq")
+_IHQQQ = Struct(">ihqqq")
+_IIT = Struct(">iiB")
+_IQT = Struct(">iqB")
+_QIT = Struct(">qiB")
+_QQ = Struct(">qq")
+_QQT = Struct(">qqB")
 
 
 class FetchResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "session_id", "responses", "node_endpoints")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "session_id", "responses", "node_endpoints")
 
-    KEY: ClassVar = 1
-    VERSIONS: ClassVar = (4, 18)
+    KEY = 1
+    VERSIONS = (4, 18)
 
     throttle_time_ms: int
     error_code: int  # 7+
@@ -50,8 +48,8 @@ class FetchResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         session_id: int = 0,
-        responses: list[FetchableTopicResponse] | Unset = UNSET,
-        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
+        responses: list[FetchableTopicResponse] = UNSET,
+        node_endpoints: list[NodeEndpoint] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -127,18 +125,9 @@ class FetchResponse(Message):
         elif self.node_endpoints:
             raise cannot_carry("nodeEndpoints", version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for fetchable_topic_response in self.responses:
-            for partition_data in fetchable_topic_response.partitions:
-                if partition_data.error_code:
-                    errors[partition_data.error_code] += 1
-
 
 class FetchableTopicResponse(Message):
-    FIELDS: ClassVar = ("topic", "topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "topic_id", "partitions")
 
     topic: str  # 4-12
     topic_id: bytes  # 13+
@@ -149,7 +138,7 @@ class FetchableTopicResponse(Message):
         *,
         topic: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic = topic
         self.topic_id = topic_id
@@ -194,8 +183,7 @@ class FetchableTopicResponse(Message):
 
 
 class NodeEndpoint(Message):
-    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
-    __slots__ = FIELDS
+    __slots__ = ("node_id", "host", "port", "rack")
 
     node_id: int
     host: str
@@ -234,7 +222,7 @@ class NodeEndpoint(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "partition_index",
         "error_code",
         "high_watermark",
@@ -247,7 +235,6 @@ class PartitionData(Message):
         "preferred_read_replica",
         "records",
     )
-    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -269,10 +256,10 @@ class PartitionData(Message):
         high_watermark: int = 0,
         last_stable_offset: int = -1,
         log_start_offset: int = -1,
-        diverging_epoch: EpochEndOffset | Unset = UNSET,
-        current_leader: LeaderIdAndEpoch | Unset = UNSET,
-        snapshot_id: SnapshotId | Unset = UNSET,
-        aborted_transactions: list[AbortedTransaction] | None | Unset = UNSET,
+        diverging_epoch: EpochEndOffset = UNSET,
+        current_leader: LeaderIdAndEpoch = UNSET,
+        snapshot_id: SnapshotId = UNSET,
+        aborted_transactions: list[AbortedTransaction] | None = UNSET,
         preferred_read_replica: int = -1,
         records: bytes | bytearray | memoryview | None = b"",
     ) -> None:
@@ -407,8 +394,7 @@ class PartitionData(Message):
 
 
 class EpochEndOffset(Message):
-    FIELDS: ClassVar = ("epoch", "end_offset")
-    __slots__ = FIELDS
+    __slots__ = ("epoch", "end_offset")
 
     epoch: int
     end_offset: int
@@ -435,8 +421,7 @@ class EpochEndOffset(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    FIELDS: ClassVar = ("leader_id", "leader_epoch")
-    __slots__ = FIELDS
+    __slots__ = ("leader_id", "leader_epoch")
 
     leader_id: int
     leader_epoch: int
@@ -463,8 +448,7 @@ class LeaderIdAndEpoch(Message):
 
 
 class SnapshotId(Message):
-    FIELDS: ClassVar = ("end_offset", "epoch")
-    __slots__ = FIELDS
+    __slots__ = ("end_offset", "epoch")
 
     end_offset: int
     epoch: int
@@ -491,8 +475,7 @@ class SnapshotId(Message):
 
 
 class AbortedTransaction(Message):
-    FIELDS: ClassVar = ("producer_id", "first_offset")
-    __slots__ = FIELDS
+    __slots__ = ("producer_id", "first_offset")
 
     producer_id: int
     first_offset: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,17 +17,16 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_II: Final = Struct(">ii")
-_QIT: Final = Struct(">qiB")
-_QT: Final = Struct(">qB")
+_II = Struct(">ii")
+_QIT = Struct(">qiB")
+_QT = Struct(">qB")
 
 
 class FetchSnapshotRequest(Message):
-    FIELDS: ClassVar = ("cluster_id", "replica_id", "max_bytes", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("cluster_id", "replica_id", "max_bytes", "topics")
 
-    KEY: ClassVar = 59
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 59
+    VERSIONS = (0, 1)
 
     cluster_id: str | None
     replica_id: int
@@ -40,7 +39,7 @@ class FetchSnapshotRequest(Message):
         cluster_id: str | None = None,
         replica_id: int = -1,
         max_bytes: int = 2147483647,
-        topics: list[TopicSnapshot] | Unset = UNSET,
+        topics: list[TopicSnapshot] = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.replica_id = replica_id
@@ -85,8 +84,7 @@ class FetchSnapshotRequest(Message):
 
 
 class TopicSnapshot(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[PartitionSnapshot]
@@ -95,7 +93,7 @@ class TopicSnapshot(Message):
         self,
         *,
         name: str = "",
-        partitions: list[PartitionSnapshot] | Unset = UNSET,
+        partitions: list[PartitionSnapshot] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -117,14 +115,7 @@ class TopicSnapshot(Message):
 
 
 class PartitionSnapshot(Message):
-    FIELDS: ClassVar = (
-        "partition",
-        "current_leader_epoch",
-        "snapshot_id",
-        "position",
-        "replica_directory_id",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("partition", "current_leader_epoch", "snapshot_id", "position", "replica_directory_id")
 
     partition: int
     current_leader_epoch: int
@@ -137,7 +128,7 @@ class PartitionSnapshot(Message):
         *,
         partition: int = 0,
         current_leader_epoch: int = 0,
-        snapshot_id: SnapshotId | Unset = UNSET,
+        snapshot_id: SnapshotId = UNSET,
         position: int = 0,
         replica_directory_id: bytes = ZERO_UUID,
     ) -> None:
@@ -190,8 +181,7 @@ class PartitionSnapshot(Message):
 
 
 class SnapshotId(Message):
-    FIELDS: ClassVar = ("end_offset", "epoch")
-    __slots__ = FIELDS
+    __slots__ = ("end_offset", "epoch")
 
     end_offset: int
     epoch: int

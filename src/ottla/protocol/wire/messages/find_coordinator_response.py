@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -18,23 +17,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH: Final = Struct(">ih")
+_IH = Struct(">ih")
 
 
 class FindCoordinatorResponse(Message):
-    FIELDS: ClassVar = (
-        "throttle_time_ms",
-        "error_code",
-        "error_message",
-        "node_id",
-        "host",
-        "port",
-        "coordinators",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "error_message", "node_id", "host", "port", "coordinators")
 
-    KEY: ClassVar = 10
-    VERSIONS: ClassVar = (0, 6)
+    KEY = 10
+    VERSIONS = (0, 6)
 
     throttle_time_ms: int  # 1+
     error_code: int  # 0-3
@@ -53,7 +43,7 @@ class FindCoordinatorResponse(Message):
         node_id: int = 0,
         host: str = "",
         port: int = 0,
-        coordinators: list[Coordinator] | Unset = UNSET,
+        coordinators: list[Coordinator] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -144,17 +134,9 @@ class FindCoordinatorResponse(Message):
         if version >= 3:
             out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for coordinator in self.coordinators:
-            if coordinator.error_code:
-                errors[coordinator.error_code] += 1
-
 
 class Coordinator(Message):
-    FIELDS: ClassVar = ("key", "node_id", "host", "port", "error_code", "error_message")
-    __slots__ = FIELDS
+    __slots__ = ("key", "node_id", "host", "port", "error_code", "error_message")
 
     key: str
     node_id: int

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,12 +14,12 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IHUI: Final = Struct(">ih16si")
-_IIZ: Final = Struct(">ii?")
+_IHUI = Struct(">ih16si")
+_IIZ = Struct(">ii?")
 
 
 class GetTelemetrySubscriptionsResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "throttle_time_ms",
         "error_code",
         "client_instance_id",
@@ -31,10 +30,9 @@ class GetTelemetrySubscriptionsResponse(Message):
         "delta_temporality",
         "requested_metrics",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 71
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 71
+    VERSIONS = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -53,11 +51,11 @@ class GetTelemetrySubscriptionsResponse(Message):
         error_code: int = 0,
         client_instance_id: bytes = ZERO_UUID,
         subscription_id: int = 0,
-        accepted_compression_types: list[int] | Unset = UNSET,
+        accepted_compression_types: list[int] = UNSET,
         push_interval_ms: int = 0,
         telemetry_max_bytes: int = 0,
         delta_temporality: bool = False,
-        requested_metrics: list[str] | Unset = UNSET,
+        requested_metrics: list[str] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -99,7 +97,3 @@ class GetTelemetrySubscriptionsResponse(Message):
         for string in self.requested_metrics:
             put_compact_string(out, string)
         out.append(0)
-
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1

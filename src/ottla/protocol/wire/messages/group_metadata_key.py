@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_string
 
 
 class GroupMetadataKey(Message):
-    FIELDS: ClassVar = ("group",)
-    __slots__ = FIELDS
+    __slots__ = ("group",)
 
-    KEY: ClassVar = 2
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 2
+    VERSIONS = (0, 0)
 
     group: str
 

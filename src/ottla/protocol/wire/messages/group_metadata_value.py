@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -19,22 +19,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_II: Final = Struct(">ii")
+_II = Struct(">ii")
 
 
 class GroupMetadataValue(Message):
-    FIELDS: ClassVar = (
-        "protocol_type",
-        "generation",
-        "protocol",
-        "leader",
-        "current_state_timestamp",
-        "members",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("protocol_type", "generation", "protocol", "leader", "current_state_timestamp", "members")
 
-    KEY: ClassVar = 2
-    VERSIONS: ClassVar = (0, 4)
+    KEY = 2
+    VERSIONS = (0, 4)
 
     protocol_type: str
     generation: int
@@ -51,7 +43,7 @@ class GroupMetadataValue(Message):
         protocol: str | None = "",
         leader: str | None = "",
         current_state_timestamp: int = -1,
-        members: list[MemberMetadata] | Unset = UNSET,
+        members: list[MemberMetadata] = UNSET,
     ) -> None:
         self.protocol_type = protocol_type
         self.generation = generation
@@ -113,7 +105,7 @@ class GroupMetadataValue(Message):
 
 
 class MemberMetadata(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "member_id",
         "group_instance_id",
         "client_id",
@@ -123,7 +115,6 @@ class MemberMetadata(Message):
         "subscription",
         "assignment",
     )
-    __slots__ = FIELDS
 
     member_id: str
     group_instance_id: str | None  # 3+

@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int16
 
-_IH: Final = Struct(">ih")
-_IHT: Final = Struct(">ihB")
+_IH = Struct(">ih")
+_IHT = Struct(">ihB")
 
 
 class HeartbeatResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code")
 
-    KEY: ClassVar = 12
-    VERSIONS: ClassVar = (0, 4)
+    KEY = 12
+    VERSIONS = (0, 4)
 
     throttle_time_ms: int  # 1+
     error_code: int
@@ -57,7 +55,3 @@ class HeartbeatResponse(Message):
             out += _IH.pack(self.throttle_time_ms, self.error_code)
         else:
             out += pack_int16(self.error_code)
-
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1

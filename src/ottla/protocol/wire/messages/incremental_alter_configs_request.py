@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -18,15 +18,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZT: Final = Struct(">?B")
+_ZT = Struct(">?B")
 
 
 class IncrementalAlterConfigsRequest(Message):
-    FIELDS: ClassVar = ("resources", "validate_only")
-    __slots__ = FIELDS
+    __slots__ = ("resources", "validate_only")
 
-    KEY: ClassVar = 44
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 44
+    VERSIONS = (0, 1)
 
     resources: list[AlterConfigsResource]
     validate_only: bool
@@ -34,7 +33,7 @@ class IncrementalAlterConfigsRequest(Message):
     def __init__(
         self,
         *,
-        resources: list[AlterConfigsResource] | Unset = UNSET,
+        resources: list[AlterConfigsResource] = UNSET,
         validate_only: bool = False,
     ) -> None:
         self.resources = [] if resources is UNSET else resources
@@ -73,8 +72,7 @@ class IncrementalAlterConfigsRequest(Message):
 
 
 class AlterConfigsResource(Message):
-    FIELDS: ClassVar = ("resource_type", "resource_name", "configs")
-    __slots__ = FIELDS
+    __slots__ = ("resource_type", "resource_name", "configs")
 
     resource_type: int
     resource_name: str
@@ -85,7 +83,7 @@ class AlterConfigsResource(Message):
         *,
         resource_type: int = 0,
         resource_name: str = "",
-        configs: list[AlterableConfig] | Unset = UNSET,
+        configs: list[AlterableConfig] = UNSET,
     ) -> None:
         self.resource_type = resource_type
         self.resource_name = resource_name
@@ -120,8 +118,7 @@ class AlterConfigsResource(Message):
 
 
 class AlterableConfig(Message):
-    FIELDS: ClassVar = ("name", "config_operation", "value")
-    __slots__ = FIELDS
+    __slots__ = ("name", "config_operation", "value")
 
     name: str
     config_operation: int

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -20,11 +19,10 @@ from ottla.protocol.wire.primitives import (
 
 
 class IncrementalAlterConfigsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "responses")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "responses")
 
-    KEY: ClassVar = 44
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 44
+    VERSIONS = (0, 1)
 
     throttle_time_ms: int
     responses: list[AlterConfigsResourceResponse]
@@ -33,7 +31,7 @@ class IncrementalAlterConfigsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        responses: list[AlterConfigsResourceResponse] | Unset = UNSET,
+        responses: list[AlterConfigsResourceResponse] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.responses = [] if responses is UNSET else responses
@@ -69,15 +67,9 @@ class IncrementalAlterConfigsResponse(Message):
             for alter_configs_resource_response in self.responses:
                 alter_configs_resource_response.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for alter_configs_resource_response in self.responses:
-            if alter_configs_resource_response.error_code:
-                errors[alter_configs_resource_response.error_code] += 1
-
 
 class AlterConfigsResourceResponse(Message):
-    FIELDS: ClassVar = ("error_code", "error_message", "resource_type", "resource_name")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "error_message", "resource_type", "resource_name")
 
     error_code: int
     error_message: str | None

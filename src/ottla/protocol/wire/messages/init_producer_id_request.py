@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -13,13 +13,13 @@ from ottla.protocol.wire.primitives import (
     put_nullable_string,
 )
 
-_IQHT: Final = Struct(">iqhB")
-_IQHZZT: Final = Struct(">iqh??B")
-_IT: Final = Struct(">iB")
+_IQHT = Struct(">iqhB")
+_IQHZZT = Struct(">iqh??B")
+_IT = Struct(">iB")
 
 
 class InitProducerIdRequest(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "transactional_id",
         "transaction_timeout_ms",
         "producer_id",
@@ -27,10 +27,9 @@ class InitProducerIdRequest(Message):
         "enable2_pc",
         "keep_prepared_txn",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 22
-    VERSIONS: ClassVar = (0, 6)
+    KEY = 22
+    VERSIONS = (0, 6)
 
     transactional_id: str | None
     transaction_timeout_ms: int

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IHQH: Final = Struct(">ihqh")
-_IHQHQHT: Final = Struct(">ihqhqhB")
-_IHQHT: Final = Struct(">ihqhB")
+_IHQH = Struct(">ihqh")
+_IHQHQHT = Struct(">ihqhqhB")
+_IHQHT = Struct(">ihqhB")
 
 
 class InitProducerIdResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "throttle_time_ms",
         "error_code",
         "producer_id",
@@ -23,10 +22,9 @@ class InitProducerIdResponse(Message):
         "ongoing_txn_producer_id",
         "ongoing_txn_producer_epoch",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 22
-    VERSIONS: ClassVar = (0, 6)
+    KEY = 22
+    VERSIONS = (0, 6)
 
     throttle_time_ms: int
     error_code: int
@@ -118,7 +116,3 @@ class InitProducerIdResponse(Message):
             if self.ongoing_txn_producer_epoch != -1:
                 raise cannot_carry("ongoingTxnProducerEpoch", version)
             out += _IHQH.pack(self.throttle_time_ms, self.error_code, self.producer_id, self.producer_epoch)
-
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_string
 
-_IIQT: Final = Struct(">iiqB")
+_IIQT = Struct(">iiqB")
 
 
 class InitializeShareGroupStateRequest(Message):
-    FIELDS: ClassVar = ("group_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics")
 
-    KEY: ClassVar = 83
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 83
+    VERSIONS = (0, 0)
 
     group_id: str
     topics: list[InitializeStateData]
@@ -25,7 +24,7 @@ class InitializeShareGroupStateRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[InitializeStateData] | Unset = UNSET,
+        topics: list[InitializeStateData] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -51,8 +50,7 @@ class InitializeShareGroupStateRequest(Message):
 
 
 class InitializeStateData(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -61,7 +59,7 @@ class InitializeStateData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -83,8 +81,7 @@ class InitializeStateData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = ("partition", "state_epoch", "start_offset")
-    __slots__ = FIELDS
+    __slots__ = ("partition", "state_epoch", "start_offset")
 
     partition: int
     state_epoch: int

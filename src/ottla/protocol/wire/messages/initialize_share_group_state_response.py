@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,22 +14,21 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH: Final = Struct(">ih")
+_IH = Struct(">ih")
 
 
 class InitializeShareGroupStateResponse(Message):
-    FIELDS: ClassVar = ("results",)
-    __slots__ = FIELDS
+    __slots__ = ("results",)
 
-    KEY: ClassVar = 83
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 83
+    VERSIONS = (0, 0)
 
     results: list[InitializeStateResult]
 
     def __init__(
         self,
         *,
-        results: list[InitializeStateResult] | Unset = UNSET,
+        results: list[InitializeStateResult] = UNSET,
     ) -> None:
         self.results = [] if results is UNSET else results
 
@@ -51,16 +49,9 @@ class InitializeShareGroupStateResponse(Message):
             initialize_state_result.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for initialize_state_result in self.results:
-            for partition_result in initialize_state_result.partitions:
-                if partition_result.error_code:
-                    errors[partition_result.error_code] += 1
-
 
 class InitializeStateResult(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionResult]
@@ -69,7 +60,7 @@ class InitializeStateResult(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionResult] | Unset = UNSET,
+        partitions: list[PartitionResult] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -91,8 +82,7 @@ class InitializeStateResult(Message):
 
 
 class PartitionResult(Message):
-    FIELDS: ClassVar = ("partition", "error_code", "error_message")
-    __slots__ = FIELDS
+    __slots__ = ("partition", "error_code", "error_message")
 
     partition: int
     error_code: int

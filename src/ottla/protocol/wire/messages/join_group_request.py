@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -18,11 +18,11 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_II: Final = Struct(">ii")
+_II = Struct(">ii")
 
 
 class JoinGroupRequest(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "group_id",
         "session_timeout_ms",
         "rebalance_timeout_ms",
@@ -32,10 +32,9 @@ class JoinGroupRequest(Message):
         "protocols",
         "reason",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 11
-    VERSIONS: ClassVar = (0, 9)
+    KEY = 11
+    VERSIONS = (0, 9)
 
     group_id: str
     session_timeout_ms: int
@@ -55,7 +54,7 @@ class JoinGroupRequest(Message):
         member_id: str = "",
         group_instance_id: str | None = None,
         protocol_type: str = "",
-        protocols: list[JoinGroupRequestProtocol] | Unset = UNSET,
+        protocols: list[JoinGroupRequestProtocol] = UNSET,
         reason: str | None = None,
     ) -> None:
         self.group_id = group_id
@@ -145,8 +144,7 @@ class JoinGroupRequest(Message):
 
 
 class JoinGroupRequestProtocol(Message):
-    FIELDS: ClassVar = ("name", "metadata")
-    __slots__ = FIELDS
+    __slots__ = ("name", "metadata")
 
     name: str
     metadata: bytes

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import (
     UNSET,
     Message,
-    Unset,
     cannot_be_null,
     cannot_carry,
     cannot_read,
@@ -28,12 +26,12 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HI: Final = Struct(">hi")
-_IHI: Final = Struct(">ihi")
+_HI = Struct(">hi")
+_IHI = Struct(">ihi")
 
 
 class JoinGroupResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "throttle_time_ms",
         "error_code",
         "generation_id",
@@ -44,10 +42,9 @@ class JoinGroupResponse(Message):
         "member_id",
         "members",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 11
-    VERSIONS: ClassVar = (0, 9)
+    KEY = 11
+    VERSIONS = (0, 9)
 
     throttle_time_ms: int  # 2+
     error_code: int
@@ -70,7 +67,7 @@ class JoinGroupResponse(Message):
         leader: str = "",
         skip_assignment: bool = False,
         member_id: str = "",
-        members: list[JoinGroupResponseMember] | Unset = UNSET,
+        members: list[JoinGroupResponseMember] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -160,14 +157,9 @@ class JoinGroupResponse(Message):
             for join_group_response_member in self.members:
                 join_group_response_member.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class JoinGroupResponseMember(Message):
-    FIELDS: ClassVar = ("member_id", "group_instance_id", "metadata")
-    __slots__ = FIELDS
+    __slots__ = ("member_id", "group_instance_id", "metadata")
 
     member_id: str
     group_instance_id: str | None  # 5+

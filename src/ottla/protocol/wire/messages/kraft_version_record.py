@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_HHT: Final = Struct(">hhB")
+_HHT = Struct(">hhB")
 
 
 class KRaftVersionRecord(Message):
-    FIELDS: ClassVar = ("version", "kraft_version")
-    __slots__ = FIELDS
+    __slots__ = ("version", "kraft_version")
 
-    VERSIONS: ClassVar = (0, 0)
+    VERSIONS = (0, 0)
 
     version: int
     kraft_version: int

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,11 +17,10 @@ from ottla.protocol.wire.primitives import (
 
 
 class LeaveGroupRequest(Message):
-    FIELDS: ClassVar = ("group_id", "member_id", "members")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "member_id", "members")
 
-    KEY: ClassVar = 13
-    VERSIONS: ClassVar = (0, 5)
+    KEY = 13
+    VERSIONS = (0, 5)
 
     group_id: str
     member_id: str  # 0-2
@@ -32,7 +31,7 @@ class LeaveGroupRequest(Message):
         *,
         group_id: str = "",
         member_id: str = "",
-        members: list[MemberIdentity] | Unset = UNSET,
+        members: list[MemberIdentity] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -88,8 +87,7 @@ class LeaveGroupRequest(Message):
 
 
 class MemberIdentity(Message):
-    FIELDS: ClassVar = ("member_id", "group_instance_id", "reason")
-    __slots__ = FIELDS
+    __slots__ = ("member_id", "group_instance_id", "reason")
 
     member_id: str
     group_instance_id: str | None

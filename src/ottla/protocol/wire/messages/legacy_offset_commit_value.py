@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int64, put_string
 
 
 class LegacyOffsetCommitValue(Message):
-    FIELDS: ClassVar = ("offset", "metadata", "commit_timestamp")
-    __slots__ = FIELDS
+    __slots__ = ("offset", "metadata", "commit_timestamp")
 
-    KEY: ClassVar = 0
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 0
+    VERSIONS = (0, 0)
 
     offset: int
     metadata: str

@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_BT: Final = Struct(">bB")
-_IH: Final = Struct(">ih")
+_BT = Struct(">bB")
+_IH = Struct(">ih")
 
 
 class ListConfigResourcesResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "config_resources")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "config_resources")
 
-    KEY: ClassVar = 74
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 74
+    VERSIONS = (0, 1)
 
     throttle_time_ms: int
     error_code: int
@@ -29,7 +27,7 @@ class ListConfigResourcesResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        config_resources: list[ConfigResource] | Unset = UNSET,
+        config_resources: list[ConfigResource] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -54,14 +52,9 @@ class ListConfigResourcesResponse(Message):
             config_resource.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class ConfigResource(Message):
-    FIELDS: ClassVar = ("resource_name", "resource_type")
-    __slots__ = FIELDS
+    __slots__ = ("resource_name", "resource_type")
 
     resource_name: str
     resource_type: int  # 1+

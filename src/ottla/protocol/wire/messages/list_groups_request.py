@@ -2,23 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_bool, put_compact_array, put_compact_string, put_tags
 
 
 class ListGroupsRequest(Message):
-    FIELDS: ClassVar = (
-        "states_filter",
-        "types_filter",
-        "include_last_rebalance",
-        "include_earlier_rebalances_of",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("states_filter", "types_filter", "include_last_rebalance", "include_earlier_rebalances_of")
 
-    KEY: ClassVar = 16
-    VERSIONS: ClassVar = (0, 5)
+    KEY = 16
+    VERSIONS = (0, 5)
 
     states_filter: list[str]  # 4+
     types_filter: list[str]  # 5+
@@ -28,10 +22,10 @@ class ListGroupsRequest(Message):
     def __init__(
         self,
         *,
-        states_filter: list[str] | Unset = UNSET,
-        types_filter: list[str] | Unset = UNSET,
+        states_filter: list[str] = UNSET,
+        types_filter: list[str] = UNSET,
         include_last_rebalance: bool = False,
-        include_earlier_rebalances_of: list[str] | Unset = UNSET,
+        include_earlier_rebalances_of: list[str] = UNSET,
     ) -> None:
         self.states_filter = [] if states_filter is UNSET else states_filter
         self.types_filter = [] if types_filter is UNSET else types_filter

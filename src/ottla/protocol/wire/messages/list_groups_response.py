@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -19,15 +18,14 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IH: Final = Struct(">ih")
+_IH = Struct(">ih")
 
 
 class ListGroupsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "groups")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "groups")
 
-    KEY: ClassVar = 16
-    VERSIONS: ClassVar = (0, 5)
+    KEY = 16
+    VERSIONS = (0, 5)
 
     throttle_time_ms: int  # 1+
     error_code: int
@@ -38,7 +36,7 @@ class ListGroupsResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        groups: list[ListedGroup] | Unset = UNSET,
+        groups: list[ListedGroup] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -78,13 +76,9 @@ class ListGroupsResponse(Message):
             for listed_group in self.groups:
                 listed_group.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class ListedGroup(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "group_id",
         "protocol_type",
         "group_state",
@@ -94,7 +88,6 @@ class ListedGroup(Message):
         "earlier_rebalances_ms",
         "earlier_rebalance_reasons",
     )
-    __slots__ = FIELDS
 
     group_id: str
     protocol_type: str
@@ -114,8 +107,8 @@ class ListedGroup(Message):
         group_type: str = "",
         last_rebalance_ms: int = -1,
         last_rebalance_reason: str = "",
-        earlier_rebalances_ms: list[int] | Unset = UNSET,
-        earlier_rebalance_reasons: list[str] | Unset = UNSET,
+        earlier_rebalances_ms: list[int] = UNSET,
+        earlier_rebalance_reasons: list[str] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.protocol_type = protocol_type

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -17,17 +16,16 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IHQQ: Final = Struct(">ihqq")
-_IHQQI: Final = Struct(">ihqqi")
-_IHQQIT: Final = Struct(">ihqqiB")
+_IHQQ = Struct(">ihqq")
+_IHQQI = Struct(">ihqqi")
+_IHQQIT = Struct(">ihqqiB")
 
 
 class ListOffsetsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "topics")
 
-    KEY: ClassVar = 2
-    VERSIONS: ClassVar = (1, 11)
+    KEY = 2
+    VERSIONS = (1, 11)
 
     throttle_time_ms: int  # 2+
     topics: list[ListOffsetsTopicResponse]
@@ -36,7 +34,7 @@ class ListOffsetsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[ListOffsetsTopicResponse] | Unset = UNSET,
+        topics: list[ListOffsetsTopicResponse] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -74,16 +72,9 @@ class ListOffsetsResponse(Message):
             for list_offsets_topic_response in self.topics:
                 list_offsets_topic_response.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for list_offsets_topic_response in self.topics:
-            for list_offsets_partition_response in list_offsets_topic_response.partitions:
-                if list_offsets_partition_response.error_code:
-                    errors[list_offsets_partition_response.error_code] += 1
-
 
 class ListOffsetsTopicResponse(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[ListOffsetsPartitionResponse]
@@ -92,7 +83,7 @@ class ListOffsetsTopicResponse(Message):
         self,
         *,
         name: str = "",
-        partitions: list[ListOffsetsPartitionResponse] | Unset = UNSET,
+        partitions: list[ListOffsetsPartitionResponse] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -128,7 +119,7 @@ class ListOffsetsTopicResponse(Message):
 
 
 class ListOffsetsPartitionResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "partition_index",
         "error_code",
         "timestamp",
@@ -136,7 +127,6 @@ class ListOffsetsPartitionResponse(Message):
         "leader_epoch",
         "has_unreadable_history",
     )
-    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

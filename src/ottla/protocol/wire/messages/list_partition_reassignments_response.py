@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,15 +15,14 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH: Final = Struct(">ih")
+_IH = Struct(">ih")
 
 
 class ListPartitionReassignmentsResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "error_message", "topics")
 
-    KEY: ClassVar = 46
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 46
+    VERSIONS = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -37,7 +35,7 @@ class ListPartitionReassignmentsResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = "",
-        topics: list[OngoingTopicReassignment] | Unset = UNSET,
+        topics: list[OngoingTopicReassignment] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -65,14 +63,9 @@ class ListPartitionReassignmentsResponse(Message):
             ongoing_topic_reassignment.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class OngoingTopicReassignment(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[OngoingPartitionReassignment]
@@ -81,7 +74,7 @@ class OngoingTopicReassignment(Message):
         self,
         *,
         name: str = "",
-        partitions: list[OngoingPartitionReassignment] | Unset = UNSET,
+        partitions: list[OngoingPartitionReassignment] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -105,8 +98,7 @@ class OngoingTopicReassignment(Message):
 
 
 class OngoingPartitionReassignment(Message):
-    FIELDS: ClassVar = ("partition_index", "replicas", "adding_replicas", "removing_replicas")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "replicas", "adding_replicas", "removing_replicas")
 
     partition_index: int
     replicas: list[int]
@@ -117,9 +109,9 @@ class OngoingPartitionReassignment(Message):
         self,
         *,
         partition_index: int = 0,
-        replicas: list[int] | Unset = UNSET,
-        adding_replicas: list[int] | Unset = UNSET,
-        removing_replicas: list[int] | Unset = UNSET,
+        replicas: list[int] = UNSET,
+        adding_replicas: list[int] = UNSET,
+        removing_replicas: list[int] = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.replicas = [] if replicas is UNSET else replicas

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,16 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH: Final = Struct(">ih")
-_IHT: Final = Struct(">ihB")
+_IH = Struct(">ih")
+_IHT = Struct(">ihB")
 
 
 class OffsetCommitResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "topics")
 
-    KEY: ClassVar = 8
-    VERSIONS: ClassVar = (2, 10)
+    KEY = 8
+    VERSIONS = (2, 10)
 
     throttle_time_ms: int  # 3+
     topics: list[OffsetCommitResponseTopic]
@@ -35,7 +33,7 @@ class OffsetCommitResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[OffsetCommitResponseTopic] | Unset = UNSET,
+        topics: list[OffsetCommitResponseTopic] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -73,16 +71,9 @@ class OffsetCommitResponse(Message):
             for offset_commit_response_topic in self.topics:
                 offset_commit_response_topic.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for offset_commit_response_topic in self.topics:
-            for offset_commit_response_partition in offset_commit_response_topic.partitions:
-                if offset_commit_response_partition.error_code:
-                    errors[offset_commit_response_partition.error_code] += 1
-
 
 class OffsetCommitResponseTopic(Message):
-    FIELDS: ClassVar = ("name", "topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "topic_id", "partitions")
 
     name: str  # 2-9
     topic_id: bytes  # 10+
@@ -93,7 +84,7 @@ class OffsetCommitResponseTopic(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[OffsetCommitResponsePartition] | Unset = UNSET,
+        partitions: list[OffsetCommitResponsePartition] = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -142,8 +133,7 @@ class OffsetCommitResponseTopic(Message):
 
 
 class OffsetCommitResponsePartition(Message):
-    FIELDS: ClassVar = ("partition_index", "error_code")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "error_code")
 
     partition_index: int
     error_code: int

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -16,23 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_QI: Final = Struct(">qi")
-_QQ: Final = Struct(">qq")
+_QI = Struct(">qi")
+_QQ = Struct(">qq")
 
 
 class OffsetCommitValue(Message):
-    FIELDS: ClassVar = (
-        "offset",
-        "leader_epoch",
-        "metadata",
-        "commit_timestamp",
-        "expire_timestamp",
-        "topic_id",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("offset", "leader_epoch", "metadata", "commit_timestamp", "expire_timestamp", "topic_id")
 
-    KEY: ClassVar = 1
-    VERSIONS: ClassVar = (0, 4)
+    KEY = 1
+    VERSIONS = (0, 4)
 
     offset: int
     leader_epoch: int  # 3+

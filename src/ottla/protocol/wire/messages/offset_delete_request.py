@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_string
 
 
 class OffsetDeleteRequest(Message):
-    FIELDS: ClassVar = ("group_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics")
 
-    KEY: ClassVar = 47
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 47
+    VERSIONS = (0, 0)
 
     group_id: str
     topics: list[OffsetDeleteRequestTopic]
@@ -22,7 +21,7 @@ class OffsetDeleteRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[OffsetDeleteRequestTopic] | Unset = UNSET,
+        topics: list[OffsetDeleteRequestTopic] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -46,8 +45,7 @@ class OffsetDeleteRequest(Message):
 
 
 class OffsetDeleteRequestTopic(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[OffsetDeleteRequestPartition]
@@ -56,7 +54,7 @@ class OffsetDeleteRequestTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[OffsetDeleteRequestPartition] | Unset = UNSET,
+        partitions: list[OffsetDeleteRequestPartition] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -76,8 +74,7 @@ class OffsetDeleteRequestTopic(Message):
 
 
 class OffsetDeleteRequestPartition(Message):
-    FIELDS: ClassVar = ("partition_index",)
-    __slots__ = FIELDS
+    __slots__ = ("partition_index",)
 
     partition_index: int
 

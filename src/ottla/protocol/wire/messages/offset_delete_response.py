@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_string
 
-_HI: Final = Struct(">hi")
-_IH: Final = Struct(">ih")
+_HI = Struct(">hi")
+_IH = Struct(">ih")
 
 
 class OffsetDeleteResponse(Message):
-    FIELDS: ClassVar = ("error_code", "throttle_time_ms", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "throttle_time_ms", "topics")
 
-    KEY: ClassVar = 47
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 47
+    VERSIONS = (0, 0)
 
     error_code: int
     throttle_time_ms: int
@@ -29,7 +27,7 @@ class OffsetDeleteResponse(Message):
         *,
         error_code: int = 0,
         throttle_time_ms: int = 0,
-        topics: list[OffsetDeleteResponseTopic] | Unset = UNSET,
+        topics: list[OffsetDeleteResponseTopic] = UNSET,
     ) -> None:
         self.error_code = error_code
         self.throttle_time_ms = throttle_time_ms
@@ -52,18 +50,9 @@ class OffsetDeleteResponse(Message):
         for offset_delete_response_topic in self.topics:
             offset_delete_response_topic.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for offset_delete_response_topic in self.topics:
-            for offset_delete_response_partition in offset_delete_response_topic.partitions:
-                if offset_delete_response_partition.error_code:
-                    errors[offset_delete_response_partition.error_code] += 1
-
 
 class OffsetDeleteResponseTopic(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[OffsetDeleteResponsePartition]
@@ -72,7 +61,7 @@ class OffsetDeleteResponseTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[OffsetDeleteResponsePartition] | Unset = UNSET,
+        partitions: list[OffsetDeleteResponsePartition] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -92,8 +81,7 @@ class OffsetDeleteResponseTopic(Message):
 
 
 class OffsetDeleteResponsePartition(Message):
-    FIELDS: ClassVar = ("partition_index", "error_code")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "error_code")
 
     partition_index: int
     error_code: int

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import (
     UNSET,
     Message,
-    Unset,
     cannot_be_null,
     cannot_carry,
     cannot_read,
@@ -27,15 +26,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZT: Final = Struct(">?B")
+_ZT = Struct(">?B")
 
 
 class OffsetFetchRequest(Message):
-    FIELDS: ClassVar = ("group_id", "topics", "groups", "require_stable")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics", "groups", "require_stable")
 
-    KEY: ClassVar = 9
-    VERSIONS: ClassVar = (1, 10)
+    KEY = 9
+    VERSIONS = (1, 10)
 
     group_id: str  # 1-7
     topics: list[OffsetFetchRequestTopic] | None  # 1-7
@@ -46,8 +44,8 @@ class OffsetFetchRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[OffsetFetchRequestTopic] | None | Unset = UNSET,
-        groups: list[OffsetFetchRequestGroup] | Unset = UNSET,
+        topics: list[OffsetFetchRequestTopic] | None = UNSET,
+        groups: list[OffsetFetchRequestGroup] = UNSET,
         require_stable: bool = False,
     ) -> None:
         self.group_id = group_id
@@ -149,8 +147,7 @@ class OffsetFetchRequest(Message):
 
 
 class OffsetFetchRequestTopic(Message):
-    FIELDS: ClassVar = ("name", "partition_indexes")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partition_indexes")
 
     name: str
     partition_indexes: list[int]
@@ -159,7 +156,7 @@ class OffsetFetchRequestTopic(Message):
         self,
         *,
         name: str = "",
-        partition_indexes: list[int] | Unset = UNSET,
+        partition_indexes: list[int] = UNSET,
     ) -> None:
         self.name = name
         self.partition_indexes = [] if partition_indexes is UNSET else partition_indexes
@@ -187,8 +184,7 @@ class OffsetFetchRequestTopic(Message):
 
 
 class OffsetFetchRequestGroup(Message):
-    FIELDS: ClassVar = ("group_id", "member_id", "member_epoch", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "member_id", "member_epoch", "topics")
 
     group_id: str
     member_id: str | None  # 9+
@@ -201,7 +197,7 @@ class OffsetFetchRequestGroup(Message):
         group_id: str = "",
         member_id: str | None = None,
         member_epoch: int = -1,
-        topics: list[OffsetFetchRequestTopics] | None | Unset = UNSET,
+        topics: list[OffsetFetchRequestTopics] | None = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -241,8 +237,7 @@ class OffsetFetchRequestGroup(Message):
 
 
 class OffsetFetchRequestTopics(Message):
-    FIELDS: ClassVar = ("name", "topic_id", "partition_indexes")
-    __slots__ = FIELDS
+    __slots__ = ("name", "topic_id", "partition_indexes")
 
     name: str  # 8-9
     topic_id: bytes  # 10+
@@ -253,7 +248,7 @@ class OffsetFetchRequestTopics(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partition_indexes: list[int] | Unset = UNSET,
+        partition_indexes: list[int] = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id

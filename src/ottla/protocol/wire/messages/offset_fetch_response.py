@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -20,17 +19,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HT: Final = Struct(">hB")
-_IQ: Final = Struct(">iq")
-_IQI: Final = Struct(">iqi")
+_HT = Struct(">hB")
+_IQ = Struct(">iq")
+_IQI = Struct(">iqi")
 
 
 class OffsetFetchResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "topics", "error_code", "groups")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "topics", "error_code", "groups")
 
-    KEY: ClassVar = 9
-    VERSIONS: ClassVar = (1, 10)
+    KEY = 9
+    VERSIONS = (1, 10)
 
     throttle_time_ms: int  # 3+
     topics: list[OffsetFetchResponseTopic]  # 1-7
@@ -41,9 +39,9 @@ class OffsetFetchResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[OffsetFetchResponseTopic] | Unset = UNSET,
+        topics: list[OffsetFetchResponseTopic] = UNSET,
         error_code: int = 0,
-        groups: list[OffsetFetchResponseGroup] | Unset = UNSET,
+        groups: list[OffsetFetchResponseGroup] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -110,25 +108,9 @@ class OffsetFetchResponse(Message):
         if version >= 6:
             out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for offset_fetch_response_topic in self.topics:
-            for offset_fetch_response_partition in offset_fetch_response_topic.partitions:
-                if offset_fetch_response_partition.error_code:
-                    errors[offset_fetch_response_partition.error_code] += 1
-        for offset_fetch_response_group in self.groups:
-            if offset_fetch_response_group.error_code:
-                errors[offset_fetch_response_group.error_code] += 1
-            for offset_fetch_response_topics in offset_fetch_response_group.topics:
-                for offset_fetch_response_partitions in offset_fetch_response_topics.partitions:
-                    if offset_fetch_response_partitions.error_code:
-                        errors[offset_fetch_response_partitions.error_code] += 1
-
 
 class OffsetFetchResponseTopic(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[OffsetFetchResponsePartition]
@@ -137,7 +119,7 @@ class OffsetFetchResponseTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[OffsetFetchResponsePartition] | Unset = UNSET,
+        partitions: list[OffsetFetchResponsePartition] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -173,8 +155,7 @@ class OffsetFetchResponseTopic(Message):
 
 
 class OffsetFetchResponseGroup(Message):
-    FIELDS: ClassVar = ("group_id", "topics", "error_code")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics", "error_code")
 
     group_id: str
     topics: list[OffsetFetchResponseTopics]
@@ -184,7 +165,7 @@ class OffsetFetchResponseGroup(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[OffsetFetchResponseTopics] | Unset = UNSET,
+        topics: list[OffsetFetchResponseTopics] = UNSET,
         error_code: int = 0,
     ) -> None:
         self.group_id = group_id
@@ -210,14 +191,7 @@ class OffsetFetchResponseGroup(Message):
 
 
 class OffsetFetchResponsePartition(Message):
-    FIELDS: ClassVar = (
-        "partition_index",
-        "committed_offset",
-        "committed_leader_epoch",
-        "metadata",
-        "error_code",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "committed_offset", "committed_leader_epoch", "metadata", "error_code")
 
     partition_index: int
     committed_offset: int
@@ -272,8 +246,7 @@ class OffsetFetchResponsePartition(Message):
 
 
 class OffsetFetchResponseTopics(Message):
-    FIELDS: ClassVar = ("name", "topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "topic_id", "partitions")
 
     name: str  # 8-9
     topic_id: bytes  # 10+
@@ -284,7 +257,7 @@ class OffsetFetchResponseTopics(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[OffsetFetchResponsePartitions] | Unset = UNSET,
+        partitions: list[OffsetFetchResponsePartitions] = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -317,14 +290,7 @@ class OffsetFetchResponseTopics(Message):
 
 
 class OffsetFetchResponsePartitions(Message):
-    FIELDS: ClassVar = (
-        "partition_index",
-        "committed_offset",
-        "committed_leader_epoch",
-        "metadata",
-        "error_code",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "committed_offset", "committed_leader_epoch", "metadata", "error_code")
 
     partition_index: int
     committed_offset: int

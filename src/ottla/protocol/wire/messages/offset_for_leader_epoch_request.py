@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,16 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_III: Final = Struct(">iii")
-_IIIT: Final = Struct(">iiiB")
+_III = Struct(">iii")
+_IIIT = Struct(">iiiB")
 
 
 class OffsetForLeaderEpochRequest(Message):
-    FIELDS: ClassVar = ("replica_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("replica_id", "topics")
 
-    KEY: ClassVar = 23
-    VERSIONS: ClassVar = (2, 4)
+    KEY = 23
+    VERSIONS = (2, 4)
 
     replica_id: int  # 3+
     topics: list[OffsetForLeaderTopic]
@@ -32,7 +31,7 @@ class OffsetForLeaderEpochRequest(Message):
         self,
         *,
         replica_id: int = -2,
-        topics: list[OffsetForLeaderTopic] | Unset = UNSET,
+        topics: list[OffsetForLeaderTopic] = UNSET,
     ) -> None:
         self.replica_id = replica_id
         self.topics = [] if topics is UNSET else topics
@@ -70,8 +69,7 @@ class OffsetForLeaderEpochRequest(Message):
 
 
 class OffsetForLeaderTopic(Message):
-    FIELDS: ClassVar = ("topic", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "partitions")
 
     topic: str
     partitions: list[OffsetForLeaderPartition]
@@ -80,7 +78,7 @@ class OffsetForLeaderTopic(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[OffsetForLeaderPartition] | Unset = UNSET,
+        partitions: list[OffsetForLeaderPartition] = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions
@@ -114,8 +112,7 @@ class OffsetForLeaderTopic(Message):
 
 
 class OffsetForLeaderPartition(Message):
-    FIELDS: ClassVar = ("partition", "current_leader_epoch", "leader_epoch")
-    __slots__ = FIELDS
+    __slots__ = ("partition", "current_leader_epoch", "leader_epoch")
 
     partition: int
     current_leader_epoch: int

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,16 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HIIQ: Final = Struct(">hiiq")
-_HIIQT: Final = Struct(">hiiqB")
+_HIIQ = Struct(">hiiq")
+_HIIQT = Struct(">hiiqB")
 
 
 class OffsetForLeaderEpochResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "topics")
 
-    KEY: ClassVar = 23
-    VERSIONS: ClassVar = (2, 4)
+    KEY = 23
+    VERSIONS = (2, 4)
 
     throttle_time_ms: int
     topics: list[OffsetForLeaderTopicResult]
@@ -33,7 +31,7 @@ class OffsetForLeaderEpochResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[OffsetForLeaderTopicResult] | Unset = UNSET,
+        topics: list[OffsetForLeaderTopicResult] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -67,16 +65,9 @@ class OffsetForLeaderEpochResponse(Message):
             for offset_for_leader_topic_result in self.topics:
                 offset_for_leader_topic_result.write(out, version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for offset_for_leader_topic_result in self.topics:
-            for epoch_end_offset in offset_for_leader_topic_result.partitions:
-                if epoch_end_offset.error_code:
-                    errors[epoch_end_offset.error_code] += 1
-
 
 class OffsetForLeaderTopicResult(Message):
-    FIELDS: ClassVar = ("topic", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "partitions")
 
     topic: str
     partitions: list[EpochEndOffset]
@@ -85,7 +76,7 @@ class OffsetForLeaderTopicResult(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[EpochEndOffset] | Unset = UNSET,
+        partitions: list[EpochEndOffset] = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions
@@ -117,8 +108,7 @@ class OffsetForLeaderTopicResult(Message):
 
 
 class EpochEndOffset(Message):
-    FIELDS: ClassVar = ("error_code", "partition", "leader_epoch", "end_offset")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "partition", "leader_epoch", "end_offset")
 
     error_code: int
     partition: int

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -20,18 +19,17 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IHQQ: Final = Struct(">ihqq")
-_IHQQQ: Final = Struct(">ihqqq")
-_IIT: Final = Struct(">iiB")
-_IT: Final = Struct(">iB")
+_IHQQ = Struct(">ihqq")
+_IHQQQ = Struct(">ihqqq")
+_IIT = Struct(">iiB")
+_IT = Struct(">iB")
 
 
 class ProduceResponse(Message):
-    FIELDS: ClassVar = ("responses", "throttle_time_ms", "node_endpoints")
-    __slots__ = FIELDS
+    __slots__ = ("responses", "throttle_time_ms", "node_endpoints")
 
-    KEY: ClassVar = 0
-    VERSIONS: ClassVar = (3, 13)
+    KEY = 0
+    VERSIONS = (3, 13)
 
     responses: list[TopicProduceResponse]
     throttle_time_ms: int
@@ -40,9 +38,9 @@ class ProduceResponse(Message):
     def __init__(
         self,
         *,
-        responses: list[TopicProduceResponse] | Unset = UNSET,
+        responses: list[TopicProduceResponse] = UNSET,
         throttle_time_ms: int = 0,
-        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
+        node_endpoints: list[NodeEndpoint] = UNSET,
     ) -> None:
         self.responses = [] if responses is UNSET else responses
         self.throttle_time_ms = throttle_time_ms
@@ -114,16 +112,9 @@ class ProduceResponse(Message):
         elif self.node_endpoints:
             raise cannot_carry("nodeEndpoints", version)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for topic_produce_response in self.responses:
-            for partition_produce_response in topic_produce_response.partition_responses:
-                if partition_produce_response.error_code:
-                    errors[partition_produce_response.error_code] += 1
-
 
 class TopicProduceResponse(Message):
-    FIELDS: ClassVar = ("name", "topic_id", "partition_responses")
-    __slots__ = FIELDS
+    __slots__ = ("name", "topic_id", "partition_responses")
 
     name: str  # 3-12
     topic_id: bytes  # 13+
@@ -134,7 +125,7 @@ class TopicProduceResponse(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partition_responses: list[PartitionProduceResponse] | Unset = UNSET,
+        partition_responses: list[PartitionProduceResponse] = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -183,8 +174,7 @@ class TopicProduceResponse(Message):
 
 
 class NodeEndpoint(Message):
-    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
-    __slots__ = FIELDS
+    __slots__ = ("node_id", "host", "port", "rack")
 
     node_id: int
     host: str
@@ -223,7 +213,7 @@ class NodeEndpoint(Message):
 
 
 class PartitionProduceResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "index",
         "error_code",
         "base_offset",
@@ -233,7 +223,6 @@ class PartitionProduceResponse(Message):
         "error_message",
         "current_leader",
     )
-    __slots__ = FIELDS
 
     index: int
     error_code: int
@@ -252,9 +241,9 @@ class PartitionProduceResponse(Message):
         base_offset: int = 0,
         log_append_time_ms: int = -1,
         log_start_offset: int = -1,
-        record_errors: list[BatchIndexAndErrorMessage] | Unset = UNSET,
+        record_errors: list[BatchIndexAndErrorMessage] = UNSET,
         error_message: str | None = None,
-        current_leader: LeaderIdAndEpoch | Unset = UNSET,
+        current_leader: LeaderIdAndEpoch = UNSET,
     ) -> None:
         self.index = index
         self.error_code = error_code
@@ -345,8 +334,7 @@ class PartitionProduceResponse(Message):
 
 
 class BatchIndexAndErrorMessage(Message):
-    FIELDS: ClassVar = ("batch_index", "batch_index_error_message")
-    __slots__ = FIELDS
+    __slots__ = ("batch_index", "batch_index_error_message")
 
     batch_index: int
     batch_index_error_message: str | None
@@ -381,8 +369,7 @@ class BatchIndexAndErrorMessage(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    FIELDS: ClassVar = ("leader_id", "leader_epoch")
-    __slots__ = FIELDS
+    __slots__ = ("leader_id", "leader_epoch")
 
     leader_id: int
     leader_epoch: int

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IQQT: Final = Struct(">iqqB")
+_IQQT = Struct(">iqqB")
 
 
 class ProducerIdsRecord(Message):
-    FIELDS: ClassVar = ("broker_id", "broker_epoch", "next_producer_id")
-    __slots__ = FIELDS
+    __slots__ = ("broker_id", "broker_epoch", "next_producer_id")
 
-    KEY: ClassVar = 15
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 15
+    VERSIONS = (0, 0)
 
     broker_id: int
     broker_epoch: int

@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, pack_uint32
 
-_QHIQIQIQ: Final = Struct(">qhiqiqiq")
+_QHIQIQIQ = Struct(">qhiqiqiq")
 
 
 class ProducerSnapshot(Message):
-    FIELDS: ClassVar = ("crc", "producer_entries")
-    __slots__ = FIELDS
+    __slots__ = ("crc", "producer_entries")
 
-    VERSIONS: ClassVar = (1, 1)
+    VERSIONS = (1, 1)
 
     crc: int
     producer_entries: list[ProducerEntry]
@@ -24,7 +23,7 @@ class ProducerSnapshot(Message):
         self,
         *,
         crc: int = 0,
-        producer_entries: list[ProducerEntry] | Unset = UNSET,
+        producer_entries: list[ProducerEntry] = UNSET,
     ) -> None:
         self.crc = crc
         self.producer_entries = [] if producer_entries is UNSET else producer_entries
@@ -48,7 +47,7 @@ class ProducerSnapshot(Message):
 
 
 class ProducerEntry(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "producer_id",
         "epoch",
         "last_sequence",
@@ -58,7 +57,6 @@ class ProducerEntry(Message):
         "coordinator_epoch",
         "current_txn_first_offset",
     )
-    __slots__ = FIELDS
 
     producer_id: int
     epoch: int

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_array, put_compact_string
 
-_IIIQ: Final = Struct(">iiiq")
-_IIIU: Final = Struct(">iii16s")
-_IT: Final = Struct(">iB")
+_IIIQ = Struct(">iiiq")
+_IIIU = Struct(">iii16s")
+_IT = Struct(">iB")
 
 
 class QuorumStateData(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "cluster_id",
         "leader_id",
         "leader_epoch",
@@ -23,9 +23,8 @@ class QuorumStateData(Message):
         "applied_offset",
         "current_voters",
     )
-    __slots__ = FIELDS
 
-    VERSIONS: ClassVar = (0, 1)
+    VERSIONS = (0, 1)
 
     cluster_id: str  # 0
     leader_id: int
@@ -44,7 +43,7 @@ class QuorumStateData(Message):
         voted_id: int = -1,
         voted_directory_id: bytes = ZERO_UUID,
         applied_offset: int = 0,
-        current_voters: list[Voter] | None | Unset = UNSET,
+        current_voters: list[Voter] | None = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.leader_id = leader_id
@@ -102,8 +101,7 @@ class QuorumStateData(Message):
 
 
 class Voter(Message):
-    FIELDS: ClassVar = ("voter_id",)
-    __slots__ = FIELDS
+    __slots__ = ("voter_id",)
 
     voter_id: int
 

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_string
 
-_IIT: Final = Struct(">iiB")
+_IIT = Struct(">iiB")
 
 
 class ReadShareGroupStateRequest(Message):
-    FIELDS: ClassVar = ("group_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics")
 
-    KEY: ClassVar = 84
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 84
+    VERSIONS = (0, 0)
 
     group_id: str
     topics: list[ReadStateData]
@@ -25,7 +24,7 @@ class ReadShareGroupStateRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[ReadStateData] | Unset = UNSET,
+        topics: list[ReadStateData] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -51,8 +50,7 @@ class ReadShareGroupStateRequest(Message):
 
 
 class ReadStateData(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -61,7 +59,7 @@ class ReadStateData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -83,8 +81,7 @@ class ReadStateData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = ("partition", "leader_epoch")
-    __slots__ = FIELDS
+    __slots__ = ("partition", "leader_epoch")
 
     partition: int
     leader_epoch: int

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,24 +14,23 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH: Final = Struct(">ih")
-_IQ: Final = Struct(">iq")
-_QQBHT: Final = Struct(">qqbhB")
+_IH = Struct(">ih")
+_IQ = Struct(">iq")
+_QQBHT = Struct(">qqbhB")
 
 
 class ReadShareGroupStateResponse(Message):
-    FIELDS: ClassVar = ("results",)
-    __slots__ = FIELDS
+    __slots__ = ("results",)
 
-    KEY: ClassVar = 84
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 84
+    VERSIONS = (0, 0)
 
     results: list[ReadStateResult]
 
     def __init__(
         self,
         *,
-        results: list[ReadStateResult] | Unset = UNSET,
+        results: list[ReadStateResult] = UNSET,
     ) -> None:
         self.results = [] if results is UNSET else results
 
@@ -53,16 +51,9 @@ class ReadShareGroupStateResponse(Message):
             read_state_result.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for read_state_result in self.results:
-            for partition_result in read_state_result.partitions:
-                if partition_result.error_code:
-                    errors[partition_result.error_code] += 1
-
 
 class ReadStateResult(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionResult]
@@ -71,7 +62,7 @@ class ReadStateResult(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionResult] | Unset = UNSET,
+        partitions: list[PartitionResult] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -93,15 +84,7 @@ class ReadStateResult(Message):
 
 
 class PartitionResult(Message):
-    FIELDS: ClassVar = (
-        "partition",
-        "error_code",
-        "error_message",
-        "state_epoch",
-        "start_offset",
-        "state_batches",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("partition", "error_code", "error_message", "state_epoch", "start_offset", "state_batches")
 
     partition: int
     error_code: int
@@ -118,7 +101,7 @@ class PartitionResult(Message):
         error_message: str | None = None,
         state_epoch: int = 0,
         start_offset: int = 0,
-        state_batches: list[StateBatch] | Unset = UNSET,
+        state_batches: list[StateBatch] = UNSET,
     ) -> None:
         self.partition = partition
         self.error_code = error_code
@@ -148,8 +131,7 @@ class PartitionResult(Message):
 
 
 class StateBatch(Message):
-    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_state", "delivery_count")
-    __slots__ = FIELDS
+    __slots__ = ("first_offset", "last_offset", "delivery_state", "delivery_count")
 
     first_offset: int
     last_offset: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,14 +18,14 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IQT: Final = Struct(">iqB")
-_QQIQQ: Final = Struct(">qqiqq")
-_UIT: Final = Struct(">16siB")
-_UT: Final = Struct(">16sB")
+_IQT = Struct(">iqB")
+_QQIQQ = Struct(">qqiqq")
+_UIT = Struct(">16siB")
+_UT = Struct(">16sB")
 
 
 class RemoteLogSegmentMetadataRecord(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "remote_log_segment_id",
         "start_offset",
         "end_offset",
@@ -38,10 +38,9 @@ class RemoteLogSegmentMetadataRecord(Message):
         "remote_log_segment_state",
         "txn_index_empty",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 0
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 0
+    VERSIONS = (0, 0)
 
     remote_log_segment_id: RemoteLogSegmentIdEntry
     start_offset: int
@@ -58,13 +57,13 @@ class RemoteLogSegmentMetadataRecord(Message):
     def __init__(
         self,
         *,
-        remote_log_segment_id: RemoteLogSegmentIdEntry | Unset = UNSET,
+        remote_log_segment_id: RemoteLogSegmentIdEntry = UNSET,
         start_offset: int = 0,
         end_offset: int = 0,
         broker_id: int = 0,
         max_timestamp_ms: int = 0,
         event_timestamp_ms: int = 0,
-        segment_leader_epochs: list[SegmentLeaderEpochEntry] | Unset = UNSET,
+        segment_leader_epochs: list[SegmentLeaderEpochEntry] = UNSET,
         segment_size_in_bytes: int = 0,
         custom_metadata: bytes | None = None,
         remote_log_segment_state: int = 0,
@@ -144,8 +143,7 @@ class RemoteLogSegmentMetadataRecord(Message):
 
 
 class RemoteLogSegmentIdEntry(Message):
-    FIELDS: ClassVar = ("topic_id_partition", "id")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id_partition", "id")
 
     topic_id_partition: TopicIdPartitionEntry
     id: bytes
@@ -153,7 +151,7 @@ class RemoteLogSegmentIdEntry(Message):
     def __init__(
         self,
         *,
-        topic_id_partition: TopicIdPartitionEntry | Unset = UNSET,
+        topic_id_partition: TopicIdPartitionEntry = UNSET,
         id: bytes = ZERO_UUID,
     ) -> None:
         self.topic_id_partition = (
@@ -176,8 +174,7 @@ class RemoteLogSegmentIdEntry(Message):
 
 
 class SegmentLeaderEpochEntry(Message):
-    FIELDS: ClassVar = ("leader_epoch", "offset")
-    __slots__ = FIELDS
+    __slots__ = ("leader_epoch", "offset")
 
     leader_epoch: int
     offset: int
@@ -204,8 +201,7 @@ class SegmentLeaderEpochEntry(Message):
 
 
 class TopicIdPartitionEntry(Message):
-    FIELDS: ClassVar = ("name", "id", "partition")
-    __slots__ = FIELDS
+    __slots__ = ("name", "id", "partition")
 
     name: str
     id: bytes

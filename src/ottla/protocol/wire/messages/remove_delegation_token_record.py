@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
 
 class RemoveDelegationTokenRecord(Message):
-    FIELDS: ClassVar = ("token_id",)
-    __slots__ = FIELDS
+    __slots__ = ("token_id",)
 
-    KEY: ClassVar = 26
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 26
+    VERSIONS = (0, 0)
 
     token_id: str
 

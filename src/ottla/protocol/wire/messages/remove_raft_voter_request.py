@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_nullable_string
 
-_IUT: Final = Struct(">i16sB")
+_IUT = Struct(">i16sB")
 
 
 class RemoveRaftVoterRequest(Message):
-    FIELDS: ClassVar = ("cluster_id", "voter_id", "voter_directory_id")
-    __slots__ = FIELDS
+    __slots__ = ("cluster_id", "voter_id", "voter_directory_id")
 
-    KEY: ClassVar = 81
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 81
+    VERSIONS = (0, 0)
 
     cluster_id: str | None
     voter_id: int

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader
 
-_UT: Final = Struct(">16sB")
+_UT = Struct(">16sB")
 
 
 class RemoveTopicRecord(Message):
-    FIELDS: ClassVar = ("topic_id",)
-    __slots__ = FIELDS
+    __slots__ = ("topic_id",)
 
-    KEY: ClassVar = 9
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 9
+    VERSIONS = (0, 0)
 
     topic_id: bytes
 

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
-_BT: Final = Struct(">bB")
+_BT = Struct(">bB")
 
 
 class RemoveUserScramCredentialRecord(Message):
-    FIELDS: ClassVar = ("name", "mechanism")
-    __slots__ = FIELDS
+    __slots__ = ("name", "mechanism")
 
-    KEY: ClassVar = 22
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 22
+    VERSIONS = (0, 0)
 
     name: str
     mechanism: int

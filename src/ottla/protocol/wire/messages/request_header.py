@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_nullable_string
 
-_HHI: Final = Struct(">hhi")
+_HHI = Struct(">hhi")
 
 
 class RequestHeader(Message):
-    FIELDS: ClassVar = ("request_api_key", "request_api_version", "correlation_id", "client_id")
-    __slots__ = FIELDS
+    __slots__ = ("request_api_key", "request_api_version", "correlation_id", "client_id")
 
-    VERSIONS: ClassVar = (1, 2)
+    VERSIONS = (1, 2)
 
     request_api_key: int
     request_api_version: int

@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32
 
-_IT: Final = Struct(">iB")
+_IT = Struct(">iB")
 
 
 class ResponseHeader(Message):
-    FIELDS: ClassVar = ("correlation_id",)
-    __slots__ = FIELDS
+    __slots__ = ("correlation_id",)
 
-    VERSIONS: ClassVar = (0, 1)
+    VERSIONS = (0, 1)
 
     correlation_id: int
 

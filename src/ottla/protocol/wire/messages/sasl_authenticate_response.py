@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -17,15 +16,14 @@ from ottla.protocol.wire.primitives import (
     put_nullable_string,
 )
 
-_QT: Final = Struct(">qB")
+_QT = Struct(">qB")
 
 
 class SaslAuthenticateResponse(Message):
-    FIELDS: ClassVar = ("error_code", "error_message", "auth_bytes", "session_lifetime_ms")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "error_message", "auth_bytes", "session_lifetime_ms")
 
-    KEY: ClassVar = 36
-    VERSIONS: ClassVar = (0, 2)
+    KEY = 36
+    VERSIONS = (0, 2)
 
     error_code: int
     error_message: str | None
@@ -81,7 +79,3 @@ class SaslAuthenticateResponse(Message):
             out += _QT.pack(self.session_lifetime_ms, 0)
         elif version >= 1:
             out += pack_int64(self.session_lifetime_ms)
-
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1

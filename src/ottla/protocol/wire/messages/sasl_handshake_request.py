@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_string
 
 
 class SaslHandshakeRequest(Message):
-    FIELDS: ClassVar = ("mechanism",)
-    __slots__ = FIELDS
+    __slots__ = ("mechanism",)
 
-    KEY: ClassVar = 17
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 17
+    VERSIONS = (0, 1)
 
     mechanism: str
 

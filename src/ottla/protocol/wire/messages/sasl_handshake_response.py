@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int16, pack_int32, put_string
 
 
 class SaslHandshakeResponse(Message):
-    FIELDS: ClassVar = ("error_code", "mechanisms")
-    __slots__ = FIELDS
+    __slots__ = ("error_code", "mechanisms")
 
-    KEY: ClassVar = 17
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 17
+    VERSIONS = (0, 1)
 
     error_code: int
     mechanisms: list[str]
@@ -23,7 +21,7 @@ class SaslHandshakeResponse(Message):
         self,
         *,
         error_code: int = 0,
-        mechanisms: list[str] | Unset = UNSET,
+        mechanisms: list[str] = UNSET,
     ) -> None:
         self.error_code = error_code
         self.mechanisms = [] if mechanisms is UNSET else mechanisms
@@ -44,7 +42,3 @@ class SaslHandshakeResponse(Message):
         out += pack_int32(len(self.mechanisms))
         for string in self.mechanisms:
             put_string(out, string)
-
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1

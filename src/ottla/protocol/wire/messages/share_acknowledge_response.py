@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,12 +16,12 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH: Final = Struct(">ih")
-_IIT: Final = Struct(">iiB")
+_IH = Struct(">ih")
+_IIT = Struct(">iiB")
 
 
 class ShareAcknowledgeResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -30,10 +29,9 @@ class ShareAcknowledgeResponse(Message):
         "responses",
         "node_endpoints",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 79
-    VERSIONS: ClassVar = (1, 2)
+    KEY = 79
+    VERSIONS = (1, 2)
 
     throttle_time_ms: int
     error_code: int
@@ -49,8 +47,8 @@ class ShareAcknowledgeResponse(Message):
         error_code: int = 0,
         error_message: str | None = None,
         acquisition_lock_timeout_ms: int = 0,
-        responses: list[ShareAcknowledgeTopicResponse] | Unset = UNSET,
-        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
+        responses: list[ShareAcknowledgeTopicResponse] = UNSET,
+        node_endpoints: list[NodeEndpoint] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -92,18 +90,9 @@ class ShareAcknowledgeResponse(Message):
             node_endpoint.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for share_acknowledge_topic_response in self.responses:
-            for partition_data in share_acknowledge_topic_response.partitions:
-                if partition_data.error_code:
-                    errors[partition_data.error_code] += 1
-
 
 class ShareAcknowledgeTopicResponse(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -112,7 +101,7 @@ class ShareAcknowledgeTopicResponse(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -134,8 +123,7 @@ class ShareAcknowledgeTopicResponse(Message):
 
 
 class NodeEndpoint(Message):
-    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
-    __slots__ = FIELDS
+    __slots__ = ("node_id", "host", "port", "rack")
 
     node_id: int
     host: str
@@ -174,8 +162,7 @@ class NodeEndpoint(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = ("partition_index", "error_code", "error_message", "current_leader")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "error_code", "error_message", "current_leader")
 
     partition_index: int
     error_code: int
@@ -188,7 +175,7 @@ class PartitionData(Message):
         partition_index: int = 0,
         error_code: int = 0,
         error_message: str | None = None,
-        current_leader: LeaderIdAndEpoch | Unset = UNSET,
+        current_leader: LeaderIdAndEpoch = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
@@ -212,8 +199,7 @@ class PartitionData(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    FIELDS: ClassVar = ("leader_id", "leader_epoch")
-    __slots__ = FIELDS
+    __slots__ = ("leader_id", "leader_epoch")
 
     leader_id: int
     leader_epoch: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,13 +17,13 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IIIIII: Final = Struct(">iiiiii")
-_IIIIIIBZ: Final = Struct(">iiiiiib?")
-_QQ: Final = Struct(">qq")
+_IIIIII = Struct(">iiiiii")
+_IIIIIIBZ = Struct(">iiiiiib?")
+_QQ = Struct(">qq")
 
 
 class ShareFetchRequest(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "group_id",
         "member_id",
         "share_session_epoch",
@@ -37,10 +37,9 @@ class ShareFetchRequest(Message):
         "topics",
         "forgotten_topics_data",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 78
-    VERSIONS: ClassVar = (1, 2)
+    KEY = 78
+    VERSIONS = (1, 2)
 
     group_id: str | None
     member_id: str | None
@@ -68,8 +67,8 @@ class ShareFetchRequest(Message):
         batch_size: int = 0,
         share_acquire_mode: int = 0,
         is_renew_ack: bool = False,
-        topics: list[FetchTopic] | Unset = UNSET,
-        forgotten_topics_data: list[ForgottenTopic] | Unset = UNSET,
+        topics: list[FetchTopic] = UNSET,
+        forgotten_topics_data: list[ForgottenTopic] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -157,8 +156,7 @@ class ShareFetchRequest(Message):
 
 
 class FetchTopic(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[FetchPartition]
@@ -167,7 +165,7 @@ class FetchTopic(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[FetchPartition] | Unset = UNSET,
+        partitions: list[FetchPartition] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -189,8 +187,7 @@ class FetchTopic(Message):
 
 
 class ForgottenTopic(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[int]
@@ -199,7 +196,7 @@ class ForgottenTopic(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -219,8 +216,7 @@ class ForgottenTopic(Message):
 
 
 class FetchPartition(Message):
-    FIELDS: ClassVar = ("partition_index", "partition_max_bytes", "acknowledgement_batches")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "partition_max_bytes", "acknowledgement_batches")
 
     partition_index: int
     partition_max_bytes: int  # none
@@ -231,7 +227,7 @@ class FetchPartition(Message):
         *,
         partition_index: int = 0,
         partition_max_bytes: int = 0,
-        acknowledgement_batches: list[AcknowledgementBatch] | Unset = UNSET,
+        acknowledgement_batches: list[AcknowledgementBatch] = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.partition_max_bytes = partition_max_bytes
@@ -259,8 +255,7 @@ class FetchPartition(Message):
 
 
 class AcknowledgementBatch(Message):
-    FIELDS: ClassVar = ("first_offset", "last_offset", "acknowledge_types")
-    __slots__ = FIELDS
+    __slots__ = ("first_offset", "last_offset", "acknowledge_types")
 
     first_offset: int
     last_offset: int
@@ -271,7 +266,7 @@ class AcknowledgementBatch(Message):
         *,
         first_offset: int = 0,
         last_offset: int = 0,
-        acknowledge_types: list[int] | Unset = UNSET,
+        acknowledge_types: list[int] = UNSET,
     ) -> None:
         self.first_offset = first_offset
         self.last_offset = last_offset

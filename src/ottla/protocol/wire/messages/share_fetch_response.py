@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -19,13 +18,13 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH: Final = Struct(">ih")
-_IIT: Final = Struct(">iiB")
-_QQHT: Final = Struct(">qqhB")
+_IH = Struct(">ih")
+_IIT = Struct(">iiB")
+_QQHT = Struct(">qqhB")
 
 
 class ShareFetchResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -33,10 +32,9 @@ class ShareFetchResponse(Message):
         "responses",
         "node_endpoints",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 78
-    VERSIONS: ClassVar = (1, 2)
+    KEY = 78
+    VERSIONS = (1, 2)
 
     throttle_time_ms: int
     error_code: int
@@ -52,8 +50,8 @@ class ShareFetchResponse(Message):
         error_code: int = 0,
         error_message: str | None = None,
         acquisition_lock_timeout_ms: int = 0,
-        responses: list[ShareFetchableTopicResponse] | Unset = UNSET,
-        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
+        responses: list[ShareFetchableTopicResponse] = UNSET,
+        node_endpoints: list[NodeEndpoint] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -91,18 +89,9 @@ class ShareFetchResponse(Message):
             node_endpoint.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-        for share_fetchable_topic_response in self.responses:
-            for partition_data in share_fetchable_topic_response.partitions:
-                if partition_data.error_code:
-                    errors[partition_data.error_code] += 1
-
 
 class ShareFetchableTopicResponse(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -111,7 +100,7 @@ class ShareFetchableTopicResponse(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -133,8 +122,7 @@ class ShareFetchableTopicResponse(Message):
 
 
 class NodeEndpoint(Message):
-    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
-    __slots__ = FIELDS
+    __slots__ = ("node_id", "host", "port", "rack")
 
     node_id: int
     host: str
@@ -173,7 +161,7 @@ class NodeEndpoint(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "partition_index",
         "error_code",
         "error_message",
@@ -183,7 +171,6 @@ class PartitionData(Message):
         "records",
         "acquired_records",
     )
-    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -202,9 +189,9 @@ class PartitionData(Message):
         error_message: str | None = None,
         acknowledge_error_code: int = 0,
         acknowledge_error_message: str | None = None,
-        current_leader: LeaderIdAndEpoch | Unset = UNSET,
+        current_leader: LeaderIdAndEpoch = UNSET,
         records: bytes | bytearray | memoryview = b"",
-        acquired_records: list[AcquiredRecords] | Unset = UNSET,
+        acquired_records: list[AcquiredRecords] = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
@@ -242,8 +229,7 @@ class PartitionData(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    FIELDS: ClassVar = ("leader_id", "leader_epoch")
-    __slots__ = FIELDS
+    __slots__ = ("leader_id", "leader_epoch")
 
     leader_id: int
     leader_epoch: int
@@ -270,8 +256,7 @@ class LeaderIdAndEpoch(Message):
 
 
 class AcquiredRecords(Message):
-    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_count")
-    __slots__ = FIELDS
+    __slots__ = ("first_offset", "last_offset", "delivery_count")
 
     first_offset: int
     last_offset: int

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -15,11 +15,10 @@ from ottla.protocol.wire.primitives import (
 
 
 class ShareGroupHeartbeatRequest(Message):
-    FIELDS: ClassVar = ("group_id", "member_id", "member_epoch", "rack_id", "subscribed_topic_names")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "member_id", "member_epoch", "rack_id", "subscribed_topic_names")
 
-    KEY: ClassVar = 76
-    VERSIONS: ClassVar = (1, 1)
+    KEY = 76
+    VERSIONS = (1, 1)
 
     group_id: str
     member_id: str

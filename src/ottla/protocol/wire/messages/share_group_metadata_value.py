@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IQT: Final = Struct(">iqB")
+_IQT = Struct(">iqB")
 
 
 class ShareGroupMetadataValue(Message):
-    FIELDS: ClassVar = ("epoch", "metadata_hash")
-    __slots__ = FIELDS
+    __slots__ = ("epoch", "metadata_hash")
 
-    KEY: ClassVar = 11
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 11
+    VERSIONS = (0, 0)
 
     epoch: int
     metadata_hash: int

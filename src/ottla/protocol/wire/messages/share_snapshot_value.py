@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_tags
 
-_IIIQQQ: Final = Struct(">iiiqqq")
-_QQBHT: Final = Struct(">qqbhB")
+_IIIQQQ = Struct(">iiiqqq")
+_QQBHT = Struct(">qqbhB")
 
 
 class ShareSnapshotValue(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "snapshot_epoch",
         "state_epoch",
         "leader_epoch",
@@ -23,10 +23,9 @@ class ShareSnapshotValue(Message):
         "write_timestamp",
         "state_batches",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 0
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 0
+    VERSIONS = (0, 0)
 
     snapshot_epoch: int
     state_epoch: int
@@ -47,7 +46,7 @@ class ShareSnapshotValue(Message):
         delivery_complete_count: int = -1,
         create_timestamp: int = 0,
         write_timestamp: int = 0,
-        state_batches: list[StateBatch] | Unset = UNSET,
+        state_batches: list[StateBatch] = UNSET,
     ) -> None:
         self.snapshot_epoch = snapshot_epoch
         self.state_epoch = state_epoch
@@ -110,8 +109,7 @@ class ShareSnapshotValue(Message):
 
 
 class StateBatch(Message):
-    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_state", "delivery_count")
-    __slots__ = FIELDS
+    __slots__ = ("first_offset", "last_offset", "delivery_state", "delivery_count")
 
     first_offset: int
     last_offset: int

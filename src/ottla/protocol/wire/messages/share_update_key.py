@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_string
 
-_UI: Final = Struct(">16si")
+_UI = Struct(">16si")
 
 
 class ShareUpdateKey(Message):
-    FIELDS: ClassVar = ("group_id", "topic_id", "partition")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topic_id", "partition")
 
-    KEY: ClassVar = 1
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 1
+    VERSIONS = (0, 0)
 
     group_id: str
     topic_id: bytes

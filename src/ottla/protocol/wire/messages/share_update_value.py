@@ -3,27 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_tags
 
-_IIQ: Final = Struct(">iiq")
-_QQBHT: Final = Struct(">qqbhB")
+_IIQ = Struct(">iiq")
+_QQBHT = Struct(">qqbhB")
 
 
 class ShareUpdateValue(Message):
-    FIELDS: ClassVar = (
-        "snapshot_epoch",
-        "leader_epoch",
-        "start_offset",
-        "delivery_complete_count",
-        "state_batches",
-    )
-    __slots__ = FIELDS
+    __slots__ = ("snapshot_epoch", "leader_epoch", "start_offset", "delivery_complete_count", "state_batches")
 
-    KEY: ClassVar = 1
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 1
+    VERSIONS = (0, 0)
 
     snapshot_epoch: int
     leader_epoch: int
@@ -38,7 +31,7 @@ class ShareUpdateValue(Message):
         leader_epoch: int = 0,
         start_offset: int = 0,
         delivery_complete_count: int = -1,
-        state_batches: list[StateBatch] | Unset = UNSET,
+        state_batches: list[StateBatch] = UNSET,
     ) -> None:
         self.snapshot_epoch = snapshot_epoch
         self.leader_epoch = leader_epoch
@@ -84,8 +77,7 @@ class ShareUpdateValue(Message):
 
 
 class StateBatch(Message):
-    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_state", "delivery_count")
-    __slots__ = FIELDS
+    __slots__ = ("first_offset", "last_offset", "delivery_state", "delivery_count")
 
     first_offset: int
     last_offset: int

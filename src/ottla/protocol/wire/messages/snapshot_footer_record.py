@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_HT: Final = Struct(">hB")
+_HT = Struct(">hB")
 
 
 class SnapshotFooterRecord(Message):
-    FIELDS: ClassVar = ("version",)
-    __slots__ = FIELDS
+    __slots__ = ("version",)
 
-    VERSIONS: ClassVar = (0, 0)
+    VERSIONS = (0, 0)
 
     version: int
 

@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_HQT: Final = Struct(">hqB")
+_HQT = Struct(">hqB")
 
 
 class SnapshotHeaderRecord(Message):
-    FIELDS: ClassVar = ("version", "last_contained_log_timestamp")
-    __slots__ = FIELDS
+    __slots__ = ("version", "last_contained_log_timestamp")
 
-    VERSIONS: ClassVar = (0, 0)
+    VERSIONS = (0, 0)
 
     version: int
     last_contained_log_timestamp: int

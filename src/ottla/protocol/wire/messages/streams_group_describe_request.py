@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_ZT: Final = Struct(">?B")
-_ZZT: Final = Struct(">??B")
+_ZT = Struct(">?B")
+_ZZT = Struct(">??B")
 
 
 class StreamsGroupDescribeRequest(Message):
-    FIELDS: ClassVar = ("group_ids", "include_authorized_operations", "include_topology_description")
-    __slots__ = FIELDS
+    __slots__ = ("group_ids", "include_authorized_operations", "include_topology_description")
 
-    KEY: ClassVar = 89
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 89
+    VERSIONS = (0, 1)
 
     group_ids: list[str]
     include_authorized_operations: bool
@@ -26,7 +25,7 @@ class StreamsGroupDescribeRequest(Message):
     def __init__(
         self,
         *,
-        group_ids: list[str] | Unset = UNSET,
+        group_ids: list[str] = UNSET,
         include_authorized_operations: bool = False,
         include_topology_description: bool = False,
     ) -> None:

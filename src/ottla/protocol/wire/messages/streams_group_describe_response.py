@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -18,19 +17,18 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH: Final = Struct(">ih")
-_II: Final = Struct(">ii")
-_IQT: Final = Struct(">iqB")
-_WT: Final = Struct(">HB")
-_ZT: Final = Struct(">?B")
+_IH = Struct(">ih")
+_II = Struct(">ii")
+_IQT = Struct(">iqB")
+_WT = Struct(">HB")
+_ZT = Struct(">?B")
 
 
 class StreamsGroupDescribeResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "groups")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "groups")
 
-    KEY: ClassVar = 89
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 89
+    VERSIONS = (0, 1)
 
     throttle_time_ms: int
     groups: list[DescribedGroup]
@@ -39,7 +37,7 @@ class StreamsGroupDescribeResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        groups: list[DescribedGroup] | Unset = UNSET,
+        groups: list[DescribedGroup] = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.groups = [] if groups is UNSET else groups
@@ -63,14 +61,9 @@ class StreamsGroupDescribeResponse(Message):
             described_group.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for described_group in self.groups:
-            if described_group.error_code:
-                errors[described_group.error_code] += 1
-
 
 class DescribedGroup(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "error_code",
         "error_message",
         "group_id",
@@ -84,7 +77,6 @@ class DescribedGroup(Message):
         "topology_description_status",
         "assignor_name",
     )
-    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None
@@ -109,7 +101,7 @@ class DescribedGroup(Message):
         group_epoch: int = 0,
         assignment_epoch: int = 0,
         topology: Topology | None = None,
-        members: list[Member] | Unset = UNSET,
+        members: list[Member] = UNSET,
         authorized_operations: int = -2147483648,
         topology_description: TopologyDescription | None = None,
         topology_description_status: int = 0,
@@ -182,8 +174,7 @@ class DescribedGroup(Message):
 
 
 class Topology(Message):
-    FIELDS: ClassVar = ("epoch", "subtopologies")
-    __slots__ = FIELDS
+    __slots__ = ("epoch", "subtopologies")
 
     epoch: int
     subtopologies: list[Subtopology] | None
@@ -221,7 +212,7 @@ class Topology(Message):
 
 
 class Member(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "member_id",
         "member_epoch",
         "instance_id",
@@ -238,7 +229,6 @@ class Member(Message):
         "target_assignment",
         "is_classic",
     )
-    __slots__ = FIELDS
 
     member_id: str
     member_epoch: int
@@ -268,11 +258,11 @@ class Member(Message):
         topology_epoch: int = 0,
         process_id: str = "",
         user_endpoint: Endpoint | None = None,
-        client_tags: list[KeyValue] | Unset = UNSET,
-        task_offsets: list[TaskOffset] | Unset = UNSET,
-        task_end_offsets: list[TaskOffset] | Unset = UNSET,
-        assignment: Assignment | Unset = UNSET,
-        target_assignment: Assignment | Unset = UNSET,
+        client_tags: list[KeyValue] = UNSET,
+        task_offsets: list[TaskOffset] = UNSET,
+        task_end_offsets: list[TaskOffset] = UNSET,
+        assignment: Assignment = UNSET,
+        target_assignment: Assignment = UNSET,
         is_classic: bool = False,
     ) -> None:
         self.member_id = member_id
@@ -342,8 +332,7 @@ class Member(Message):
 
 
 class TopologyDescription(Message):
-    FIELDS: ClassVar = ("subtopologies", "global_stores")
-    __slots__ = FIELDS
+    __slots__ = ("subtopologies", "global_stores")
 
     subtopologies: list[TopologyDescriptionSubtopology]
     global_stores: list[TopologyDescriptionGlobalStore]
@@ -351,8 +340,8 @@ class TopologyDescription(Message):
     def __init__(
         self,
         *,
-        subtopologies: list[TopologyDescriptionSubtopology] | Unset = UNSET,
-        global_stores: list[TopologyDescriptionGlobalStore] | Unset = UNSET,
+        subtopologies: list[TopologyDescriptionSubtopology] = UNSET,
+        global_stores: list[TopologyDescriptionGlobalStore] = UNSET,
     ) -> None:
         self.subtopologies = [] if subtopologies is UNSET else subtopologies
         self.global_stores = [] if global_stores is UNSET else global_stores
@@ -380,14 +369,13 @@ class TopologyDescription(Message):
 
 
 class Subtopology(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "subtopology_id",
         "source_topics",
         "repartition_sink_topics",
         "state_changelog_topics",
         "repartition_source_topics",
     )
-    __slots__ = FIELDS
 
     subtopology_id: str
     source_topics: list[str]
@@ -399,10 +387,10 @@ class Subtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        source_topics: list[str] | Unset = UNSET,
-        repartition_sink_topics: list[str] | Unset = UNSET,
-        state_changelog_topics: list[TopicInfo] | Unset = UNSET,
-        repartition_source_topics: list[TopicInfo] | Unset = UNSET,
+        source_topics: list[str] = UNSET,
+        repartition_sink_topics: list[str] = UNSET,
+        state_changelog_topics: list[TopicInfo] = UNSET,
+        repartition_source_topics: list[TopicInfo] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.source_topics = [] if source_topics is UNSET else source_topics
@@ -443,8 +431,7 @@ class Subtopology(Message):
 
 
 class Endpoint(Message):
-    FIELDS: ClassVar = ("host", "port")
-    __slots__ = FIELDS
+    __slots__ = ("host", "port")
 
     host: str
     port: int
@@ -473,8 +460,7 @@ class Endpoint(Message):
 
 
 class KeyValue(Message):
-    FIELDS: ClassVar = ("key", "value")
-    __slots__ = FIELDS
+    __slots__ = ("key", "value")
 
     key: str
     value: str
@@ -503,8 +489,7 @@ class KeyValue(Message):
 
 
 class TaskOffset(Message):
-    FIELDS: ClassVar = ("subtopology_id", "partition", "offset")
-    __slots__ = FIELDS
+    __slots__ = ("subtopology_id", "partition", "offset")
 
     subtopology_id: str
     partition: int
@@ -536,8 +521,7 @@ class TaskOffset(Message):
 
 
 class Assignment(Message):
-    FIELDS: ClassVar = ("active_tasks", "standby_tasks", "warmup_tasks")
-    __slots__ = FIELDS
+    __slots__ = ("active_tasks", "standby_tasks", "warmup_tasks")
 
     active_tasks: list[TaskIds]
     standby_tasks: list[TaskIds]
@@ -546,9 +530,9 @@ class Assignment(Message):
     def __init__(
         self,
         *,
-        active_tasks: list[TaskIds] | Unset = UNSET,
-        standby_tasks: list[TaskIds] | Unset = UNSET,
-        warmup_tasks: list[TaskIds] | Unset = UNSET,
+        active_tasks: list[TaskIds] = UNSET,
+        standby_tasks: list[TaskIds] = UNSET,
+        warmup_tasks: list[TaskIds] = UNSET,
     ) -> None:
         self.active_tasks = [] if active_tasks is UNSET else active_tasks
         self.standby_tasks = [] if standby_tasks is UNSET else standby_tasks
@@ -577,8 +561,7 @@ class Assignment(Message):
 
 
 class TopologyDescriptionSubtopology(Message):
-    FIELDS: ClassVar = ("subtopology_id", "nodes")
-    __slots__ = FIELDS
+    __slots__ = ("subtopology_id", "nodes")
 
     subtopology_id: str
     nodes: list[TopologyDescriptionNode]
@@ -587,7 +570,7 @@ class TopologyDescriptionSubtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        nodes: list[TopologyDescriptionNode] | Unset = UNSET,
+        nodes: list[TopologyDescriptionNode] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.nodes = [] if nodes is UNSET else nodes
@@ -609,8 +592,7 @@ class TopologyDescriptionSubtopology(Message):
 
 
 class TopologyDescriptionGlobalStore(Message):
-    FIELDS: ClassVar = ("source", "processor")
-    __slots__ = FIELDS
+    __slots__ = ("source", "processor")
 
     source: TopologyDescriptionNode
     processor: TopologyDescriptionNode
@@ -618,8 +600,8 @@ class TopologyDescriptionGlobalStore(Message):
     def __init__(
         self,
         *,
-        source: TopologyDescriptionNode | Unset = UNSET,
-        processor: TopologyDescriptionNode | Unset = UNSET,
+        source: TopologyDescriptionNode = UNSET,
+        processor: TopologyDescriptionNode = UNSET,
     ) -> None:
         self.source = TopologyDescriptionNode() if source is UNSET else source
         self.processor = TopologyDescriptionNode() if processor is UNSET else processor
@@ -639,8 +621,7 @@ class TopologyDescriptionGlobalStore(Message):
 
 
 class TopicInfo(Message):
-    FIELDS: ClassVar = ("name", "partitions", "replication_factor", "topic_configs")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions", "replication_factor", "topic_configs")
 
     name: str
     partitions: int
@@ -653,7 +634,7 @@ class TopicInfo(Message):
         name: str = "",
         partitions: int = 0,
         replication_factor: int = 0,
-        topic_configs: list[KeyValue] | Unset = UNSET,
+        topic_configs: list[KeyValue] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = partitions
@@ -679,8 +660,7 @@ class TopicInfo(Message):
 
 
 class TaskIds(Message):
-    FIELDS: ClassVar = ("subtopology_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("subtopology_id", "partitions")
 
     subtopology_id: str
     partitions: list[int]
@@ -689,7 +669,7 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -709,8 +689,7 @@ class TaskIds(Message):
 
 
 class TopologyDescriptionNode(Message):
-    FIELDS: ClassVar = ("name", "node_type", "source_topics", "sink_topic", "stores", "successors")
-    __slots__ = FIELDS
+    __slots__ = ("name", "node_type", "source_topics", "sink_topic", "stores", "successors")
 
     name: str
     node_type: int
@@ -724,10 +703,10 @@ class TopologyDescriptionNode(Message):
         *,
         name: str = "",
         node_type: int = 0,
-        source_topics: list[str] | Unset = UNSET,
+        source_topics: list[str] = UNSET,
         sink_topic: str | None = None,
-        stores: list[str] | Unset = UNSET,
-        successors: list[str] | Unset = UNSET,
+        stores: list[str] = UNSET,
+        successors: list[str] = UNSET,
     ) -> None:
         self.name = name
         self.node_type = node_type

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,15 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IH: Final = Struct(">ih")
-_II: Final = Struct(">ii")
-_IQT: Final = Struct(">iqB")
-_WT: Final = Struct(">HB")
-_ZT: Final = Struct(">?B")
+_IH = Struct(">ih")
+_II = Struct(">ii")
+_IQT = Struct(">iqB")
+_WT = Struct(">HB")
+_ZT = Struct(">?B")
 
 
 class StreamsGroupHeartbeatRequest(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "group_id",
         "member_id",
         "member_epoch",
@@ -43,10 +43,9 @@ class StreamsGroupHeartbeatRequest(Message):
         "task_end_offsets",
         "shutdown_application",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 88
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 88
+    VERSIONS = (0, 1)
 
     group_id: str
     member_id: str
@@ -214,8 +213,7 @@ class StreamsGroupHeartbeatRequest(Message):
 
 
 class Topology(Message):
-    FIELDS: ClassVar = ("epoch", "subtopologies")
-    __slots__ = FIELDS
+    __slots__ = ("epoch", "subtopologies")
 
     epoch: int
     subtopologies: list[Subtopology]
@@ -224,7 +222,7 @@ class Topology(Message):
         self,
         *,
         epoch: int = 0,
-        subtopologies: list[Subtopology] | Unset = UNSET,
+        subtopologies: list[Subtopology] = UNSET,
     ) -> None:
         self.epoch = epoch
         self.subtopologies = [] if subtopologies is UNSET else subtopologies
@@ -246,8 +244,7 @@ class Topology(Message):
 
 
 class TaskIds(Message):
-    FIELDS: ClassVar = ("subtopology_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("subtopology_id", "partitions")
 
     subtopology_id: str
     partitions: list[int]
@@ -256,7 +253,7 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -276,8 +273,7 @@ class TaskIds(Message):
 
 
 class Endpoint(Message):
-    FIELDS: ClassVar = ("host", "port")
-    __slots__ = FIELDS
+    __slots__ = ("host", "port")
 
     host: str
     port: int
@@ -306,8 +302,7 @@ class Endpoint(Message):
 
 
 class KeyValue(Message):
-    FIELDS: ClassVar = ("key", "value")
-    __slots__ = FIELDS
+    __slots__ = ("key", "value")
 
     key: str
     value: str
@@ -336,8 +331,7 @@ class KeyValue(Message):
 
 
 class TaskOffset(Message):
-    FIELDS: ClassVar = ("subtopology_id", "partition", "offset")
-    __slots__ = FIELDS
+    __slots__ = ("subtopology_id", "partition", "offset")
 
     subtopology_id: str
     partition: int
@@ -369,7 +363,7 @@ class TaskOffset(Message):
 
 
 class Subtopology(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "subtopology_id",
         "source_topics",
         "source_topic_regex",
@@ -378,7 +372,6 @@ class Subtopology(Message):
         "repartition_source_topics",
         "copartition_groups",
     )
-    __slots__ = FIELDS
 
     subtopology_id: str
     source_topics: list[str]
@@ -392,12 +385,12 @@ class Subtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        source_topics: list[str] | Unset = UNSET,
-        source_topic_regex: list[str] | Unset = UNSET,
-        state_changelog_topics: list[TopicInfo] | Unset = UNSET,
-        repartition_sink_topics: list[str] | Unset = UNSET,
-        repartition_source_topics: list[TopicInfo] | Unset = UNSET,
-        copartition_groups: list[CopartitionGroup] | Unset = UNSET,
+        source_topics: list[str] = UNSET,
+        source_topic_regex: list[str] = UNSET,
+        state_changelog_topics: list[TopicInfo] = UNSET,
+        repartition_sink_topics: list[str] = UNSET,
+        repartition_source_topics: list[TopicInfo] = UNSET,
+        copartition_groups: list[CopartitionGroup] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.source_topics = [] if source_topics is UNSET else source_topics
@@ -450,8 +443,7 @@ class Subtopology(Message):
 
 
 class TopicInfo(Message):
-    FIELDS: ClassVar = ("name", "partitions", "replication_factor", "topic_configs")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions", "replication_factor", "topic_configs")
 
     name: str
     partitions: int
@@ -464,7 +456,7 @@ class TopicInfo(Message):
         name: str = "",
         partitions: int = 0,
         replication_factor: int = 0,
-        topic_configs: list[KeyValue] | Unset = UNSET,
+        topic_configs: list[KeyValue] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = partitions
@@ -490,8 +482,7 @@ class TopicInfo(Message):
 
 
 class CopartitionGroup(Message):
-    FIELDS: ClassVar = ("source_topics", "source_topic_regex", "repartition_source_topics")
-    __slots__ = FIELDS
+    __slots__ = ("source_topics", "source_topic_regex", "repartition_source_topics")
 
     source_topics: list[int]
     source_topic_regex: list[int]
@@ -500,9 +491,9 @@ class CopartitionGroup(Message):
     def __init__(
         self,
         *,
-        source_topics: list[int] | Unset = UNSET,
-        source_topic_regex: list[int] | Unset = UNSET,
-        repartition_source_topics: list[int] | Unset = UNSET,
+        source_topics: list[int] = UNSET,
+        source_topic_regex: list[int] = UNSET,
+        repartition_source_topics: list[int] = UNSET,
     ) -> None:
         self.source_topics = [] if source_topics is UNSET else source_topics
         self.source_topic_regex = [] if source_topic_regex is UNSET else source_topic_regex

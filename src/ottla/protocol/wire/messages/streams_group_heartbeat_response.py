@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,15 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH: Final = Struct(">ih")
-_IIII: Final = Struct(">iiii")
-_IIIQ: Final = Struct(">iiiq")
-_WT: Final = Struct(">HB")
-_ZI: Final = Struct(">?i")
+_IH = Struct(">ih")
+_IIII = Struct(">iiii")
+_IIIQ = Struct(">iiiq")
+_WT = Struct(">HB")
+_ZI = Struct(">?i")
 
 
 class StreamsGroupHeartbeatResponse(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -43,10 +42,9 @@ class StreamsGroupHeartbeatResponse(Message):
         "endpoint_information_epoch",
         "partitions_by_user_endpoint",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 88
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 88
+    VERSIONS = (0, 1)
 
     throttle_time_ms: int
     error_code: int
@@ -77,7 +75,7 @@ class StreamsGroupHeartbeatResponse(Message):
         acceptable_recovery_lag_legacy: int = 0,
         task_offset_interval_ms: int = 0,
         acceptable_recovery_lag: int = -1,
-        status: list[Status] | None | Unset = UNSET,
+        status: list[Status] | None = UNSET,
         active_tasks: list[TaskIds] | None = None,
         standby_tasks: list[TaskIds] | None = None,
         warmup_tasks: list[TaskIds] | None = None,
@@ -259,14 +257,9 @@ class StreamsGroupHeartbeatResponse(Message):
                 endpoint_to_partitions.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1
-
 
 class Status(Message):
-    FIELDS: ClassVar = ("status_code", "status_detail")
-    __slots__ = FIELDS
+    __slots__ = ("status_code", "status_detail")
 
     status_code: int
     status_detail: str
@@ -295,8 +288,7 @@ class Status(Message):
 
 
 class TaskIds(Message):
-    FIELDS: ClassVar = ("subtopology_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("subtopology_id", "partitions")
 
     subtopology_id: str
     partitions: list[int]
@@ -305,7 +297,7 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -325,8 +317,7 @@ class TaskIds(Message):
 
 
 class EndpointToPartitions(Message):
-    FIELDS: ClassVar = ("user_endpoint", "active_partitions", "standby_partitions")
-    __slots__ = FIELDS
+    __slots__ = ("user_endpoint", "active_partitions", "standby_partitions")
 
     user_endpoint: Endpoint
     active_partitions: list[TopicPartition]
@@ -335,9 +326,9 @@ class EndpointToPartitions(Message):
     def __init__(
         self,
         *,
-        user_endpoint: Endpoint | Unset = UNSET,
-        active_partitions: list[TopicPartition] | Unset = UNSET,
-        standby_partitions: list[TopicPartition] | Unset = UNSET,
+        user_endpoint: Endpoint = UNSET,
+        active_partitions: list[TopicPartition] = UNSET,
+        standby_partitions: list[TopicPartition] = UNSET,
     ) -> None:
         self.user_endpoint = Endpoint() if user_endpoint is UNSET else user_endpoint
         self.active_partitions = [] if active_partitions is UNSET else active_partitions
@@ -364,8 +355,7 @@ class EndpointToPartitions(Message):
 
 
 class Endpoint(Message):
-    FIELDS: ClassVar = ("host", "port")
-    __slots__ = FIELDS
+    __slots__ = ("host", "port")
 
     host: str
     port: int
@@ -394,8 +384,7 @@ class Endpoint(Message):
 
 
 class TopicPartition(Message):
-    FIELDS: ClassVar = ("topic", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "partitions")
 
     topic: str
     partitions: list[int]
@@ -404,7 +393,7 @@ class TopicPartition(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

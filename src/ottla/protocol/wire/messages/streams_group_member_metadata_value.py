@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     put_compact_array,
@@ -13,12 +13,12 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_II: Final = Struct(">ii")
-_WT: Final = Struct(">HB")
+_II = Struct(">ii")
+_WT = Struct(">HB")
 
 
 class StreamsGroupMemberMetadataValue(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "instance_id",
         "rack_id",
         "client_id",
@@ -29,10 +29,9 @@ class StreamsGroupMemberMetadataValue(Message):
         "user_endpoint",
         "client_tags",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 19
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 19
+    VERSIONS = (0, 0)
 
     instance_id: str | None
     rack_id: str | None
@@ -55,7 +54,7 @@ class StreamsGroupMemberMetadataValue(Message):
         topology_epoch: int = 0,
         process_id: str = "",
         user_endpoint: Endpoint | None = None,
-        client_tags: list[KeyValue] | Unset = UNSET,
+        client_tags: list[KeyValue] = UNSET,
     ) -> None:
         self.instance_id = instance_id
         self.rack_id = rack_id
@@ -104,8 +103,7 @@ class StreamsGroupMemberMetadataValue(Message):
 
 
 class Endpoint(Message):
-    FIELDS: ClassVar = ("host", "port")
-    __slots__ = FIELDS
+    __slots__ = ("host", "port")
 
     host: str
     port: int
@@ -134,8 +132,7 @@ class Endpoint(Message):
 
 
 class KeyValue(Message):
-    FIELDS: ClassVar = ("key", "value")
-    __slots__ = FIELDS
+    __slots__ = ("key", "value")
 
     key: str
     value: str

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string
 
 
 class StreamsGroupTargetAssignmentMemberValue(Message):
-    FIELDS: ClassVar = ("active_tasks", "standby_tasks", "warmup_tasks")
-    __slots__ = FIELDS
+    __slots__ = ("active_tasks", "standby_tasks", "warmup_tasks")
 
-    KEY: ClassVar = 21
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 21
+    VERSIONS = (0, 0)
 
     active_tasks: list[TaskIds]
     standby_tasks: list[TaskIds]
@@ -22,9 +21,9 @@ class StreamsGroupTargetAssignmentMemberValue(Message):
     def __init__(
         self,
         *,
-        active_tasks: list[TaskIds] | Unset = UNSET,
-        standby_tasks: list[TaskIds] | Unset = UNSET,
-        warmup_tasks: list[TaskIds] | Unset = UNSET,
+        active_tasks: list[TaskIds] = UNSET,
+        standby_tasks: list[TaskIds] = UNSET,
+        warmup_tasks: list[TaskIds] = UNSET,
     ) -> None:
         self.active_tasks = [] if active_tasks is UNSET else active_tasks
         self.standby_tasks = [] if standby_tasks is UNSET else standby_tasks
@@ -57,8 +56,7 @@ class StreamsGroupTargetAssignmentMemberValue(Message):
 
 
 class TaskIds(Message):
-    FIELDS: ClassVar = ("subtopology_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("subtopology_id", "partitions")
 
     subtopology_id: str
     partitions: list[int]
@@ -67,7 +65,7 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] | Unset = UNSET,
+        partitions: list[int] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,11 +16,10 @@ from ottla.protocol.wire.primitives import (
 
 
 class StreamsGroupTopologyDescriptionUpdateRequest(Message):
-    FIELDS: ClassVar = ("group_id", "member_id", "topology_epoch", "topology_description")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "member_id", "topology_epoch", "topology_description")
 
-    KEY: ClassVar = 93
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 93
+    VERSIONS = (0, 0)
 
     group_id: str
     member_id: str
@@ -33,7 +32,7 @@ class StreamsGroupTopologyDescriptionUpdateRequest(Message):
         group_id: str = "",
         member_id: str = "",
         topology_epoch: int = 0,
-        topology_description: TopologyDescription | Unset = UNSET,
+        topology_description: TopologyDescription = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -65,8 +64,7 @@ class StreamsGroupTopologyDescriptionUpdateRequest(Message):
 
 
 class TopologyDescription(Message):
-    FIELDS: ClassVar = ("subtopologies", "global_stores")
-    __slots__ = FIELDS
+    __slots__ = ("subtopologies", "global_stores")
 
     subtopologies: list[TopologyDescriptionSubtopology]
     global_stores: list[TopologyDescriptionGlobalStore]
@@ -74,8 +72,8 @@ class TopologyDescription(Message):
     def __init__(
         self,
         *,
-        subtopologies: list[TopologyDescriptionSubtopology] | Unset = UNSET,
-        global_stores: list[TopologyDescriptionGlobalStore] | Unset = UNSET,
+        subtopologies: list[TopologyDescriptionSubtopology] = UNSET,
+        global_stores: list[TopologyDescriptionGlobalStore] = UNSET,
     ) -> None:
         self.subtopologies = [] if subtopologies is UNSET else subtopologies
         self.global_stores = [] if global_stores is UNSET else global_stores
@@ -103,8 +101,7 @@ class TopologyDescription(Message):
 
 
 class TopologyDescriptionSubtopology(Message):
-    FIELDS: ClassVar = ("subtopology_id", "nodes")
-    __slots__ = FIELDS
+    __slots__ = ("subtopology_id", "nodes")
 
     subtopology_id: str
     nodes: list[TopologyDescriptionNode]
@@ -113,7 +110,7 @@ class TopologyDescriptionSubtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        nodes: list[TopologyDescriptionNode] | Unset = UNSET,
+        nodes: list[TopologyDescriptionNode] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.nodes = [] if nodes is UNSET else nodes
@@ -135,8 +132,7 @@ class TopologyDescriptionSubtopology(Message):
 
 
 class TopologyDescriptionGlobalStore(Message):
-    FIELDS: ClassVar = ("source", "processor")
-    __slots__ = FIELDS
+    __slots__ = ("source", "processor")
 
     source: TopologyDescriptionNode
     processor: TopologyDescriptionNode
@@ -144,8 +140,8 @@ class TopologyDescriptionGlobalStore(Message):
     def __init__(
         self,
         *,
-        source: TopologyDescriptionNode | Unset = UNSET,
-        processor: TopologyDescriptionNode | Unset = UNSET,
+        source: TopologyDescriptionNode = UNSET,
+        processor: TopologyDescriptionNode = UNSET,
     ) -> None:
         self.source = TopologyDescriptionNode() if source is UNSET else source
         self.processor = TopologyDescriptionNode() if processor is UNSET else processor
@@ -165,8 +161,7 @@ class TopologyDescriptionGlobalStore(Message):
 
 
 class TopologyDescriptionNode(Message):
-    FIELDS: ClassVar = ("name", "node_type", "source_topics", "sink_topic", "stores", "successors")
-    __slots__ = FIELDS
+    __slots__ = ("name", "node_type", "source_topics", "sink_topic", "stores", "successors")
 
     name: str
     node_type: int
@@ -180,10 +175,10 @@ class TopologyDescriptionNode(Message):
         *,
         name: str = "",
         node_type: int = 0,
-        source_topics: list[str] | Unset = UNSET,
+        source_topics: list[str] = UNSET,
         sink_topic: str | None = None,
-        stores: list[str] | Unset = UNSET,
-        successors: list[str] | Unset = UNSET,
+        stores: list[str] = UNSET,
+        successors: list[str] = UNSET,
     ) -> None:
         self.name = name
         self.node_type = node_type

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,15 +14,14 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IH: Final = Struct(">ih")
+_IH = Struct(">ih")
 
 
 class StreamsGroupTopologyValue(Message):
-    FIELDS: ClassVar = ("epoch", "subtopologies")
-    __slots__ = FIELDS
+    __slots__ = ("epoch", "subtopologies")
 
-    KEY: ClassVar = 23
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 23
+    VERSIONS = (0, 0)
 
     epoch: int
     subtopologies: list[Subtopology]
@@ -31,7 +30,7 @@ class StreamsGroupTopologyValue(Message):
         self,
         *,
         epoch: int = 0,
-        subtopologies: list[Subtopology] | Unset = UNSET,
+        subtopologies: list[Subtopology] = UNSET,
     ) -> None:
         self.epoch = epoch
         self.subtopologies = [] if subtopologies is UNSET else subtopologies
@@ -57,7 +56,7 @@ class StreamsGroupTopologyValue(Message):
 
 
 class Subtopology(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "subtopology_id",
         "source_topics",
         "source_topic_regex",
@@ -66,7 +65,6 @@ class Subtopology(Message):
         "repartition_source_topics",
         "copartition_groups",
     )
-    __slots__ = FIELDS
 
     subtopology_id: str
     source_topics: list[str]
@@ -80,12 +78,12 @@ class Subtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        source_topics: list[str] | Unset = UNSET,
-        source_topic_regex: list[str] | Unset = UNSET,
-        state_changelog_topics: list[TopicInfo] | Unset = UNSET,
-        repartition_sink_topics: list[str] | Unset = UNSET,
-        repartition_source_topics: list[TopicInfo] | Unset = UNSET,
-        copartition_groups: list[CopartitionGroup] | Unset = UNSET,
+        source_topics: list[str] = UNSET,
+        source_topic_regex: list[str] = UNSET,
+        state_changelog_topics: list[TopicInfo] = UNSET,
+        repartition_sink_topics: list[str] = UNSET,
+        repartition_source_topics: list[TopicInfo] = UNSET,
+        copartition_groups: list[CopartitionGroup] = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.source_topics = [] if source_topics is UNSET else source_topics
@@ -138,8 +136,7 @@ class Subtopology(Message):
 
 
 class TopicInfo(Message):
-    FIELDS: ClassVar = ("name", "partitions", "replication_factor", "topic_configs")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions", "replication_factor", "topic_configs")
 
     name: str
     partitions: int
@@ -152,7 +149,7 @@ class TopicInfo(Message):
         name: str = "",
         partitions: int = 0,
         replication_factor: int = 0,
-        topic_configs: list[TopicConfig] | Unset = UNSET,
+        topic_configs: list[TopicConfig] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = partitions
@@ -178,8 +175,7 @@ class TopicInfo(Message):
 
 
 class CopartitionGroup(Message):
-    FIELDS: ClassVar = ("source_topics", "source_topic_regex", "repartition_source_topics")
-    __slots__ = FIELDS
+    __slots__ = ("source_topics", "source_topic_regex", "repartition_source_topics")
 
     source_topics: list[int]
     source_topic_regex: list[int]
@@ -188,9 +184,9 @@ class CopartitionGroup(Message):
     def __init__(
         self,
         *,
-        source_topics: list[int] | Unset = UNSET,
-        source_topic_regex: list[int] | Unset = UNSET,
-        repartition_source_topics: list[int] | Unset = UNSET,
+        source_topics: list[int] = UNSET,
+        source_topic_regex: list[int] = UNSET,
+        repartition_source_topics: list[int] = UNSET,
     ) -> None:
         self.source_topics = [] if source_topics is UNSET else source_topics
         self.source_topic_regex = [] if source_topic_regex is UNSET else source_topic_regex
@@ -218,8 +214,7 @@ class CopartitionGroup(Message):
 
 
 class TopicConfig(Message):
-    FIELDS: ClassVar = ("key", "value")
-    __slots__ = FIELDS
+    __slots__ = ("key", "value")
 
     key: str
     value: str

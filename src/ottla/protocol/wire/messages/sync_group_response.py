@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -15,15 +14,14 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH: Final = Struct(">ih")
+_IH = Struct(">ih")
 
 
 class SyncGroupResponse(Message):
-    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "protocol_type", "protocol_name", "assignment")
-    __slots__ = FIELDS
+    __slots__ = ("throttle_time_ms", "error_code", "protocol_type", "protocol_name", "assignment")
 
-    KEY: ClassVar = 14
-    VERSIONS: ClassVar = (0, 5)
+    KEY = 14
+    VERSIONS = (0, 5)
 
     throttle_time_ms: int  # 1+
     error_code: int
@@ -84,7 +82,3 @@ class SyncGroupResponse(Message):
             out.append(0)
         else:
             put_bytes(out, self.assignment)
-
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        if self.error_code:
-            errors[self.error_code] += 1

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -19,12 +19,12 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_QHIB: Final = Struct(">qhib")
-_QQ: Final = Struct(">qq")
+_QHIB = Struct(">qhib")
+_QQ = Struct(">qq")
 
 
 class TransactionLogValue(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "producer_id",
         "previous_producer_id",
         "next_producer_id",
@@ -37,10 +37,9 @@ class TransactionLogValue(Message):
         "transaction_start_timestamp_ms",
         "client_transaction_version",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 0
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 0
+    VERSIONS = (0, 1)
 
     producer_id: int
     previous_producer_id: int  # 1+
@@ -64,7 +63,7 @@ class TransactionLogValue(Message):
         next_producer_epoch: int = -1,
         transaction_timeout_ms: int = 0,
         transaction_status: int = 0,
-        transaction_partitions: list[PartitionsSchema] | None | Unset = UNSET,
+        transaction_partitions: list[PartitionsSchema] | None = UNSET,
         transaction_last_update_timestamp_ms: int = 0,
         transaction_start_timestamp_ms: int = 0,
         client_transaction_version: int = 0,
@@ -188,8 +187,7 @@ class TransactionLogValue(Message):
 
 
 class PartitionsSchema(Message):
-    FIELDS: ClassVar = ("topic", "partition_ids")
-    __slots__ = FIELDS
+    __slots__ = ("topic", "partition_ids")
 
     topic: str
     partition_ids: list[int]
@@ -198,7 +196,7 @@ class PartitionsSchema(Message):
         self,
         *,
         topic: str = "",
-        partition_ids: list[int] | Unset = UNSET,
+        partition_ids: list[int] = UNSET,
     ) -> None:
         self.topic = topic
         self.partition_ids = [] if partition_ids is UNSET else partition_ids

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,14 +18,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IQ: Final = Struct(">iq")
-_IQI: Final = Struct(">iqi")
-_QH: Final = Struct(">qh")
-_QHI: Final = Struct(">qhi")
+_IQ = Struct(">iq")
+_IQI = Struct(">iqi")
+_QH = Struct(">qh")
+_QHI = Struct(">qhi")
 
 
 class TxnOffsetCommitRequest(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "transactional_id",
         "group_id",
         "producer_id",
@@ -35,10 +35,9 @@ class TxnOffsetCommitRequest(Message):
         "group_instance_id",
         "topics",
     )
-    __slots__ = FIELDS
 
-    KEY: ClassVar = 28
-    VERSIONS: ClassVar = (0, 6)
+    KEY = 28
+    VERSIONS = (0, 6)
 
     transactional_id: str
     group_id: str
@@ -59,7 +58,7 @@ class TxnOffsetCommitRequest(Message):
         generation_id_or_member_epoch: int = -1,
         member_id: str = '',
         group_instance_id: str | None = None,
-        topics: list[TxnOffsetCommitRequestTopic] | Unset = UNSET,
+        topics: list[TxnOffsetCommitRequestTopic] = UNSET,
     ) -> None:
         self.transactional_id = transactional_id
         self.group_id = group_id
@@ -124,8 +123,7 @@ class TxnOffsetCommitRequest(Message):
 
 
 class TxnOffsetCommitRequestTopic(Message):
-    FIELDS: ClassVar = ("name", "topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "topic_id", "partitions")
 
     name: str  # 0-5
     topic_id: bytes  # 6+
@@ -136,7 +134,7 @@ class TxnOffsetCommitRequestTopic(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[TxnOffsetCommitRequestPartition] | Unset = UNSET,
+        partitions: list[TxnOffsetCommitRequestPartition] = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -185,8 +183,7 @@ class TxnOffsetCommitRequestTopic(Message):
 
 
 class TxnOffsetCommitRequestPartition(Message):
-    FIELDS: ClassVar = ("partition_index", "committed_offset", "committed_leader_epoch", "committed_metadata")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "committed_offset", "committed_leader_epoch", "committed_metadata")
 
     partition_index: int
     committed_offset: int

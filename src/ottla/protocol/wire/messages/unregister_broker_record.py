@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IQT: Final = Struct(">iqB")
+_IQT = Struct(">iqB")
 
 
 class UnregisterBrokerRecord(Message):
-    FIELDS: ClassVar = ("broker_id", "broker_epoch")
-    __slots__ = FIELDS
+    __slots__ = ("broker_id", "broker_epoch")
 
-    KEY: ClassVar = 1
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 1
+    VERSIONS = (0, 0)
 
     broker_id: int
     broker_epoch: int

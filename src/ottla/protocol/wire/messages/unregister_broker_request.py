@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IT: Final = Struct(">iB")
+_IT = Struct(">iB")
 
 
 class UnregisterBrokerRequest(Message):
-    FIELDS: ClassVar = ("broker_id",)
-    __slots__ = FIELDS
+    __slots__ = ("broker_id",)
 
-    KEY: ClassVar = 64
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 64
+    VERSIONS = (0, 0)
 
     broker_id: int
 

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IT: Final = Struct(">iB")
+_IT = Struct(">iB")
 
 
 class UnregisterControllerRequest(Message):
-    FIELDS: ClassVar = ("controller_id",)
-    __slots__ = FIELDS
+    __slots__ = ("controller_id",)
 
-    KEY: ClassVar = 94
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 94
+    VERSIONS = (0, 0)
 
     controller_id: int
 

@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_compact_string
 
-_HBT: Final = Struct(">hbB")
-_HZT: Final = Struct(">h?B")
-_ZT: Final = Struct(">?B")
+_HBT = Struct(">hbB")
+_HZT = Struct(">h?B")
+_ZT = Struct(">?B")
 
 
 class UpdateFeaturesRequest(Message):
-    FIELDS: ClassVar = ("timeout_ms", "feature_updates", "validate_only")
-    __slots__ = FIELDS
+    __slots__ = ("timeout_ms", "feature_updates", "validate_only")
 
-    KEY: ClassVar = 57
-    VERSIONS: ClassVar = (0, 2)
+    KEY = 57
+    VERSIONS = (0, 2)
 
     timeout_ms: int
     feature_updates: list[FeatureUpdateKey]
@@ -28,7 +27,7 @@ class UpdateFeaturesRequest(Message):
         self,
         *,
         timeout_ms: int = 60000,
-        feature_updates: list[FeatureUpdateKey] | Unset = UNSET,
+        feature_updates: list[FeatureUpdateKey] = UNSET,
         validate_only: bool = False,
     ) -> None:
         self.timeout_ms = timeout_ms
@@ -67,8 +66,7 @@ class UpdateFeaturesRequest(Message):
 
 
 class FeatureUpdateKey(Message):
-    FIELDS: ClassVar = ("feature", "max_version_level", "allow_downgrade", "upgrade_type")
-    __slots__ = FIELDS
+    __slots__ = ("feature", "max_version_level", "allow_downgrade", "upgrade_type")
 
     feature: str
     max_version_level: int

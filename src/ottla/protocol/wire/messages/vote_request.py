@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,17 +15,16 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IIIIQT: Final = Struct(">iiiiqB")
-_IIIUUIQT: Final = Struct(">iii16s16siqB")
-_IIIUUIQZT: Final = Struct(">iii16s16siq?B")
+_IIIIQT = Struct(">iiiiqB")
+_IIIUUIQT = Struct(">iii16s16siqB")
+_IIIUUIQZT = Struct(">iii16s16siq?B")
 
 
 class VoteRequest(Message):
-    FIELDS: ClassVar = ("cluster_id", "voter_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("cluster_id", "voter_id", "topics")
 
-    KEY: ClassVar = 52
-    VERSIONS: ClassVar = (0, 2)
+    KEY = 52
+    VERSIONS = (0, 2)
 
     cluster_id: str | None
     voter_id: int  # 1+
@@ -36,7 +35,7 @@ class VoteRequest(Message):
         *,
         cluster_id: str | None = None,
         voter_id: int = -1,
-        topics: list[TopicData] | Unset = UNSET,
+        topics: list[TopicData] = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.voter_id = voter_id
@@ -69,8 +68,7 @@ class VoteRequest(Message):
 
 
 class TopicData(Message):
-    FIELDS: ClassVar = ("topic_name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_name", "partitions")
 
     topic_name: str
     partitions: list[PartitionData]
@@ -79,7 +77,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -101,7 +99,7 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "partition_index",
         "replica_epoch",
         "replica_id",
@@ -111,7 +109,6 @@ class PartitionData(Message):
         "last_offset",
         "pre_vote",
     )
-    __slots__ = FIELDS
 
     partition_index: int
     replica_epoch: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,16 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_HHT: Final = Struct(">hhB")
-_IU: Final = Struct(">i16s")
-_WT: Final = Struct(">HB")
+_HHT = Struct(">hhB")
+_IU = Struct(">i16s")
+_WT = Struct(">HB")
 
 
 class VotersRecord(Message):
-    FIELDS: ClassVar = ("version", "voters")
-    __slots__ = FIELDS
+    __slots__ = ("version", "voters")
 
-    VERSIONS: ClassVar = (0, 0)
+    VERSIONS = (0, 0)
 
     version: int
     voters: list[Voter]
@@ -32,7 +31,7 @@ class VotersRecord(Message):
         self,
         *,
         version: int = 0,
-        voters: list[Voter] | Unset = UNSET,
+        voters: list[Voter] = UNSET,
     ) -> None:
         self.version = version
         self.voters = [] if voters is UNSET else voters
@@ -58,8 +57,7 @@ class VotersRecord(Message):
 
 
 class Voter(Message):
-    FIELDS: ClassVar = ("voter_id", "voter_directory_id", "endpoints", "kraft_version_feature")
-    __slots__ = FIELDS
+    __slots__ = ("voter_id", "voter_directory_id", "endpoints", "kraft_version_feature")
 
     voter_id: int
     voter_directory_id: bytes
@@ -71,8 +69,8 @@ class Voter(Message):
         *,
         voter_id: int = 0,
         voter_directory_id: bytes = ZERO_UUID,
-        endpoints: list[Endpoint] | Unset = UNSET,
-        kraft_version_feature: KRaftVersionFeature | Unset = UNSET,
+        endpoints: list[Endpoint] = UNSET,
+        kraft_version_feature: KRaftVersionFeature = UNSET,
     ) -> None:
         self.voter_id = voter_id
         self.voter_directory_id = voter_directory_id
@@ -100,8 +98,7 @@ class Voter(Message):
 
 
 class Endpoint(Message):
-    FIELDS: ClassVar = ("name", "host", "port")
-    __slots__ = FIELDS
+    __slots__ = ("name", "host", "port")
 
     name: str
     host: str
@@ -135,8 +132,7 @@ class Endpoint(Message):
 
 
 class KRaftVersionFeature(Message):
-    FIELDS: ClassVar = ("min_supported_version", "max_supported_version")
-    __slots__ = FIELDS
+    __slots__ = ("min_supported_version", "max_supported_version")
 
     min_supported_version: int
     max_supported_version: int

@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_string
 
-_IIIQ: Final = Struct(">iiiq")
-_IIIQI: Final = Struct(">iiiqi")
-_QQBHT: Final = Struct(">qqbhB")
+_IIIQ = Struct(">iiiq")
+_IIIQI = Struct(">iiiqi")
+_QQBHT = Struct(">qqbhB")
 
 
 class WriteShareGroupStateRequest(Message):
-    FIELDS: ClassVar = ("group_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("group_id", "topics")
 
-    KEY: ClassVar = 85
-    VERSIONS: ClassVar = (0, 1)
+    KEY = 85
+    VERSIONS = (0, 1)
 
     group_id: str
     topics: list[WriteStateData]
@@ -27,7 +26,7 @@ class WriteShareGroupStateRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[WriteStateData] | Unset = UNSET,
+        topics: list[WriteStateData] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -53,8 +52,7 @@ class WriteShareGroupStateRequest(Message):
 
 
 class WriteStateData(Message):
-    FIELDS: ClassVar = ("topic_id", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("topic_id", "partitions")
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -63,7 +61,7 @@ class WriteStateData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] | Unset = UNSET,
+        partitions: list[PartitionData] = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -85,7 +83,7 @@ class WriteStateData(Message):
 
 
 class PartitionData(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "partition",
         "state_epoch",
         "leader_epoch",
@@ -93,7 +91,6 @@ class PartitionData(Message):
         "delivery_complete_count",
         "state_batches",
     )
-    __slots__ = FIELDS
 
     partition: int
     state_epoch: int
@@ -110,7 +107,7 @@ class PartitionData(Message):
         leader_epoch: int = 0,
         start_offset: int = 0,
         delivery_complete_count: int = -1,
-        state_batches: list[StateBatch] | Unset = UNSET,
+        state_batches: list[StateBatch] = UNSET,
     ) -> None:
         self.partition = partition
         self.state_epoch = state_epoch
@@ -155,8 +152,7 @@ class PartitionData(Message):
 
 
 class StateBatch(Message):
-    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_state", "delivery_count")
-    __slots__ = FIELDS
+    __slots__ = ("first_offset", "last_offset", "delivery_state", "delivery_count")
 
     first_offset: int
     last_offset: int

@@ -3,29 +3,28 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string
 
-_IBT: Final = Struct(">ibB")
-_IT: Final = Struct(">iB")
-_QHZ: Final = Struct(">qh?")
+_IBT = Struct(">ibB")
+_IT = Struct(">iB")
+_QHZ = Struct(">qh?")
 
 
 class WriteTxnMarkersRequest(Message):
-    FIELDS: ClassVar = ("markers",)
-    __slots__ = FIELDS
+    __slots__ = ("markers",)
 
-    KEY: ClassVar = 27
-    VERSIONS: ClassVar = (1, 2)
+    KEY = 27
+    VERSIONS = (1, 2)
 
     markers: list[WritableTxnMarker]
 
     def __init__(
         self,
         *,
-        markers: list[WritableTxnMarker] | Unset = UNSET,
+        markers: list[WritableTxnMarker] = UNSET,
     ) -> None:
         self.markers = [] if markers is UNSET else markers
 
@@ -48,7 +47,7 @@ class WriteTxnMarkersRequest(Message):
 
 
 class WritableTxnMarker(Message):
-    FIELDS: ClassVar = (
+    __slots__ = (
         "producer_id",
         "producer_epoch",
         "transaction_result",
@@ -56,7 +55,6 @@ class WritableTxnMarker(Message):
         "coordinator_epoch",
         "transaction_version",
     )
-    __slots__ = FIELDS
 
     producer_id: int
     producer_epoch: int
@@ -71,7 +69,7 @@ class WritableTxnMarker(Message):
         producer_id: int = 0,
         producer_epoch: int = 0,
         transaction_result: bool = False,
-        topics: list[WritableTxnMarkerTopic] | Unset = UNSET,
+        topics: list[WritableTxnMarkerTopic] = UNSET,
         coordinator_epoch: int = 0,
         transaction_version: int = 0,
     ) -> None:
@@ -110,8 +108,7 @@ class WritableTxnMarker(Message):
 
 
 class WritableTxnMarkerTopic(Message):
-    FIELDS: ClassVar = ("name", "partition_indexes")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partition_indexes")
 
     name: str
     partition_indexes: list[int]
@@ -120,7 +117,7 @@ class WritableTxnMarkerTopic(Message):
         self,
         *,
         name: str = "",
-        partition_indexes: list[int] | Unset = UNSET,
+        partition_indexes: list[int] = UNSET,
     ) -> None:
         self.name = name
         self.partition_indexes = [] if partition_indexes is UNSET else partition_indexes

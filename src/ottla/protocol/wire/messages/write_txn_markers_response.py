@@ -2,29 +2,27 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int64, put_compact_array, put_compact_string
 
-_IHT: Final = Struct(">ihB")
+_IHT = Struct(">ihB")
 
 
 class WriteTxnMarkersResponse(Message):
-    FIELDS: ClassVar = ("markers",)
-    __slots__ = FIELDS
+    __slots__ = ("markers",)
 
-    KEY: ClassVar = 27
-    VERSIONS: ClassVar = (1, 2)
+    KEY = 27
+    VERSIONS = (1, 2)
 
     markers: list[WritableTxnMarkerResult]
 
     def __init__(
         self,
         *,
-        markers: list[WritableTxnMarkerResult] | Unset = UNSET,
+        markers: list[WritableTxnMarkerResult] = UNSET,
     ) -> None:
         self.markers = [] if markers is UNSET else markers
 
@@ -45,17 +43,9 @@ class WriteTxnMarkersResponse(Message):
             writable_txn_marker_result.write(out, version)
         out.append(0)
 
-    def count_errors(self, errors: defaultdict[int, int]) -> None:
-        for writable_txn_marker_result in self.markers:
-            for writable_txn_marker_topic_result in writable_txn_marker_result.topics:
-                for writable_txn_marker_partition_result in writable_txn_marker_topic_result.partitions:
-                    if writable_txn_marker_partition_result.error_code:
-                        errors[writable_txn_marker_partition_result.error_code] += 1
-
 
 class WritableTxnMarkerResult(Message):
-    FIELDS: ClassVar = ("producer_id", "topics")
-    __slots__ = FIELDS
+    __slots__ = ("producer_id", "topics")
 
     producer_id: int
     topics: list[WritableTxnMarkerTopicResult]
@@ -64,7 +54,7 @@ class WritableTxnMarkerResult(Message):
         self,
         *,
         producer_id: int = 0,
-        topics: list[WritableTxnMarkerTopicResult] | Unset = UNSET,
+        topics: list[WritableTxnMarkerTopicResult] = UNSET,
     ) -> None:
         self.producer_id = producer_id
         self.topics = [] if topics is UNSET else topics
@@ -88,8 +78,7 @@ class WritableTxnMarkerResult(Message):
 
 
 class WritableTxnMarkerTopicResult(Message):
-    FIELDS: ClassVar = ("name", "partitions")
-    __slots__ = FIELDS
+    __slots__ = ("name", "partitions")
 
     name: str
     partitions: list[WritableTxnMarkerPartitionResult]
@@ -98,7 +87,7 @@ class WritableTxnMarkerTopicResult(Message):
         self,
         *,
         name: str = "",
-        partitions: list[WritableTxnMarkerPartitionResult] | Unset = UNSET,
+        partitions: list[WritableTxnMarkerPartitionResult] = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -122,8 +111,7 @@ class WritableTxnMarkerTopicResult(Message):
 
 
 class WritableTxnMarkerPartitionResult(Message):
-    FIELDS: ClassVar = ("partition_index", "error_code")
-    __slots__ = FIELDS
+    __slots__ = ("partition_index", "error_code")
 
     partition_index: int
     error_code: int

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import ClassVar, Final, Self
+from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_BT: Final = Struct(">bB")
+_BT = Struct(">bB")
 
 
 class ZkMigrationStateRecord(Message):
-    FIELDS: ClassVar = ("zk_migration_state",)
-    __slots__ = FIELDS
+    __slots__ = ("zk_migration_state",)
 
-    KEY: ClassVar = 21
-    VERSIONS: ClassVar = (0, 0)
+    KEY = 21
+    VERSIONS = (0, 0)
 
     zk_migration_state: int
 

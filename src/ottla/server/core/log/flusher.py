@@ -23,7 +23,6 @@ skip a damaged segment.
 """
 
 from collections.abc import Callable
-from typing import Final
 
 from ottla.host.ports import File
 from ottla.server.core.log.checkpoints import PARTITION_METADATA
@@ -33,8 +32,8 @@ from ottla.server.core.log.producer_snapshots import ProducerSnapshots
 from ottla.server.core.log.segments import Segments
 
 FlushCallback = Callable[[OSError | None], None]
-_NO_LIMIT: Final = 2**63 - 1
-UNSYNCED_SEGMENTS_MAX: Final = 32
+_NO_LIMIT = 2**63 - 1
+UNSYNCED_SEGMENTS_MAX = 32
 
 
 class Flusher:

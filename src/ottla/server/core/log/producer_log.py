@@ -2,8 +2,8 @@
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
+from functools import cache
 from itertools import islice
-from typing import Final
 
 from ottla.server.core.log.producer_copies import ProducerCopies, ProducerCopy
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
@@ -21,10 +21,10 @@ from ottla.server.core.log.segments import Segments
 from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 from ottla.server.core.log.transaction_index import AbortedTransaction
 
-PRODUCER_EXPIRATION_MS: Final = 24 * 60 * 60 * 1000
+PRODUCER_EXPIRATION_MS = 24 * 60 * 60 * 1000
 """Kafka's default for `producer.id.expiration.ms`."""
-_PRODUCERS_PER_STEP: Final = 1000
-_OFFSET_MAX: Final = 2**63 - 1
+_PRODUCERS_PER_STEP = 1000
+_OFFSET_MAX = 2**63 - 1
 
 
 class ProducerLog:
@@ -222,12 +222,10 @@ def _is_active_after(limit_ms: int, segments: Segments) -> Callable[[ProducerEnt
     A snapshot only stores record timestamps, which can be much older than the append itself. The segment's
     modification time is never older than the append, so we check that time too.
     """
-    modified_ms: dict[Segment, int] = {}
 
+    @cache
     def is_recent(segment: Segment) -> bool:
-        if segment not in modified_ms:
-            modified_ms[segment] = segment.file.modified_ms() or limit_ms
-        return modified_ms[segment] > limit_ms
+        return (segment.file.modified_ms() or limit_ms) > limit_ms
 
     def is_active(entry: ProducerEntry) -> bool:
         offset = entry.last_data_offset

@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from functools import partial
-from typing import Final, TypeVar
+from typing import TypeVar
 
 from ottla.host.ports import CacheOnly
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
@@ -25,7 +25,7 @@ from ottla.server.core.log.segments import ReadableSegments, Segments
 from ottla.server.core.log.transaction_index import IndexDamaged
 
 T = TypeVar("T")
-UNREADABLE: Final = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)
+UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)
 """The errors that reading a log can raise if its files are corrupt. They don't affect other logs."""
 
 
@@ -120,8 +120,8 @@ class ReadableLog(ABC):
 
     def end_of_records(self) -> Offset:
         """Return the offset after the last batch. The log end may be higher if the last segment is empty."""
-        end = next((segment.next_offset() for segment in reversed(list(self.segments)) if segment.size), 0)
-        return max(Offset(end), self.log_start_offset)
+        ends = (segment.next_offset() for segment in reversed(list(self.segments)) if segment.size)
+        return max(Offset(next(ends, 0)), self.log_start_offset)
 
     def end_offset_for_epoch(self, epoch: LeaderEpoch) -> tuple[int, int]:
         """Return the largest known epoch up to `epoch` and its end offset, or (-1, -1) if unknown."""

@@ -24,7 +24,7 @@ records.
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Final, NamedTuple, assert_never
+from typing import NamedTuple, assert_never
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import BrokerId, LeaderEpoch, Offset
@@ -34,10 +34,10 @@ from ottla.server.core.replication.ack_waiters import Committed, Ticked
 from ottla.server.core.replication.follower_state import NEVER_MS, UNKNOWN, FollowerState
 from ottla.server.core.state_machine.now import Now
 
-_ANY_EPOCH: Final = -1
-_RECENT_FETCH_MS: Final = 2_000
-_NOT_APPLIED: Final = frozenset({ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED})
-_OVERTAKEN: Final = frozenset(
+_ANY_EPOCH = -1
+_RECENT_FETCH_MS = 2_000
+_NOT_APPLIED = frozenset({ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED})
+_OVERTAKEN = frozenset(
     {
         ErrorCode.UNKNOWN_TOPIC_ID,
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,

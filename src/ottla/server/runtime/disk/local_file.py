@@ -165,4 +165,4 @@ class LocalFile:
                 return
 
         now_s = _CLOCK.mono_s()
-        self._loaded = (positions, now_s + _RECENT_S), *[entry for entry in self._loaded if entry[1] > now_s]
+        self._loaded = (positions, now_s + _RECENT_S), *(entry for entry in self._loaded if entry[1] > now_s)

@@ -2,11 +2,10 @@
 
 import time
 from collections.abc import Callable
-from typing import Final
 
 from ottla.server.core.state_machine.now import Now
 
-_new: Final = tuple.__new__  # twice as fast as calling `Now(…)`, which every request needs
+_new = tuple.__new__  # twice as fast as calling `Now(…)`, which every request needs
 
 
 class Clock:

@@ -4,7 +4,7 @@ import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Final, Protocol
+from typing import Protocol
 
 from ottla.host.ports import ColdRead
 from ottla.protocol.errors import ErrorCode
@@ -32,7 +32,7 @@ from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 
 _log = logging.getLogger("kafka.cluster.Partition")
-ALL_IN_SYNC: Final = -1
+ALL_IN_SYNC = -1
 """`acks=all`: all in-sync replicas must acknowledge the records."""
 Watcher = Callable[[], None]
 

@@ -19,7 +19,6 @@ Permissions: WRITE on the topics, and on the transactional id for transactional 
 """
 
 from collections.abc import Mapping
-from typing import Final
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
@@ -63,12 +62,12 @@ from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition, wa
 
 __all__ = ["produce", "remember"]
 
-_ADMIN_CLIENT: Final = "__admin_client"
-_BEFORE_VALIDATION: Final = frozenset(
+_ADMIN_CLIENT = "__admin_client"
+_BEFORE_VALIDATION = frozenset(
     {ErrorCode.CORRUPT_MESSAGE, ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE}
 )
 """Errors for which the response does not contain the log start offset."""
-_VERIFICATION_RETRIABLE: Final = frozenset(
+_VERIFICATION_RETRIABLE = frozenset(
     {
         ErrorCode.NETWORK_EXCEPTION,
         ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -77,10 +76,10 @@ _VERIFICATION_RETRIABLE: Final = frozenset(
         ErrorCode.CONCURRENT_TRANSACTIONS,
     }
 )
-_NEW_LEADER: Final = ErrorCode.NOT_LEADER_OR_FOLLOWER
-_ABORTABLE_FROM: Final = 11
-_ADDED_BY_BROKER_FROM: Final = 12
-_TOPIC_IDS_FROM: Final = 13
+_NEW_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
+_ABORTABLE_FROM = 11
+_ADDED_BY_BROKER_FROM = 12
+_TOPIC_IDS_FROM = 13
 _Result = ProduceResponse | Deferred[ProduceResponse | None] | None
 _Waiting = tuple[PartitionProduceResponse, Deferred[ErrorCode]]
 
@@ -205,8 +204,8 @@ def _append(
 
     try:
         records = extract_single_batch(data.records, context.version)
-    except BatchRefused as invalid:
-        return _error_result(data.index, invalid.error, None)
+    except BatchRefused as refused:
+        return _error_result(data.index, refused.error, None)
     if request.acks not in (-1, 0, 1):
         return PartitionProduceResponse(
             index=data.index,

@@ -12,8 +12,6 @@ COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
 Permissions: READ on the group and on the topic.
 """
 
-from typing import Final
-
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.offset_commit_request import OffsetCommitRequest
@@ -28,9 +26,9 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.offset_commits import OffsetCommits, ResponseTypes, topic_error_response
 
-_TOPIC_IDS_FROM: Final = 10
-_RETENTION_UNTIL: Final = 4
-_TYPES: Final = ResponseTypes(OffsetCommitResponseTopic, OffsetCommitResponsePartition)
+_TOPIC_IDS_FROM = 10
+_RETENTION_UNTIL = 4
+_TYPES = ResponseTypes(OffsetCommitResponseTopic, OffsetCommitResponsePartition)
 
 
 def offset_commit(
