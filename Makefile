@@ -33,8 +33,8 @@ unexport PYTHONSAFEPATH PYTHONOPTIMIZE $(filter PYTEST_%,$(.VARIABLES))
 # These would install packages outside the checkout, or hide pip's settings from uv.
 unexport PIP_TARGET PIP_PREFIX PIP_ROOT PIP_QUIET
 
-.PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
-.PHONY: endurance screenshots hospital buttons nightly oracle peers lock clean python compiled
+.PHONY: start test integration coverage format check lint types wheel messages docs diagrams site bench budgets simulate
+.PHONY: chaos fuzz endurance screenshots hospital buttons nightly oracle peers lock clean python compiled
 .PHONY: help generate settings json-fields usage record record-responses record-tools record-streams
 
 ## Run a node on localhost:9092
@@ -66,8 +66,7 @@ integration: $(VENV)/integration compiled $(VENV)/kerberos peers
 	$(RUN) $(PYTEST) -n 4 --integration $(SHARD:%=--shard=%) $(ARGS)
 
 # Runs every test, then generates the results page. After an interruption or failure, the next run skips the tests that
-# have already passed. Use ARGS to select tests, in which case no page is generated. See CONTRIBUTING.md for more
-# options.
+# have already passed. Use ARGS to select tests, in which case no page is generated. See CI.md for more options.
 ## Run all tests, including the slow ones (takes hours)
 nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)
@@ -97,6 +96,11 @@ coverage: $(VENV)/test
 	rm -rf build/coverage
 	OTTLA_INTERPRETED=1 $(RUN) -m coverage run $(PYTEST) -n 3 --timeout-factor 5 $(ARGS)
 	@$(RUN) -m tools.coverage_by_folder
+
+## Format the code, and apply the linter's automatic fixes
+format: $(VENV)/lint
+	$(RUN) -m ruff check --fix-only --quiet .
+	$(RUN) -m ruff format .
 
 ## Run the linters and the type checker
 check: lint types

@@ -1,4 +1,4 @@
-# The steps of .ci/run, in parallel jobs. Pull requests run a subset: see CONTRIBUTING.md.
+# The steps of .ci/run, in parallel jobs. Pull requests run a subset: see CI.md.
 name: CI
 
 on:
