@@ -46,6 +46,10 @@ def test_a_healthy_cluster_shows_no_problems() -> None:
     assert "No problems found." in render(screen(cluster()))
 
 
+def test_a_single_topic_is_counted_in_the_singular() -> None:
+    assert "Cluster id: 1 partition in 1 topic\n" in render(screen(cluster()))
+
+
 def test_suggested_commands_are_printed_in_runnable_form() -> None:
     *_, suggestion = render(screen(cluster(leader=2))).splitlines()
     assert f"now for orders-0: {ottla_command('leader-election')} --bootstrap-server a:9092" in suggestion

@@ -4,7 +4,9 @@ a new election."""
 import json
 import re
 import shlex
+import shutil
 import ssl
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -12,7 +14,7 @@ import yaml
 
 from ottla.server.node.configuration.files import environment_properties, read_properties_file
 from tests.docs import rolling_changes as changes
-from tests.docs.deployment import BACKUP_KEY, Load, shell
+from tests.docs.deployment import BACKUP_KEY, Load, commands_of, shell
 from tests.docs.release import NODES, Release
 from tests.docs.test_docker_production import Production, production
 from tests.docs.test_kubernetes import release
@@ -49,6 +51,14 @@ def test_every_chart_value_that_affects_a_node_is_covered_by_a_test_case() -> No
         *changes.REFUSED_VALUES,
         *changes.HARMFUL_VALUES,
     }
+
+
+def test_the_upgrade_script_gives_a_standby_the_start_command_from_the_page(tmp_path: Path) -> None:
+    shutil.copy(ROOT / "deploy/production/upgrade", tmp_path)
+    (tmp_path / "restore.env").write_text("OTTLA_RESTORE_URL=/backups/first\nOTTLA_RESTORE_FOLLOW=true\n")
+
+    advice = shell("./upgrade", tmp_path, succeeds=False)
+    assert commands_of(ROOT / "docs/operations/docker.md", "Run a standby").strip() in advice
 
 
 @pytest.mark.slow

@@ -52,6 +52,22 @@ def test_an_outage_is_logged_when_it_begins_and_when_it_ends(caplog: pytest.LogC
     assert found.endswith("was re-established.")
 
 
+def test_a_failed_probe_is_not_a_warning_and_does_not_hide_one(caplog: pytest.LogCaptureFixture) -> None:
+    async def story() -> None:
+        with socket.create_server(("127.0.0.1", 0)) as reserved:
+            port = reserved.getsockname()[1]
+        dialer = Dialer({"BROKER": PLAINTEXT})
+        with pytest.raises(Disconnected):
+            await dialer.probe("127.0.0.1", port, "test")
+        with pytest.raises(Disconnected):
+            await dialer.connect("BROKER", "127.0.0.1", port, "test")
+
+    caplog.set_level(logging.DEBUG)
+    asyncio.run(story())
+    levels = [record.levelname for record in caplog.records if "may not be available" in record.getMessage()]
+    assert levels == ["DEBUG", "WARNING"]
+
+
 def test_a_name_lookup_that_fails_after_a_timeout_is_not_reported_as_an_error() -> None:
     faults: list[dict[str, Any]] = []
 

@@ -30,13 +30,14 @@ class Dialer:
     ) -> Channel:
         """Return an open channel to a node's `listener`. Raises Disconnected."""
         security = self._securities[listener.upper()]
-        channel = await self._open(self._create(host, port, client_id, security), timeout_s)
+        channel = self._create(host, port, client_id, security)
+        await self._open_and_report(channel, timeout_s)
         if channel.valid_until_s < math.inf:
             # Callers replace a closed connection with a new one, which authenticates again.
             asyncio.get_running_loop().call_at(channel.valid_until_s, channel.retire)
         return channel
 
-    async def connect_without_credentials(
+    async def probe(
         self,
         host: str,
         port: int,
@@ -45,8 +46,18 @@ class Dialer:
         timeout_s: float = 30.0,
         on_close: Callable[[], None] | None = None,
     ) -> Channel:
-        """Return an open, unauthenticated channel over plain TCP. Raises Disconnected."""
-        return await self._open(self._create(host, port, client_id, PLAINTEXT, on_close), timeout_s)
+        """Return an open, unauthenticated channel over plain TCP. Raises Disconnected.
+
+        A failure is only logged at DEBUG, because a healthy broker may advertise an address that only its
+        clients can reach.
+        """
+        channel = self._create(host, port, client_id, PLAINTEXT, on_close)
+        try:
+            await self._open(channel, timeout_s)
+        except Disconnected as error:
+            _log.debug("%s. Node may not be available.", error)
+            raise
+        return channel
 
     async def close(self) -> None:
         """Close all channels, and wait until their sockets are closed."""
@@ -74,10 +85,15 @@ class Dialer:
         channel = Channel(host, port, client_id, forget, security)
         return channel
 
-    async def _open(self, channel: Channel, timeout_s: float) -> Channel:
+    async def _open(self, channel: Channel, timeout_s: float) -> None:
+        await channel.open(timeout_s)
+        if not channel.closed:
+            self._channels[channel] = None
+
+    async def _open_and_report(self, channel: Channel, timeout_s: float) -> None:
         address = channel.host, channel.port
         try:
-            await channel.open(timeout_s)
+            await self._open(channel, timeout_s)
         except (Disconnected, AuthenticationFailed) as error:
             if address not in self._unreachable:
                 self._unreachable.add(address)
@@ -89,9 +105,6 @@ class Dialer:
                 raise
             raise Unreachable(str(error)) from error
 
-        if not channel.closed:
-            self._channels[channel] = None
         if address in self._unreachable:
             self._unreachable.remove(address)
             _log.info("Connection to %s:%d was re-established.", *address)
-        return channel

@@ -45,9 +45,9 @@ def exit_code(state: ClusterState) -> int:
 def screen(state: ClusterState, *, has_other_problems: bool = False, config: str | None = None) -> Screen:
     """Return the cluster overview as lines of text. `config` is the path of the user's client properties."""
     topics = len({topic_partition.topic for topic_partition in state.partitions})
-    lines: Screen = [
-        styled(f"Cluster {state.id}", "bold", f": {len(state.partitions)} partitions in {topics} topics")
-    ]
+    partitions = len(state.partitions)
+    size = f"{partitions} partition{'s' * (partitions != 1)} in {topics} topic{'s' * (topics != 1)}"
+    lines: Screen = [styled(f"Cluster {state.id}", "bold", f": {size}")]
     lines += ["", table(_TITLES, [_row(state, node) for node in state.nodes])]
     lines += ["", _counts(state), *_power_cut(state, config), *_backup(state)]
     lines += [*unchecked_lines(unchecked(state)), ""]

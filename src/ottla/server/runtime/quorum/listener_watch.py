@@ -142,7 +142,7 @@ class ListenerWatch:
     async def _connect(self, endpoint: Endpoint, on_close: Callable[[], None]) -> Channel | asyncio.Transport:
         """Return an open connection. Raises OSError and Disconnected."""
         if not _has_tls(endpoint):
-            return await self.dialer.connect_without_credentials(
+            return await self.dialer.probe(
                 endpoint.host, endpoint.port, self.client_id, timeout_s=_CONNECT_S, on_close=on_close
             )
         async with asyncio.timeout(_CONNECT_S):
