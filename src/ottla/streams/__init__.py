@@ -26,7 +26,7 @@ with needs_extra("streams"):
     from ottla.streams.processors.statistics import Summary
     from ottla.streams.queries.errors import QueryFailed
     from ottla.streams.queries.views import StoreView
-    from ottla.streams.state.versions import Version
+    from ottla.streams.state.stores.versions import Version
     from ottla.streams.state.window_definitions import (
         JoinWindows,
         SessionWindows,

@@ -38,8 +38,8 @@ from ottla.streams.runtime.async_calls import has_running_loop
 from ottla.streams.runtime.runner import Runner
 from ottla.streams.runtime.state_directory import StateDirectory, locked_state_directory
 from ottla.streams.settings import StreamsSettings, UnusableSetting
-from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.versions import Version
+from ottla.streams.state.stores.segments import TIME_MAX
+from ottla.streams.state.stores.versions import Version
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.topology.failures import loggable_traceback
 from ottla.streams.topology.graph import Topology

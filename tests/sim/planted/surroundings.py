@@ -6,8 +6,8 @@ from typing import Any
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant
 from ottla.streams.dsl import table_steps
-from ottla.streams.state.disk import DiskState, DiskStorage
-from ottla.streams.state.task_state import StateFailed
+from ottla.streams.state.backends.disk import DiskState, DiskStorage
+from ottla.streams.state.backends.task_state import StateFailed
 from ottla.streams.topology.graph import Store
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 from tests.sim.planted.scenarios import full_disks

@@ -7,15 +7,15 @@ from typing import Any, NamedTuple
 from ottla.streams.processors.aggregating import Aggregation
 from ottla.streams.processors.foreign_keys import ForeignKeyJoin
 from ottla.streams.processors.joining import JoinedValues
-from ottla.streams.state.key_value import KeyValueStore, Timestamped
-from ottla.streams.state.segments import Segments
-from ottla.streams.state.sessions import SessionStore
-from ottla.streams.state.storage import Storage
-from ottla.streams.state.subscriptions import Instruction
-from ottla.streams.state.unmatched import UnmatchedStore
-from ottla.streams.state.versions import VersionedStore
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import KeyValueStore, Timestamped
+from ottla.streams.state.stores.segments import Segments
+from ottla.streams.state.stores.sessions import SessionStore
+from ottla.streams.state.stores.subscriptions import Instruction
+from ottla.streams.state.stores.unmatched import UnmatchedStore
+from ottla.streams.state.stores.versions import VersionedStore
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.state.window_definitions import TimeWindows
-from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology.change_serde import ChangeSerde
 from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.timers import Timers

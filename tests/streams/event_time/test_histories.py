@@ -10,7 +10,7 @@ from ottla.streams.runtime import idle_checks, order_checks
 from ottla.streams.runtime.input_reader import InputReader
 from ottla.streams.runtime.order_checks import OrderChecks
 from ottla.streams.runtime.upstream import Upstream
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.tasks import sinks
 from ottla.streams.tasks.lanes import Hold, Lanes
 from ottla.streams.topics import start_offsets

@@ -18,9 +18,9 @@ from ottla.streams import (
     TopologyTestDriver,
     Windowed,
 )
-from ottla.streams.state.closing import ClosingWindowStore
-from ottla.streams.state.key_value import log_nothing
-from ottla.streams.state.storage import MemoryStorage
+from ottla.streams.state.backends.storage import MemoryStorage
+from ottla.streams.state.stores.closing import ClosingWindowStore
+from ottla.streams.state.stores.key_value import log_nothing
 from tests.client.running import run
 from tests.streams.comparison.with_faults import results_with_and_without_faults
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node

@@ -1,4 +1,4 @@
-"""Tests that the docstring examples in `processors/sliding.py` and `state/versions.py` are correct."""
+"""Tests that the docstring examples in `processors/sliding.py` and `state/stores/versions.py` are correct."""
 
 from datetime import timedelta
 

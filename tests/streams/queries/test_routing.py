@@ -20,7 +20,7 @@ from ottla.protocol.murmur2 import partition_for_key
 from ottla.streams import App, QueryFailed, Table, Topic
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.runtime.restoring import StateCopy
-from ottla.streams.state.task_state import MemoryState
+from ottla.streams.state.backends.task_state import MemoryState
 from tests.client.running import run
 from tests.streams.queries.test_queries import get
 from tests.support.oracle.ports import free_ports

@@ -15,9 +15,9 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams import App, Topic
 from ottla.streams.program.error_messages import exit_on_expected_errors
 from ottla.streams.runtime.skipping import Skipper
-from ottla.streams.state.disk import DiskState
-from ottla.streams.state.rocksdb import RocksState
-from ottla.streams.state.task_state import StateFailed, TaskState
+from ottla.streams.state.backends.disk import DiskState
+from ottla.streams.state.backends.rocksdb import RocksState
+from ottla.streams.state.backends.task_state import StateFailed, TaskState
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.stored_formats import disk_formats
 from tests.client.running import run

@@ -9,7 +9,7 @@ from ottla.streams import App, Topic
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.runtime.metrics import StreamsMetrics
 from ottla.streams.runtime.restoring import Restorer, StateCopy
-from ottla.streams.state.task_state import MemoryState
+from ottla.streams.state.backends.task_state import MemoryState
 from ottla.streams.topics.start_offsets import StartOffsets
 from tests.client.running import run
 

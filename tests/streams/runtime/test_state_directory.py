@@ -18,8 +18,8 @@ from ottla.streams import App, RestoreProgress, Topic
 from ottla.streams.program.reset import reset
 from ottla.streams.runtime.state_directory import locked_state_directory
 from ottla.streams.settings import StreamsSettings, UnusableSetting
-from ottla.streams.state.cleaning import delete_unused_state
-from ottla.streams.state.disk import DiskState
+from ottla.streams.state.backends.cleaning import delete_unused_state
+from ottla.streams.state.backends.disk import DiskState
 from tests.client.running import run
 from tests.streams.runtime.test_running import WordCount
 from tests.support.paths import ROOT

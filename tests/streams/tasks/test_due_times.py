@@ -7,7 +7,7 @@ import pytest
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.streams import App, Context, Timer, Topic, TopologyTestDriver
-from ottla.streams.state.task_state import MemoryState
+from ottla.streams.state.backends.task_state import MemoryState
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.offset_metadata import decode_metadata
 

@@ -9,7 +9,7 @@ from ottla.client import Admin, Producer, UndecodableRecord
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.streams import App, Topic
 from ottla.streams.runtime.skipping import Skipper
-from ottla.streams.state.task_state import MemoryState
+from ottla.streams.state.backends.task_state import MemoryState
 from ottla.streams.tasks.task import StreamTask
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 

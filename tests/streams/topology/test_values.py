@@ -33,8 +33,8 @@ from ottla.streams import (
     WindowStateStore,
     log_and_continue,
 )
-from ottla.streams.state.key_value import log_nothing
-from ottla.streams.state.storage import MemoryStorage
+from ottla.streams.state.backends.storage import MemoryStorage
+from ottla.streams.state.stores.key_value import log_nothing
 from ottla.streams.topology.graph import Store
 from ottla.streams.topology.stored_types import open_checked
 from tests.client.running import run

@@ -8,7 +8,7 @@ from uuid import UUID
 from ottla.client.runtime.ports import current_ports
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
-from ottla.streams.state.task_state import MemoryState, TaskState
+from ottla.streams.state.backends.task_state import MemoryState, TaskState
 from ottla.streams.topology.graph import Subtopology
 
 

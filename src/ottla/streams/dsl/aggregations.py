@@ -16,10 +16,11 @@ from ottla.streams.dsl.table_steps import latest_values_store
 from ottla.streams.processors import aggregating, sliding, stateless, tables, windowing
 from ottla.streams.processors.aggregating import Aggregation, Aggregator
 from ottla.streams.processors.emitting import Emit, Emitter, EmitterFactory, FinalEmitter
-from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore
-from ottla.streams.state.key_value import ChangelogWriter
-from ottla.streams.state.sessions import SessionStore
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.closing import ClosingSessionStore, ClosingWindowStore
+from ottla.streams.state.stores.key_value import ChangelogWriter
+from ottla.streams.state.stores.sessions import SessionStore
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.state.window_definitions import (
     SessionWindows,
     SlidingWindows,
@@ -29,7 +30,6 @@ from ottla.streams.state.window_definitions import (
     minimum_retention_ms,
 )
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
-from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology.change_serde import ChangeSerde
 from ottla.streams.topology.graph import Processor, ProcessorFactory, Source, Store, TopologyError
 from ottla.streams.topology.table_values import ComputedValues, StoredValues, Values

@@ -12,11 +12,11 @@ from ottla.streams.dsl.table_steps import keep_latest_values, latest_values_stor
 from ottla.streams.processors import joining, stateless, stream_joining
 from ottla.streams.processors.foreign_keys import ForeignKeyJoin, keep_results
 from ottla.streams.processors.tables import without_late_changes
-from ottla.streams.state.buffer import RecordBuffer
-from ottla.streams.state.subscriptions import ResponseSerde, SubscriptionSerde, SubscriptionStore
-from ottla.streams.state.unmatched import UnmatchedStore
+from ottla.streams.state.stores.buffer import RecordBuffer
+from ottla.streams.state.stores.subscriptions import ResponseSerde, SubscriptionSerde, SubscriptionStore
+from ottla.streams.state.stores.unmatched import UnmatchedStore
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.state.window_definitions import JoinWindows, grace_milliseconds, milliseconds
-from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology.graph import Processor, Sink, Source, Store, Topology, TopologyError
 from ottla.streams.topology.table_values import Values
 from ottla.streams.topology.types import Format, require_serde

@@ -13,9 +13,9 @@ from ottla.client.serdes.serde import nullable
 from ottla.client.topic import Topic
 from ottla.streams.dsl.steps import Step
 from ottla.streams.processors import stateless, suppressing, tables
-from ottla.streams.state.expiring import key_value_store
-from ottla.streams.state.pending import PendingStore
-from ottla.streams.state.versions import VersionedStore
+from ottla.streams.state.stores.expiring import key_value_store
+from ottla.streams.state.stores.pending import PendingStore
+from ottla.streams.state.stores.versions import VersionedStore
 from ottla.streams.state.window_definitions import check_positive, milliseconds
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology.graph import Processor, Source, Store, TimestampExtractor, Topology, TopologyError

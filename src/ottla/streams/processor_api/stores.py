@@ -10,13 +10,13 @@ from typing import Any, Generic, Protocol, TypeVar, cast
 from ottla.client.serdes.serde import Serde, serde_for
 from ottla.streams.processor_api.write_back_cache import WriteBackCache
 from ottla.streams.processors.deep_copy import IMMUTABLE
-from ottla.streams.state.expiring import key_value_store
-from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.sessions import SessionStore
-from ottla.streams.state.versions import Version, VersionedStore
+from ottla.streams.state.stores.expiring import key_value_store
+from ottla.streams.state.stores.segments import TIME_MAX
+from ottla.streams.state.stores.sessions import SessionStore
+from ottla.streams.state.stores.versions import Version, VersionedStore
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.state.window_definitions import check_positive, milliseconds
 from ottla.streams.state.window_keys import Windowed, check_has_window
-from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology.graph import Store
 from ottla.streams.topology.types import Type
 

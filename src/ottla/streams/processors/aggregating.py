@@ -5,7 +5,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from ottla.streams.processors.tables import forward_expired
-from ottla.streams.state.key_value import KeyValueStore, Timestamped
+from ottla.streams.state.stores.key_value import KeyValueStore, Timestamped
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.table_values import StoredValues
 from ottla.streams.topology.user_function import UserFunction

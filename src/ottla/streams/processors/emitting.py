@@ -8,7 +8,7 @@ from ottla.client.core.settings import check_choice
 from ottla.client.serdes.serde import Serde
 from ottla.streams.processors.idling import IdleTimer
 from ottla.streams.processors.tables import release_changes
-from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore
+from ottla.streams.state.stores.closing import ClosingSessionStore, ClosingWindowStore
 from ottla.streams.state.window_definitions import TimeWindows, Windows, check_positive, milliseconds
 from ottla.streams.topology.graph import ProcessorContext, RecordHandler
 from ottla.streams.topology.stored_formats import closing_delay_name

@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from ottla.client.serdes.serde import Serde, format_name
 from ottla.protocol.records.records import Header
-from ottla.streams.state.subscriptions import (
+from ottla.streams.state.stores.subscriptions import (
     Instruction,
     Response,
     Subscription,

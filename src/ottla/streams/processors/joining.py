@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from typing import Any
 
-from ottla.streams.state.buffer import RecordBuffer
-from ottla.streams.state.key_value import KeyValueStore, Timestamped
+from ottla.streams.state.stores.buffer import RecordBuffer
+from ottla.streams.state.stores.key_value import KeyValueStore, Timestamped
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.table_values import ValueGetter, Values
 from ottla.streams.topology.user_function import UserFunction

@@ -25,10 +25,10 @@ from typing import Any
 
 from ottla.streams.processors.aggregating import Aggregation
 from ottla.streams.processors.emitting import EmitterFactory
-from ottla.streams.state.key_value import Timestamped
+from ottla.streams.state.stores.key_value import Timestamped
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.state.window_definitions import SlidingWindows, milliseconds
 from ottla.streams.state.window_keys import Windowed
-from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.table_values import StoredValues
 

@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 from typing import Any
 
-from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.unmatched import TimestampedKey, UnmatchedStore
-from ottla.streams.state.windows import WindowStore
+from ottla.streams.state.stores.segments import TIME_MAX
+from ottla.streams.state.stores.unmatched import TimestampedKey, UnmatchedStore
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.user_function import UserFunction
 

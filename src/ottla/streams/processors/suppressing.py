@@ -5,8 +5,8 @@ from typing import Any, Literal, NamedTuple
 
 from ottla.streams.processors.idling import IdleTimer
 from ottla.streams.processors.tables import release_changes
-from ottla.streams.state.pending import PendingChange, PendingStore
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.pending import PendingChange, PendingStore
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.topology.failures import BufferFull
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 

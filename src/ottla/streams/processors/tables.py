@@ -4,9 +4,9 @@ from collections.abc import Callable
 from typing import Any
 
 from ottla.client.serdes.serde import Serde, nullable
-from ottla.streams.state.expiring import ExpiringStore
-from ottla.streams.state.key_value import KeyValueStore
-from ottla.streams.state.versions import VersionedStore
+from ottla.streams.state.stores.expiring import ExpiringStore
+from ottla.streams.state.stores.key_value import KeyValueStore
+from ottla.streams.state.stores.versions import VersionedStore
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler, ReleaseHandler
 from ottla.streams.topology.table_values import SourceValues, Values
 from ottla.streams.topology.user_function import UserFunction

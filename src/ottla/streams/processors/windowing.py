@@ -4,10 +4,10 @@ from typing import Any
 
 from ottla.streams.processors.aggregating import Aggregation
 from ottla.streams.processors.emitting import EmitterFactory
-from ottla.streams.state.sessions import SessionStore
+from ottla.streams.state.stores.sessions import SessionStore
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.state.window_definitions import SessionWindows, TimeWindows, milliseconds
 from ottla.streams.state.window_keys import Windowed
-from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.table_values import StoredValues
 

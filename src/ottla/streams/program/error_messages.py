@@ -13,7 +13,7 @@ from ottla.protocol.errors import KafkaError
 from ottla.streams.program.pool import WorkerFailed
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.settings import UnusableSetting
-from ottla.streams.state.task_state import StateFailed
+from ottla.streams.state.backends.task_state import StateFailed
 from ottla.streams.topology.failures import BufferFull, InvalidResult, is_django_async_error
 from ottla.streams.topology.graph import TopologyError
 

@@ -9,9 +9,9 @@ from ottla.streams.queries.errors import Unavailable
 from ottla.streams.queries.positions import Position
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.views import StoreView
-from ottla.streams.state.key_value import log_nothing
-from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.storage import MemoryStorage
+from ottla.streams.state.backends.storage import MemoryStorage
+from ottla.streams.state.stores.key_value import log_nothing
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.state.window_keys import SessionSerde, Windowed, WindowSerde
 from ottla.streams.topology.graph import Topology
 

@@ -7,7 +7,7 @@ from urllib.parse import quote, unquote_to_bytes, urlencode
 from ottla.client.serdes.serde import Integer, Long, Serde, base_serde
 from ottla.streams.queries.key_query import KeyQuery
 from ottla.streams.queries.positions import bound_records, format_position, parse_position
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.topology.graph import Topology
 

@@ -10,7 +10,7 @@ from ottla.client.serdes.json_serdes import has_pydantic_model
 from ottla.client.serdes.serde import Serde, format_name
 from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.positions import format_position
-from ottla.streams.state.versions import Version
+from ottla.streams.state.stores.versions import Version
 from ottla.streams.state.window_keys import Windowed
 
 BYTES: Final = "application/octet-stream"

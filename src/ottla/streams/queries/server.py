@@ -21,11 +21,11 @@ from ottla.streams.queries.retries import retry
 from ottla.streams.queries.router import Router
 from ottla.streams.queries.security import query_service
 from ottla.streams.settings import StreamsSettings, UnusableSetting
-from ottla.streams.state.key_value import KeyValueStore, log_nothing
-from ottla.streams.state.sessions import SessionStore
-from ottla.streams.state.storage import MemoryStorage
-from ottla.streams.state.versions import VersionedStore
-from ottla.streams.state.windows import WindowStore
+from ottla.streams.state.backends.storage import MemoryStorage
+from ottla.streams.state.stores.key_value import KeyValueStore, log_nothing
+from ottla.streams.state.stores.sessions import SessionStore
+from ottla.streams.state.stores.versions import VersionedStore
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.topology.graph import Topology
 from ottla.web.errors import HttpError, unavailable
 from ottla.web.listeners import ListenFailed

@@ -8,13 +8,13 @@ from typing import Any, Final, Protocol, TypeVar
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.positions import Position, input_topics
 from ottla.streams.queries.replicas import Replica
-from ottla.streams.state.key_value import KeyValueStore, Timestamped
-from ottla.streams.state.scans import key_after
-from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.sessions import SessionStore
-from ottla.streams.state.versions import Version, VersionedStore
+from ottla.streams.state.backends.scans import key_after
+from ottla.streams.state.stores.key_value import KeyValueStore, Timestamped
+from ottla.streams.state.stores.segments import TIME_MAX
+from ottla.streams.state.stores.sessions import SessionStore
+from ottla.streams.state.stores.versions import Version, VersionedStore
+from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.state.window_keys import Windowed, check_has_window
-from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.types import check_time
 

@@ -24,8 +24,8 @@ from ottla.streams.group.tasks import ChangelogProgress, TaskId
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.runtime.metrics import StreamsMetrics
 from ottla.streams.runtime.retries import retry_during_outages
-from ottla.streams.state.key_value import log_nothing
-from ottla.streams.state.task_state import TaskState
+from ottla.streams.state.backends.task_state import TaskState
+from ottla.streams.state.stores.key_value import log_nothing
 from ottla.streams.tasks.sources import restore_if_decodable
 from ottla.streams.tasks.waiting_records import partition_of
 from ottla.streams.topics.offset_ranges import (

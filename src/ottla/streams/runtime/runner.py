@@ -71,7 +71,7 @@ from ottla.streams.runtime.task_executor import MustAbort, TaskExecutor
 from ottla.streams.runtime.task_manager import StateFactory, TaskManager, open_state
 from ottla.streams.runtime.topic_limits import REFUSED_RECORD
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.cleaning import clean_periodically, delete_unused_state
+from ottla.streams.state.backends.cleaning import clean_periodically, delete_unused_state
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.output_topics import OutputTopics

@@ -52,7 +52,7 @@ from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.table_ends import TableEnds
 from ottla.streams.runtime.task_feeder import TaskFeeder
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.partitioner_check import PartitionerCheck
 from ottla.streams.topology.failures import Failure

@@ -14,9 +14,9 @@ from ottla.streams.group.tasks import NO_TASKS, ChangelogProgress, TaskId, Tasks
 from ottla.streams.runtime.restoring import Restorer, StateCopy
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.disk import DiskState
-from ottla.streams.state.rocksdb import RocksState
-from ottla.streams.state.task_state import MemoryState, TaskState
+from ottla.streams.state.backends.disk import DiskState
+from ottla.streams.state.backends.rocksdb import RocksState
+from ottla.streams.state.backends.task_state import MemoryState, TaskState
 from ottla.streams.tasks.call_memo import CompletedCalls
 from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.task import StreamTask

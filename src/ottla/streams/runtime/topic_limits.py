@@ -8,7 +8,7 @@ from ottla.client.core.producer.batch import record_size
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.records.records import Header
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 
 REFUSED_RECORD: Final = frozenset(
     {ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_TIMESTAMP, ErrorCode.INVALID_RECORD}

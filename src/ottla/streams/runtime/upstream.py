@@ -13,7 +13,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topology.graph import Subtopology, Topology
 from ottla.streams.topology.offset_metadata import decode_metadata

@@ -5,9 +5,9 @@ from typing import Any, NamedTuple
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state.journal import Journal, Reloadable
-from ottla.streams.state.key_value import log_nothing
-from ottla.streams.state.task_state import TaskState
+from ottla.streams.state.backends.journal import Journal, Reloadable
+from ottla.streams.state.backends.task_state import TaskState
+from ottla.streams.state.stores.key_value import log_nothing
 from ottla.streams.tasks.clock import TaskClock
 from ottla.streams.tasks.pipeline import Pipeline
 from ottla.streams.tasks.record_cache import RecordCache

@@ -11,7 +11,7 @@ from ottla.client.serdes.topic_schemas import TopicSchemas
 from ottla.protocol.murmur2 import key_hash
 from ottla.protocol.records.records import Header
 from ottla.streams.state.internal_values import internal_serializer
-from ottla.streams.state.subscriptions import Response
+from ottla.streams.state.stores.subscriptions import Response
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.tasks.lanes import writer_header
 from ottla.streams.topology.failures import InvalidResult

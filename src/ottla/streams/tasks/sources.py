@@ -9,7 +9,7 @@ from ottla.client.serdes.invalid_data import InvalidData, describe_error
 from ottla.client.serdes.schema_ids import move_ids_from_headers
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.state.window_definitions import milliseconds
 from ottla.streams.topology.graph import Source
 

@@ -11,9 +11,9 @@ from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.processors.idling import CaughtUp
-from ottla.streams.state.expiring import ExpiringStore
-from ottla.streams.state.journal import Journal
-from ottla.streams.state.task_state import TaskState
+from ottla.streams.state.backends.journal import Journal
+from ottla.streams.state.backends.task_state import TaskState
+from ottla.streams.state.stores.expiring import ExpiringStore
 from ottla.streams.tasks.call_memo import CallMemo, CompletedCalls
 from ottla.streams.tasks.clock import TaskClock
 from ottla.streams.tasks.effects import Effects

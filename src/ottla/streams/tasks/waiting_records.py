@@ -8,7 +8,7 @@ from typing import Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.tasks.lanes import Hold, Lanes
 from ottla.streams.tasks.table_waits import TableWait
 

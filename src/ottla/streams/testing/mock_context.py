@@ -19,9 +19,9 @@ from ottla.streams.processor_api.context import (
     ValuesContext,
 )
 from ottla.streams.processor_api.stores import ProcessorStore
-from ottla.streams.state.expiring import ExpiringStore
-from ottla.streams.state.key_value import Timestamped, log_nothing
-from ottla.streams.state.storage import MemoryStorage
+from ottla.streams.state.backends.storage import MemoryStorage
+from ottla.streams.state.stores.expiring import ExpiringStore
+from ottla.streams.state.stores.key_value import Timestamped, log_nothing
 from ottla.streams.state.window_definitions import milliseconds
 from ottla.streams.topology.subjects import changelog_of
 from ottla.streams.topology.timers import Timer, TimerCallback, Timers

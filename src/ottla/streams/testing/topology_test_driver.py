@@ -24,7 +24,7 @@ from ottla.streams.queries.store_names import store_name
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runtime.async_calls import finish_calls, has_running_loop
 from ottla.streams.runtime.skipping import Skipper
-from ottla.streams.state.task_state import MemoryState
+from ottla.streams.state.backends.task_state import MemoryState
 from ottla.streams.state.window_definitions import milliseconds
 from ottla.streams.tasks.lanes import without_writer
 from ottla.streams.tasks.task import StreamTask

@@ -12,7 +12,7 @@ from ottla.client.serdes.invalid_data import describe_error, raw_error_message
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
-from ottla.streams.state.task_state import StateFailed
+from ottla.streams.state.backends.task_state import StateFailed
 from ottla.streams.topology.graph import TopologyError
 from ottla.streams.topology.results import ChangelogEntry, Output
 from ottla.streams.topology.stored_types import UnreadableState

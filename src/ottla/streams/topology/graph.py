@@ -11,8 +11,8 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.serde import Serde, all_schema_serdes, writes_sets
 from ottla.client.serdes.topic_schemas import TopicSchemas
 from ottla.protocol.records.records import Header
-from ottla.streams.state.key_value import ChangelogWriter
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import ChangelogWriter
 from ottla.streams.topology.timers import Timer, TimerCallback
 
 RecordHandler = Callable[[Any, Any, int], None]

@@ -11,7 +11,7 @@ from itertools import product
 from struct import Struct, error
 from typing import Final, NamedTuple
 
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 
 STREAM_TIME: Final = ""
 """The name under which a task saves its stream time, which is the latest timestamp of any of its records."""

@@ -6,7 +6,7 @@ A task that reads an ordered topic merges the records from the topic's writers b
 from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 
-from ottla.streams.state.key_value import KeyValueStore
+from ottla.streams.state.stores.key_value import KeyValueStore
 from ottla.streams.topology.graph import Sink, Store, Subtopology, Topology
 
 

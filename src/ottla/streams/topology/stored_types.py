@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from ottla.client.serdes.invalid_data import describe_error
 from ottla.client.serdes.serde import Bytes, Long, RegistryError, Serde, Text, exact_serializer, format_name
-from ottla.streams.state.key_value import ChangelogWriter, log_nothing
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import ChangelogWriter, log_nothing
 from ottla.streams.topology.graph import Store, TopologyError
 from ottla.streams.topology.reset_advice import RESET_OR_UNDO
 

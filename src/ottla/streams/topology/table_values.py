@@ -4,8 +4,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Protocol
 
-from ottla.streams.state.key_value import Timestamped
-from ottla.streams.state.pending import PendingStore
+from ottla.streams.state.stores.key_value import Timestamped
+from ottla.streams.state.stores.pending import PendingStore
 from ottla.streams.topology.graph import Processor, ProcessorContext, Store, Topology
 from ottla.streams.topology.user_function import UserFunction
 

@@ -7,7 +7,7 @@ from heapq import heapify, heappop, heappush, nlargest
 from itertools import count
 from typing import Final
 
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 
 TimerCallback = Callable[[int], object]
 """Called with the current time in milliseconds."""

@@ -10,7 +10,7 @@ from ottla.client.serdes.pydantic_dataclasses import UnsupportedDataclass
 from ottla.client.serdes.serde import Serde, serde_for
 from ottla.client.serdes.type_hints import unwrap
 from ottla.config.annotations import signature
-from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.topology.graph import TopologyError
 from ottla.streams.topology.user_function import ONLY_AWAITED_BY
 

@@ -12,8 +12,8 @@ import lmdb
 
 from ottla.sim.streams.state_directory import SimStateDirectory
 from ottla.streams.group.tasks import TaskId
-from ottla.streams.state.disk import DiskState
-from ottla.streams.state.task_state import TaskState
+from ottla.streams.state.backends.disk import DiskState
+from ottla.streams.state.backends.task_state import TaskState
 from ottla.streams.topology.graph import Subtopology
 
 

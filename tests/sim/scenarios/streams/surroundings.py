@@ -25,7 +25,7 @@ from ottla.sim.streams.process import (
 )
 from ottla.sim.world import SimWorld
 from ottla.streams import App
-from ottla.streams.state.task_state import StateFailed
+from ottla.streams.state.backends.task_state import StateFailed
 from tests.sim.scenarios.failures import failures_as_violations
 from tests.sim.scenarios.faults import within
 from tests.sim.scenarios.outcome import Outcome

@@ -20,8 +20,8 @@ from ottla.protocol.ids import TopicPartition
 from ottla.schemas.protobuf.compiler import compile_file
 from ottla.streams import App, Driver, Topic
 from ottla.streams.settings import UnusableSetting
-from ottla.streams.state.disk import DiskState
-from ottla.streams.state.task_directory import delete_if_unused
+from ottla.streams.state.backends.disk import DiskState
+from ottla.streams.state.backends.task_directory import delete_if_unused
 
 REFUSAL = "does not run on Windows, so run it in Docker or in WSL 2."
 STORES = {"counts": "key-value"}

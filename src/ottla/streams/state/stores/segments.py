@@ -10,8 +10,8 @@ from itertools import islice
 from struct import Struct
 from typing import Final
 
-from ottla.streams.state.key_value import ChangelogWriter
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import ChangelogWriter
 
 _SEGMENT: Final = Struct(">q")
 _SEGMENT_MS_MIN = 60_000

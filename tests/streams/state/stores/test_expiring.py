@@ -6,7 +6,7 @@ import pytest
 
 from ottla.client import nullable
 from ottla.streams import App, Context, StateStore, TimeWindows, Topic, TopologyError, TopologyTestDriver
-from ottla.streams.state.storage import MemoryStorage
+from ottla.streams.state.backends.storage import MemoryStorage
 from tests.streams.comparison.inputs import inputs
 
 HOUR = timedelta(hours=1)

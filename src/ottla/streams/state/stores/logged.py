@@ -1,7 +1,7 @@
 """The base class for stores that keep their changelog records verbatim."""
 
-from ottla.streams.state.key_value import ChangelogWriter
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import ChangelogWriter
 
 
 class LoggedStore:

@@ -6,9 +6,9 @@ from functools import partial
 from typing import Any, TypeVar
 
 from ottla.client.serdes.serde import Serde
-from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, KeyValueStore
-from ottla.streams.state.storage import Storage
-from ottla.streams.state.time_order import TimeOrderedStorage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import TIMESTAMP, ChangelogWriter, KeyValueStore
+from ottla.streams.state.stores.time_order import TimeOrderedStorage
 from ottla.streams.state.window_definitions import check_positive, milliseconds
 
 K = TypeVar("K")

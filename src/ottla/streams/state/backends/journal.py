@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import Protocol, runtime_checkable
 
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state.storage import Storage
-from ottla.streams.state.task_state import TaskState
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.backends.task_state import TaskState
 
 
 @runtime_checkable

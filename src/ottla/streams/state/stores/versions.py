@@ -26,9 +26,9 @@ from itertools import groupby, takewhile
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from ottla.client.serdes.serde import Serde
-from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, Timestamped
-from ottla.streams.state.segments import TIME_MAX, Segments
-from ottla.streams.state.storage import Storage, StoragePart
+from ottla.streams.state.backends.storage import Storage, StoragePart
+from ottla.streams.state.stores.key_value import TIMESTAMP, ChangelogWriter, Timestamped
+from ottla.streams.state.stores.segments import TIME_MAX, Segments
 
 K = TypeVar("K")
 V = TypeVar("V")

@@ -5,9 +5,9 @@ from struct import Struct
 from typing import Any, Final, Generic, TypeVar
 
 from ottla.client.serdes.serde import Serde
-from ottla.streams.state.key_value import ChangelogWriter, Timestamped
-from ottla.streams.state.segments import TIME_MAX, SegmentedStore
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import ChangelogWriter, Timestamped
+from ottla.streams.state.stores.segments import TIME_MAX, SegmentedStore
 from ottla.streams.state.window_keys import Windowed
 
 K = TypeVar("K")

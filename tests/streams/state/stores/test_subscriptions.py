@@ -1,6 +1,6 @@
 """Tests that foreign-key join messages use the Kafka Streams format."""
 
-from ottla.streams.state.subscriptions import value_hash
+from ottla.streams.state.stores.subscriptions import value_hash
 
 
 def test_value_hashes_match_java() -> None:

@@ -4,7 +4,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterator
 from typing import Protocol
 
-from ottla.streams.state.scans import scan_in_blocks
+from ottla.streams.state.backends.scans import scan_in_blocks
 
 _BLOCK_MAX = 2_000
 

@@ -10,9 +10,9 @@ from time import process_time
 
 import pytest
 
-from ottla.streams.state.disk import DiskState
-from ottla.streams.state.rocksdb import RocksState
-from ottla.streams.state.task_state import MemoryState, TaskState
+from ottla.streams.state.backends.disk import DiskState
+from ottla.streams.state.backends.rocksdb import RocksState
+from ottla.streams.state.backends.task_state import MemoryState, TaskState
 
 pytestmark = pytest.mark.integration
 

@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 from ottla.client import Admin, Producer, nullable
 from ottla.client.serdes.serde import serde_for
 from ottla.streams import App, Table, Topic, TopologyError, TopologyTestDriver, Version
-from ottla.streams.state.key_value import ChangelogWriter, log_nothing
-from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.storage import MemoryStorage
-from ottla.streams.state.versions import VersionedStore
+from ottla.streams.state.backends.storage import MemoryStorage
+from ottla.streams.state.stores.key_value import ChangelogWriter, log_nothing
+from ottla.streams.state.stores.segments import TIME_MAX
+from ottla.streams.state.stores.versions import VersionedStore
 from tests.client.running import run
 from tests.streams.queries.test_queries import get
 from tests.support.oracle.ports import free_ports

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from struct import Struct
 from typing import Final
 
-from ottla.streams.state.storage import Storage, StoragePart
+from ottla.streams.state.backends.storage import Storage, StoragePart
 
 _TIME: Final = Struct(">q")
 

@@ -9,9 +9,9 @@ from typing import Any, Final
 
 from ottla.extras import needs_extra
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state.scans import scan_in_blocks
-from ottla.streams.state.storage import MemoryStorage
-from ottla.streams.state.task_directory import TaskDirectory, decode_offset, encode_offset
+from ottla.streams.state.backends.scans import scan_in_blocks
+from ottla.streams.state.backends.storage import MemoryStorage
+from ottla.streams.state.backends.task_directory import TaskDirectory, decode_offset, encode_offset
 
 _WRITE_BUFFER_BYTES: Final = 16 * 2**20
 """The size of each store's write buffer, as in Kafka Streams."""

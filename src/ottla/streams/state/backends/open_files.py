@@ -5,7 +5,7 @@ from contextlib import suppress
 from typing import Final
 
 from ottla.host.system_calls import open_files_limit
-from ottla.streams.state.task_state import StateFailed
+from ottla.streams.state.backends.task_state import StateFailed
 
 TOO_MANY_FILES: Final = (
     "The tasks' state stores need more files than this process may open. Raise the limit with `ulimit -n`, "

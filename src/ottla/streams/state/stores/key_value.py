@@ -5,7 +5,7 @@ from struct import Struct
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from ottla.client.serdes.serde import Serde
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
 
 K = TypeVar("K")
 V = TypeVar("V")

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Protocol
 
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state.storage import MemoryStorage, Storage
+from ottla.streams.state.backends.storage import MemoryStorage, Storage
 
 
 class StateFailed(Exception):

@@ -5,9 +5,9 @@ from struct import Struct
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from ottla.client.serdes.serde import Serde
-from ottla.streams.state.key_value import ChangelogWriter
-from ottla.streams.state.logged import LoggedStore
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import ChangelogWriter
+from ottla.streams.state.stores.logged import LoggedStore
 
 K = TypeVar("K")
 _PREFIX: Final = Struct(">q?")

@@ -5,11 +5,11 @@ from struct import Struct
 from typing import Any, Final, TypeVar
 
 from ottla.client.serdes.serde import Serde
-from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
-from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.sessions import SessionStore, session_key, split_session_key
-from ottla.streams.state.storage import Storage, StoragePart
-from ottla.streams.state.windows import WindowStore, split_window_key, window_key
+from ottla.streams.state.backends.storage import Storage, StoragePart
+from ottla.streams.state.stores.key_value import TIMESTAMP, ChangelogWriter
+from ottla.streams.state.stores.segments import TIME_MAX
+from ottla.streams.state.stores.sessions import SessionStore, session_key, split_session_key
+from ottla.streams.state.stores.windows import WindowStore, split_window_key, window_key
 
 K = TypeVar("K")
 V = TypeVar("V")

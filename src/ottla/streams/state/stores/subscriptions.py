@@ -8,10 +8,10 @@ from typing import Any, Final, NamedTuple
 from mmh3 import mmh3_x64_128_utupledigest
 
 from ottla.client.serdes.serde import Serde
+from ottla.streams.state.backends.storage import Storage
 from ottla.streams.state.internal_values import internal_serializer
-from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
-from ottla.streams.state.logged import LoggedStore
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.stores.key_value import TIMESTAMP, ChangelogWriter
+from ottla.streams.state.stores.logged import LoggedStore
 
 _LENGTH: Final = Struct(">i")
 _HASH_SIZE = 16

@@ -13,8 +13,8 @@ from typing import BinaryIO, Final
 
 from ottla.host.file_locks import touch, try_lock
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state.open_files import TOO_MANY_FILES, check_reserve
-from ottla.streams.state.task_state import StateFailed
+from ottla.streams.state.backends.open_files import TOO_MANY_FILES, check_reserve
+from ottla.streams.state.backends.task_state import StateFailed
 
 _CRASHES_MAX: Final = 3
 """The number of crashes after which the state is assumed to be corrupt.

@@ -1,9 +1,9 @@
 """Tests that expired windows are deleted gradually, so that no single record can stall a task or exhaust its
 memory."""
 
-from ottla.streams.state.journal import Journal
-from ottla.streams.state.segments import TIME_MAX, Segments
-from ottla.streams.state.task_state import MemoryState, TaskState
+from ottla.streams.state.backends.journal import Journal
+from ottla.streams.state.backends.task_state import MemoryState, TaskState
+from ottla.streams.state.stores.segments import TIME_MAX, Segments
 
 _DAY_MS = 86_400_000
 _ENTRIES = 500

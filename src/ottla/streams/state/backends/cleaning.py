@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from ottla.client.runtime.ports import current_ports
-from ottla.streams.state.task_directory import delete_if_unused
+from ottla.streams.state.backends.task_directory import delete_if_unused
 
 _INTERVAL_MIN_S: Final = 0.1
 _log = logging.getLogger("ottla.streams")

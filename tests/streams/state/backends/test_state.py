@@ -11,13 +11,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state import storage
-from ottla.streams.state.disk import DiskState
-from ottla.streams.state.journal import Journal
-from ottla.streams.state.rocksdb import RocksState
-from ottla.streams.state.storage import MemoryStorage, Storage
-from ottla.streams.state.task_state import MemoryState, TaskState
-from ottla.streams.state.time_order import TimeOrderedStorage
+from ottla.streams.state.backends import storage
+from ottla.streams.state.backends.disk import DiskState
+from ottla.streams.state.backends.journal import Journal
+from ottla.streams.state.backends.rocksdb import RocksState
+from ottla.streams.state.backends.storage import MemoryStorage, Storage
+from ottla.streams.state.backends.task_state import MemoryState, TaskState
+from ottla.streams.state.stores.time_order import TimeOrderedStorage
 
 _KEYS = st.binary(max_size=3)
 _CHANGES = st.lists(st.tuples(_KEYS, st.none() | st.binary(max_size=2)), max_size=60)

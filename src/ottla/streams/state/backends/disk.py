@@ -8,10 +8,10 @@ import lmdb
 
 from ottla.host.system_calls import boot_id
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.state import long_keys
-from ottla.streams.state.long_keys import PREFIX, SHORT_MAX
-from ottla.streams.state.scans import scan_in_blocks
-from ottla.streams.state.task_directory import TaskDirectory, decode_offset, encode_offset
+from ottla.streams.state.backends import long_keys
+from ottla.streams.state.backends.long_keys import PREFIX, SHORT_MAX
+from ottla.streams.state.backends.scans import scan_in_blocks
+from ottla.streams.state.backends.task_directory import TaskDirectory, decode_offset, encode_offset
 
 _SIZE_MAX: Final = 2**36
 """The address space reserved for each task. The files take up only as much disk space as they need."""

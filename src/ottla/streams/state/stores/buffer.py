@@ -8,9 +8,9 @@ from msgspec import msgpack
 
 from ottla.client.serdes.serde import Serde
 from ottla.protocol.records.records import Header
-from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
-from ottla.streams.state.logged import LoggedStore
-from ottla.streams.state.storage import Storage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import TIMESTAMP, ChangelogWriter
+from ottla.streams.state.stores.logged import LoggedStore
 
 K = TypeVar("K")
 V = TypeVar("V")

@@ -8,11 +8,11 @@ from msgspec import msgpack
 
 from ottla.client.serdes.serde import Serde
 from ottla.protocol.records.records import Header
-from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
-from ottla.streams.state.logged import LoggedStore
-from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.storage import Storage
-from ottla.streams.state.time_order import TimeOrderedStorage
+from ottla.streams.state.backends.storage import Storage
+from ottla.streams.state.stores.key_value import TIMESTAMP, ChangelogWriter
+from ottla.streams.state.stores.logged import LoggedStore
+from ottla.streams.state.stores.segments import TIME_MAX
+from ottla.streams.state.stores.time_order import TimeOrderedStorage
 
 K = TypeVar("K")
 V = TypeVar("V")
