@@ -13,15 +13,13 @@ from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.consuming.dead_letters import DeadLetters, open_dead_letters
-from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.fetch_sender import FetchSender
-from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
 from ottla.client.consuming.offset_renewal import ManualCommitRenewal
 from ottla.client.consuming.open_transactions import OpenTransactions
-from ottla.client.consuming.processing_state import HANDLED_RECORDS, ProcessingState
-from ottla.client.consuming.rebalance_listener import RebalanceListener
-from ottla.client.consuming.record_processor import (
+from ottla.client.consuming.processing.earlier_letters import EarlierLetters
+from ottla.client.consuming.processing.group_replays import GroupReplays
+from ottla.client.consuming.processing.record_processor import (
     BatchHandler,
     Handler,
     RecordProcessor,
@@ -29,11 +27,13 @@ from ottla.client.consuming.record_processor import (
     by_key_unless_null,
     by_partition,
 )
+from ottla.client.consuming.processing.stop_signals import handle_stop_signals
+from ottla.client.consuming.processing.stored_offsets import OffsetLoader, load_positions
+from ottla.client.consuming.processing.transactional_processor import TransactionalProcessor
+from ottla.client.consuming.processing_state import HANDLED_RECORDS, ProcessingState
+from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.record_reader import RecordReader, by_name
-from ottla.client.consuming.stop_signals import handle_stop_signals
-from ottla.client.consuming.stored_offsets import OffsetLoader, load_positions
 from ottla.client.consuming.subscription import Subscription
-from ottla.client.consuming.transactional_processor import TransactionalProcessor
 from ottla.client.consuming.user_code import Exit, unwrap_exits
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.backlog import Backlog

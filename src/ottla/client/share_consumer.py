@@ -10,21 +10,21 @@ from ottla.client.configuring.arguments import checked
 from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.dead_letters import open_dead_letters
-from ottla.client.consuming.last_deliveries import LastDeliveries
-from ottla.client.consuming.processing_state import HANDLED_RECORDS, ProcessingState
-from ottla.client.consuming.record_processor import (
+from ottla.client.consuming.processing.record_processor import (
     Handler,
     RecordProcessor,
     by_key_unless_null,
 )
+from ottla.client.consuming.processing.stop_signals import handle_stop_signals
+from ottla.client.consuming.processing_state import HANDLED_RECORDS, ProcessingState
 from ottla.client.consuming.record_reader import by_name, decode
-from ottla.client.consuming.share_deliveries import (
+from ottla.client.consuming.shares.deliveries import (
     AcknowledgedOffsets as AcknowledgedOffsets,
 )
-from ottla.client.consuming.share_deliveries import ShareDeliveries
-from ottla.client.consuming.share_membership import ShareMembership
-from ottla.client.consuming.share_replays import ShareReplays
-from ottla.client.consuming.stop_signals import handle_stop_signals
+from ottla.client.consuming.shares.deliveries import ShareDeliveries
+from ottla.client.consuming.shares.last_deliveries import LastDeliveries
+from ottla.client.consuming.shares.membership import ShareMembership
+from ottla.client.consuming.shares.replays import ShareReplays
 from ottla.client.consuming.user_code import check_synchronous
 from ottla.client.core.backlog import Backlog
 from ottla.client.core.consumer.record import ConsumerRecord

@@ -9,7 +9,7 @@ from ottla.client.configuring.arguments import check_ranges
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.dead_letters import format_safe_error
 from ottla.client.consuming.process_exit import end_process
-from ottla.client.consuming.stop_signals import handle_stop_signals
+from ottla.client.consuming.processing.stop_signals import handle_stop_signals
 from ottla.client.consuming.user_code import Exit, call_in_loop
 from ottla.client.core.health import Health
 from ottla.client.diagnostics.status_port import GroupMetrics, StatusPort

@@ -10,7 +10,7 @@ from threading import get_ident
 from typing import Final, Self, Unpack
 
 from ottla.client.configuring.configured_by import reading_configured_by
-from ottla.client.consuming.stop_signals import handle_stop_signals
+from ottla.client.consuming.processing.stop_signals import handle_stop_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.health import Health
 from ottla.client.runtime.error_details import log_failure

@@ -4,7 +4,7 @@ import asyncio
 import signal
 from contextlib import ExitStack, closing
 
-from ottla.client.consuming.stop_signals import handle_stop_signals
+from ottla.client.consuming.processing.stop_signals import handle_stop_signals
 
 
 def test_one_signal_stops_all_services() -> None:

@@ -10,7 +10,7 @@ from ottla.client import producer
 from ottla.client.consuming.membership import Membership
 from ottla.client.consuming.record_queue import RecordQueue
 from ottla.client.consuming.record_stream import RecordStream
-from ottla.client.consuming.share_deliveries import ShareDeliveries
+from ottla.client.consuming.shares.deliveries import ShareDeliveries
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.core.producer import transactions

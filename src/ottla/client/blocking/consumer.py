@@ -12,8 +12,8 @@ from ottla.client.blocking.producer import Producer
 from ottla.client.configuring.arguments import check_ranges
 from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.consumer import Topics
+from ottla.client.consuming.processing.stop_signals import handle_stop_signals
 from ottla.client.consuming.record_reader import blocking_deserializer
-from ottla.client.consuming.stop_signals import handle_stop_signals
 from ottla.client.consuming.user_code import check_synchronous
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.consumer.settings import ConsumerSettings

@@ -9,8 +9,8 @@ from ottla.client import share_consumer
 from ottla.client.blocking.callbacks import Callbacks
 from ottla.client.blocking.loop_bridge import BlockingClient, plain, waiting
 from ottla.client.configuring.configured_by import reading_configured_by
+from ottla.client.consuming.processing.stop_signals import handle_stop_signals
 from ottla.client.consuming.record_reader import blocking_deserializer
-from ottla.client.consuming.stop_signals import handle_stop_signals
 from ottla.client.consuming.user_code import check_synchronous
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings

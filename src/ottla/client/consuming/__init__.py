@@ -2,10 +2,9 @@
 
 `FetchSender` fetches records in the background, and a `RecordStream` loads them into the `RecordQueue` that
 the application reads from. `Membership` keeps the consumer in its group, and commits its offsets. For share
-consumers, `ShareDeliveries` and `ShareMembership` play the same roles.
+consumers, the classes in `shares/` play the same roles.
 
-On top of these, `RecordProcessor` calls a handler with retries and dead letters, and `TransactionalProcessor`
-does so exactly once.
+On top of these, `processing/` calls a handler with retries and dead letters.
 
 The protocol logic lives in `ottla.client.core.consumer`. Start reading at `record_stream.py`.
 """

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from ottla.client.connecting.cluster import cluster_of
-from ottla.client.consuming.earlier_letters import EarlierLetters
+from ottla.client.consuming.processing.earlier_letters import EarlierLetters
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
     Action,

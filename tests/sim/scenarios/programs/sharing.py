@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 
-from ottla.client.consuming.share_deliveries import AcknowledgedOffsets
+from ottla.client.consuming.shares.deliveries import AcknowledgedOffsets
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.share_consumer import ShareConsumer
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType

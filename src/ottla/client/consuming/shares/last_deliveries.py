@@ -11,8 +11,8 @@ from typing import Final, Self
 
 from ottla.client.consuming.dead_letters import DeadLetters
 from ottla.client.consuming.record_queue import partition_of
-from ottla.client.consuming.share_deliveries import ShareDeliveries
-from ottla.client.consuming.share_replays import ShareReplays
+from ottla.client.consuming.shares.deliveries import ShareDeliveries
+from ottla.client.consuming.shares.replays import ShareReplays
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import OUTAGE_BACKOFF, LastDelivery, SkippedByOperator
 from ottla.client.core.outages import is_kafka_outage

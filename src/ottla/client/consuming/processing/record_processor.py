@@ -29,9 +29,9 @@ from typing import Any, Final, Generic, Protocol, TypeVar
 
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consuming.dead_letters import DeadLetters
-from ottla.client.consuming.earlier_letters import EarlierLetters
-from ottla.client.consuming.group_replays import Processor
 from ottla.client.consuming.loop_yielder import LoopYielder
+from ottla.client.consuming.processing.earlier_letters import EarlierLetters
+from ottla.client.consuming.processing.group_replays import Processor
 from ottla.client.consuming.processing_state import HandlerCall, ProcessingState
 from ottla.client.consuming.record_queue import first_of_each_partition
 from ottla.client.consuming.user_code import as_async, call_in_loop, check_handler

@@ -38,11 +38,11 @@ from typing import Generic
 
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consuming.dead_letters import DeadLetters, is_content_rejection
-from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
 from ottla.client.consuming.offset_renewal import RENEWAL_INTERVAL_S
+from ottla.client.consuming.processing.group_replays import GroupReplays
+from ottla.client.consuming.processing.record_processor import Handler, by_partition, decide
 from ottla.client.consuming.processing_state import ProcessingState
-from ottla.client.consuming.record_processor import Handler, by_partition, decide
 from ottla.client.consuming.record_queue import first_positions, partition_of
 from ottla.client.consuming.record_reader import RecordReader
 from ottla.client.consuming.record_stream import RecordStream

@@ -8,9 +8,9 @@ from typing import Final
 
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.consuming.group_replays import Processor
-from ottla.client.consuming.share_deliveries import ShareDeliveries
-from ottla.client.consuming.share_membership import ShareMembership
+from ottla.client.consuming.processing.group_replays import Processor
+from ottla.client.consuming.shares.deliveries import ShareDeliveries
+from ottla.client.consuming.shares.membership import ShareMembership
 from ottla.client.core.admin.share_groups import describe_share_group
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement

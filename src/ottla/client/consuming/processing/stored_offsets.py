@@ -9,7 +9,7 @@ from ottla.client.configuring.arguments import check_argument, check_offsets
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.dead_letters import format_safe_error
-from ottla.client.consuming.earlier_letters import EarlierLetters
+from ottla.client.consuming.processing.earlier_letters import EarlierLetters
 from ottla.client.consuming.processing_state import ProcessingState
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.consuming.user_code import as_async, call_handler

@@ -12,8 +12,8 @@ from ottla.client.configuring.arguments import check_ranges
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.consuming.record_queue import partition_of
-from ottla.client.consuming.share_membership import ShareMembership
-from ottla.client.consuming.share_queue import Delivery, Lock, Place, ReplaySession, ShareQueue
+from ottla.client.consuming.shares.membership import ShareMembership
+from ottla.client.consuming.shares.queue import Delivery, Lock, Place, ReplaySession, ShareQueue
 from ottla.client.core.call import Node, RetriableError, error_code, topic_error
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
