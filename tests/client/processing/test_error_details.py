@@ -15,7 +15,7 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, TopologyTestDriver, log_and_continue
 from ottla.testing import Kafka, broker
 from tests.connect.tasks.running import Collector, runner, running
-from tests.connect.tasks.test_sinks import keys_of
+from tests.connect.tasks.sink.test_sinks import keys_of
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until_async
 

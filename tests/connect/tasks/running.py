@@ -16,8 +16,8 @@ from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.task_spec import TaskId, TaskSpec
 from ottla.connect.tasks.runner import Runner
-from ottla.connect.tasks.sink_runner import SinkRunner
-from ottla.connect.tasks.source_runner import SourceRunner
+from ottla.connect.tasks.sink.runner import SinkRunner
+from ottla.connect.tasks.source.runner import SourceRunner
 from ottla.testing import Kafka
 
 P = ParamSpec("P")

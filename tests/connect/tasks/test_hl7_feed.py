@@ -14,8 +14,8 @@ from ottla.overview.readers import Readers
 from ottla.testing import Kafka
 from tests.connect.connectors.hl7.samples import ack, control_id, frame, receiver
 from tests.connect.tasks.running import Storage, context, in_loop, read, runner, running, until
+from tests.connect.tasks.sink.test_partial_failures import IMPATIENT, skip
 from tests.connect.tasks.test_clinical_feed import receive
-from tests.connect.tasks.test_partial_failures import IMPATIENT, skip
 from tests.schemas.hl7_samples import admission
 
 pytestmark = pytest.mark.integration

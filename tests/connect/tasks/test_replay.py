@@ -18,7 +18,7 @@ from tests.connect.tasks.running import (
     until,
     values,
 )
-from tests.connect.tasks.test_sinks import committed
+from tests.connect.tasks.sink.test_sinks import committed
 from tests.overview.letters import operating
 
 pytestmark = pytest.mark.integration

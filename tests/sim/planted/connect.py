@@ -6,7 +6,7 @@ from collections.abc import Hashable
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import SubmittedRecords
 from ottla.connect.storage.offset_store import OffsetStore
-from ottla.connect.tasks.sink_partitions import SinkPartitions
+from ottla.connect.tasks.sink.partitions import SinkPartitions
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
 from tests.sim.scenarios.connect import scenario

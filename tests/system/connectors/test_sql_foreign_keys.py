@@ -11,7 +11,7 @@ from ottla.connect import ConnectError, DataError
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.connect.core import sink_backlog
 from ottla.connect.tasks.runner import Runner
-from ottla.connect.tasks.sink_runner import SinkRunner
+from ottla.connect.tasks.sink.runner import SinkRunner
 from ottla.testing import Kafka
 from ottla.testing.brokers import broker
 from tests.connect.connectors.sql.test_sink import BY_KEY, event

@@ -16,7 +16,7 @@ from ottla.connect.api.task import SinkTask
 from ottla.connect.config.connector_config import SinkConfig, configure_connector
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.tasks.clients import admin_settings
-from ottla.connect.tasks.sink_runner import subscription
+from ottla.connect.tasks.sink.runner import subscription
 from ottla.protocol.ids import EPOCHS_PER_RESTORE, TopicPartition
 from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
     OffsetForLeaderEpochRequest,

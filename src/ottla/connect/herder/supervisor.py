@@ -15,7 +15,7 @@ from ottla.connect.herder.changes import now_ms
 from ottla.connect.herder.worker_state import WorkerState
 from ottla.connect.hosts.host import Report, Supervision
 from ottla.connect.tasks.runner import OffsetStorage
-from ottla.connect.tasks.sink_writer import Postponed
+from ottla.connect.tasks.sink.writer import Postponed
 from ottla.net.channel import Traffic
 
 _CHECK_S = 1.0

@@ -6,8 +6,8 @@ import multiprocessing.popen_forkserver  # noqa: F401  # to receive the pipe
 import ottla.client.admin
 import ottla.client.consumer
 import ottla.connect.hosts.child
-import ottla.connect.tasks.sink_runner
-import ottla.connect.tasks.source_runner  # noqa: F401
+import ottla.connect.tasks.sink.runner
+import ottla.connect.tasks.source.runner  # noqa: F401
 from ottla.host.signals import dump_stacks_on_sigquit
 
 dump_stacks_on_sigquit()  # this is the only Ottla code that the fork server runs

@@ -32,7 +32,7 @@ from ottla.connect.tasks.connector_keys import classify_connector_keys
 from ottla.connect.tasks.pipeline import Condition
 from ottla.connect.tasks.runner import create_runner
 from ottla.connect.tasks.secrets import Secrets, scrubber
-from ottla.connect.tasks.sink_runner import subscription
+from ottla.connect.tasks.sink.runner import subscription
 
 _OVERRIDES: Final = tuple(f"{client}.override." for client in CLIENTS)
 _CLASS: Final = "connector.class"

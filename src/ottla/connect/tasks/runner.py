@@ -6,7 +6,7 @@ from ottla.connect.api.connector import Source
 from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import TaskProgress, TaskSpec
-from ottla.connect.tasks.offset_storage import OffsetStorage
+from ottla.connect.tasks.source.offset_storage import OffsetStorage
 
 __all__ = ["OffsetStorage", "Runner", "create_runner"]
 
@@ -27,9 +27,9 @@ def create_runner(spec: TaskSpec, worker: WorkerConfig, offsets: OffsetStorage) 
     """Create a source or sink runner. Raises ConfigException, or any error from the connector's code."""
     configured = configure_connector(spec.properties, worker)
     if isinstance(configured.connector, Source):  # import lazily, to load only the client we need
-        from ottla.connect.tasks.source_runner import SourceRunner
+        from ottla.connect.tasks.source.runner import SourceRunner
 
         return SourceRunner(spec, configured, worker, offsets)
-    from ottla.connect.tasks.sink_runner import SinkRunner
+    from ottla.connect.tasks.sink.runner import SinkRunner
 
     return SinkRunner(spec, configured, worker)

@@ -17,7 +17,7 @@ from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.connectors.hl7.frames import encode_frame
 from ottla.connect.connectors.hl7.sink import MllpSink
 from ottla.connect.core.task_spec import TaskId, TaskSpec
-from ottla.connect.tasks.sink_runner import SinkRunner
+from ottla.connect.tasks.sink.runner import SinkRunner
 from tests.sim.scenarios.programs.program import SETTINGS
 from tests.sim.scenarios.services.dependency import HttpError
 from tests.sim.scenarios.services.readers import GROUP, Deployment, Reader

@@ -10,7 +10,7 @@ from ottla.client import Admin
 from ottla.connect import ConnectError, SourceRecord
 from ottla.connect.connectors.postgres.source import PostgresSource
 from ottla.connect.core.source_offsets import SourceOffset, decode_offset, encode_offset
-from ottla.connect.tasks.source_runner import SourceRunner
+from ottla.connect.tasks.source.runner import SourceRunner
 from ottla.testing import Kafka
 from tests.connect.tasks.running import Storage, exactly_once, read, runner, until
 from tests.support.postgres import Database

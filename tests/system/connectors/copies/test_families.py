@@ -14,7 +14,7 @@ from ottla.client.producer import Producer
 from ottla.connect import SourceRecord
 from ottla.connect.connectors.postgres.source import PostgresSource
 from ottla.connect.connectors.sql.sink import SqlSink
-from ottla.connect.tasks import sink_runner
+from ottla.connect.tasks.sink import runner as sink_runner
 from ottla.testing import Kafka, SourceDriver
 from ottla.testing.brokers import broker
 from tests.connect.tasks.running import runner

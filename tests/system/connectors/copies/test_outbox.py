@@ -19,7 +19,7 @@ from ottla.client import Admin
 from ottla.client.admin import Acl, AclFilter, Operation, PatternType, PermissionType, ResourceType
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres import stream
-from ottla.connect.tasks import sender_topics
+from ottla.connect.tasks.source import sender_topics
 from ottla.testing import Kafka
 from tests.support.guarded import guarded_broker
 from tests.support.postgres import Database

@@ -23,7 +23,7 @@ from ottla.connect.core.submitted_records import OnDurable, Submitted, Submitted
 from ottla.connect.tasks.dead_letters import DeadLetters, position_in
 from ottla.connect.tasks.failed_records import FailedRecords, location_in_source
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, Stage, StageError
-from ottla.connect.tasks.sender_topics import SenderTopics
+from ottla.connect.tasks.source.sender_topics import SenderTopics
 from ottla.connect.tasks.steps import PendingOperations
 from ottla.connect.tasks.topic_creation import TopicCreation
 from ottla.protocol.errors import (

@@ -18,9 +18,9 @@ from ottla.connect.api.connector import Sink, has_state
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.core.sink_backlog import SinkBacklog, partition_of
 from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
-from ottla.connect.tasks.sink_calls import SinkCalls
-from ottla.connect.tasks.sink_failures import SinkFailures
-from ottla.connect.tasks.sink_offsets import SinkOffsets
+from ottla.connect.tasks.sink.calls import SinkCalls
+from ottla.connect.tasks.sink.failures import SinkFailures
+from ottla.connect.tasks.sink.offsets import SinkOffsets
 from ottla.connect.tasks.steps import Interrupted
 from ottla.protocol.ids import TopicPartition
 

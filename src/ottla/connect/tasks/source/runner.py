@@ -21,9 +21,9 @@ from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.tasks.base_runner import BaseRunner
 from ottla.connect.tasks.clients import check_settings, producer_settings, transactional_id
-from ottla.connect.tasks.offset_storage import OffsetStorage
-from ottla.connect.tasks.source_writer import Parts, SourceWriter
-from ottla.connect.tasks.transactional_writer import TransactionalWriter, TransactionSettings
+from ottla.connect.tasks.source.offset_storage import OffsetStorage
+from ottla.connect.tasks.source.transactional_writer import TransactionalWriter, TransactionSettings
+from ottla.connect.tasks.source.writer import Parts, SourceWriter
 from ottla.protocol.ids import TopicPartition
 
 _TRANSACTION_TIMEOUT_MS: Final = 60_000

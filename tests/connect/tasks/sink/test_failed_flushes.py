@@ -8,8 +8,8 @@ from ottla.client import TopicPartition
 from ottla.connect import ConnectError, DataError, Retry, SinkRecord
 from ottla.testing import Kafka
 from tests.connect.tasks.running import in_loop, running, until, values
-from tests.connect.tasks.test_partial_failures import Fault, Target, hang, raising, skip, task_of
-from tests.connect.tasks.test_sinks import committed
+from tests.connect.tasks.sink.test_partial_failures import Fault, Target, hang, raising, skip, task_of
+from tests.connect.tasks.sink.test_sinks import committed
 from tests.overview.letters import operating
 
 pytestmark = pytest.mark.integration

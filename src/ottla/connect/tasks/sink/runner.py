@@ -22,12 +22,12 @@ from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.tasks.base_runner import BaseRunner
 from ottla.connect.tasks.clients import check_settings, consumer_settings, producer_settings
 from ottla.connect.tasks.pipeline import Stage, StageError
-from ottla.connect.tasks.reporter import Reporter
-from ottla.connect.tasks.sink_calls import SinkCalls
-from ottla.connect.tasks.sink_failures import SinkFailures
-from ottla.connect.tasks.sink_partitions import SinkPartitions
-from ottla.connect.tasks.sink_replays import SinkReplays
-from ottla.connect.tasks.sink_writer import SinkParts, SinkWriter
+from ottla.connect.tasks.sink.calls import SinkCalls
+from ottla.connect.tasks.sink.failures import SinkFailures
+from ottla.connect.tasks.sink.partitions import SinkPartitions
+from ottla.connect.tasks.sink.replays import SinkReplays
+from ottla.connect.tasks.sink.reporter import Reporter
+from ottla.connect.tasks.sink.writer import SinkParts, SinkWriter
 from ottla.connect.tasks.steps import Interrupted
 from ottla.java.regex import compile_java
 

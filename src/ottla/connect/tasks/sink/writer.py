@@ -24,10 +24,10 @@ from ottla.connect.core.sink_backlog import SinkBacklog, partition_of
 from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
 from ottla.connect.tasks.failed_records import location_in_kafka
 from ottla.connect.tasks.pipeline import Pipeline, Stage, StageError
-from ottla.connect.tasks.reporter import Reporter
-from ottla.connect.tasks.sink_calls import SinkCalls, Write
-from ottla.connect.tasks.sink_failures import SinkFailures
-from ottla.connect.tasks.sink_partitions import SinkPartitions
+from ottla.connect.tasks.sink.calls import SinkCalls, Write
+from ottla.connect.tasks.sink.failures import SinkFailures
+from ottla.connect.tasks.sink.partitions import SinkPartitions
+from ottla.connect.tasks.sink.reporter import Reporter
 from ottla.connect.tasks.steps import Interrupted
 
 _STEP: Final = "the sink's write"

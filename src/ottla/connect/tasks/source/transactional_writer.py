@@ -11,7 +11,7 @@ from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset, encode_offset
 from ottla.connect.core.submitted_records import OnDurable
-from ottla.connect.tasks.source_writer import Outgoing, Parts, SourceWriter, notify_durable
+from ottla.connect.tasks.source.writer import Outgoing, Parts, SourceWriter, notify_durable
 from ottla.protocol.errors import ApiError
 
 _WRITTEN_BYTES_MAX: Final = 33_554_432

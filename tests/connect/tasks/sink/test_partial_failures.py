@@ -11,11 +11,11 @@ from ottla.client import TopicPartition
 from ottla.connect import ConnectError, DataError, Retry, Sink, SinkRecord
 from ottla.connect.connectors.http.sink import HttpSink
 from ottla.connect.tasks.runner import Runner
-from ottla.connect.tasks.sink_runner import SinkRunner
+from ottla.connect.tasks.sink.runner import SinkRunner
 from ottla.testing import Kafka
 from tests.connect.connectors.http.peers import Reply, WebServer
 from tests.connect.tasks.running import context, in_loop, read, runner, running, until, values
-from tests.connect.tasks.test_sinks import committed
+from tests.connect.tasks.sink.test_sinks import committed
 from tests.overview.letters import operating
 
 pytestmark = pytest.mark.integration

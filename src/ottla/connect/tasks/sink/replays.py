@@ -11,7 +11,7 @@ from ottla.client.dead_letters.requests import Place, Replay, place_of
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import explain
 from ottla.connect.core.sink_backlog import BacklogSettings, SinkBacklog
-from ottla.connect.tasks.sink_writer import SinkParts, SinkWriter
+from ottla.connect.tasks.sink.writer import SinkParts, SinkWriter
 from ottla.protocol.ids import TopicPartition
 
 
