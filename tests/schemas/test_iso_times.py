@@ -18,8 +18,8 @@ from ottla.connect.connectors.fhir.cursor import parse_instant
 from ottla.connect.connectors.object_storage.parquet import Parquet
 from ottla.connect.connectors.object_storage.time_folders import time_in_field
 from ottla.connect.connectors.postgres.event_router import EventRouter
-from ottla.connect.connectors.sql.fields import Fields
 from ottla.connect.connectors.sql.parameters import Binding
+from ottla.connect.connectors.sql.source.fields import Fields
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.schemas.avro.types import Type as AvroType

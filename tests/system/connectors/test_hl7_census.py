@@ -12,7 +12,7 @@ from ottla.config.properties_file import parse_properties
 from ottla.connect import Record
 from ottla.connect.connectors.hl7.extract_fields import ExtractHl7Fields
 from ottla.connect.connectors.hl7.source import MllpSource
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.connect.transforms.cast import Cast
 from ottla.connect.transforms.timestamp_converter import TimestampConverter
 from ottla.testing import SinkDriver, SourceDriver

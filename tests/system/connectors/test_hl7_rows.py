@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from ottla.connect.connectors.hl7.source import MllpSource
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.streams import TopologyTestDriver
 from ottla.testing import SinkDriver, SourceDriver
 from tests.connect.connectors.hl7.samples import frame

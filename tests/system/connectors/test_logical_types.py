@@ -17,7 +17,7 @@ from ottla.client.schemas import SchemaRegistry
 from ottla.connect import DataError, Schema, Sink, Type
 from ottla.connect.connectors.http.sink import HttpSink
 from ottla.connect.connectors.object_storage.sink import S3SinkConnector
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.connect.converters.json.converter import JsonConverter
 from ottla.connect.converters.registered.avro import AvroConverter
 from ottla.connect.converters.registered.json_schema import JsonSchemaConverter

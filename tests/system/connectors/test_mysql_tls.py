@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.connect import ConnectError
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.testing import SinkDriver
 from tests.support.mariadb import MariaDb
 

@@ -19,8 +19,8 @@ from ottla.connect.connectors.postgres.review import review_tables
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.source import PostgresSource
-from ottla.connect.connectors.sql import hang_detector
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.database import hang_detector
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.testing import SinkDriver, SourceDriver
 from tests.support.certificates import create_certificates
 from tests.support.postgres import Database, Postgres, frozen

@@ -8,10 +8,11 @@ import psycopg
 import pytest
 
 from ottla.connect import ConnectError, DataError, Retry
-from ottla.connect.connectors.sql import hang_detector, table_reader
+from ottla.connect.connectors.sql.database import hang_detector
 from ottla.connect.connectors.sql.libpq import connection_error
-from ottla.connect.connectors.sql.sink import SqlSink
-from ottla.connect.connectors.sql.source import SqlSource
+from ottla.connect.connectors.sql.sink.sink import SqlSink
+from ottla.connect.connectors.sql.source import table_reader
+from ottla.connect.connectors.sql.source.source import SqlSource
 from ottla.testing import SinkDriver, SourceDriver
 from tests.support.mariadb import MariaDb
 from tests.support.postgres import PASSWORD, Database, frozen, pgbouncer

@@ -8,13 +8,13 @@ import pytest
 
 from ottla.client import TopicPartition
 from ottla.connect import ConnectError, DataError
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.connect.core import sink_backlog
 from ottla.connect.tasks.runner import Runner
 from ottla.connect.tasks.sink.runner import SinkRunner
 from ottla.testing import Kafka
 from ottla.testing.brokers import broker
-from tests.connect.connectors.sql.test_sink import BY_KEY, event
+from tests.connect.connectors.sql.sink.test_sink import BY_KEY, event
 from tests.connect.tasks.running import in_loop, runner, running, until
 from tests.support.mariadb import MariaDb
 from tests.support.postgres import Database

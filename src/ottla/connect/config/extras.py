@@ -11,7 +11,7 @@ class Extra(NamedTuple):
 
     class_name: str
     location: str
-    """The class's dotted path relative to `ottla.connect`, such as `connectors.sql.source.SqlSource`."""
+    """The class's dotted path relative to `ottla.connect`, such as `connectors.hl7.sink.MllpSink`."""
     extra: str | None = None
     """The name of the package extra, such as `mqtt` in `ottla[mqtt]`."""
 
@@ -41,8 +41,8 @@ EXTRAS: Final[list[Extra]] = [
     Extra("ottla.connect.SetHl7Field", "connectors.hl7.set_field.SetHl7Field"),
     Extra("ottla.connect.Hl7FieldMatches", "connectors.hl7.field_matches.Hl7FieldMatches"),
     # SQL
-    Extra("io.confluent.connect.jdbc.JdbcSourceConnector", "connectors.sql.source.SqlSource", "sql"),
-    Extra("io.confluent.connect.jdbc.JdbcSinkConnector", "connectors.sql.sink.SqlSink", "sql"),
+    Extra("io.confluent.connect.jdbc.JdbcSourceConnector", "connectors.sql.source.source.SqlSource", "sql"),
+    Extra("io.confluent.connect.jdbc.JdbcSinkConnector", "connectors.sql.sink.sink.SqlSink", "sql"),
     # Change data capture
     Extra(
         "io.debezium.connector.postgresql.PostgresConnector",

@@ -7,7 +7,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Syntax
-from ottla.connect.connectors.sql.urls import parse_url
+from ottla.connect.connectors.sql.database.urls import parse_url
 from ottla.net.sasl.jaas import parse_jaas
 
 

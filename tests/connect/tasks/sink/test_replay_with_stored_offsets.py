@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from ottla.connect.connectors.object_storage.sink import S3SinkConnector
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.testing import Kafka
 from tests.connect.tasks.running import in_loop, runner, running, until
 from tests.connect.tasks.test_replay import settings

@@ -3,7 +3,7 @@ from pathlib import Path
 import pytest
 
 from ottla.connect import ConnectError
-from ottla.connect.connectors.sql.source import SqlSource
+from ottla.connect.connectors.sql.source.source import SqlSource
 from ottla.testing import Kafka
 from tests.connect.connectors.sql.conftest import Sqlite
 from tests.connect.tasks.running import Storage, in_loop, runner, values

@@ -9,7 +9,7 @@ from typing import Any
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.connect import Source
 from ottla.connect.api.snapshot_source import SnapshotRequest
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.testing import SinkDriver, SourceDriver
 from tests.support.waiting import wait_until
 from tests.system.connect.worker_process import WorkerProcess

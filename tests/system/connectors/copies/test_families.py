@@ -13,7 +13,7 @@ import pytest
 from ottla.client.producer import Producer
 from ottla.connect import SourceRecord
 from ottla.connect.connectors.postgres.source import PostgresSource
-from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.connect.tasks.sink import runner as sink_runner
 from ottla.testing import Kafka, SourceDriver
 from ottla.testing.brokers import broker

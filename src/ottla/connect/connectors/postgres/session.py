@@ -10,7 +10,7 @@ import psycopg
 from psycopg.pq import ExecStatus
 
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.connectors.sql import hang_detector
+from ottla.connect.connectors.sql.database import hang_detector
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options, is_retriable
 
 _SETTINGS: Final = {

@@ -2,9 +2,7 @@
 
 They support PostgreSQL, MySQL (including MariaDB) and SQLite, through SQLAlchemy.
 
-The source, in `source.py`, polls tables or a query for new rows. Each table has a reader (`table_reader.py`),
-which uses `barrier.py` to avoid skipping rows that commit late.
-
-The sink, in `sink.py`, turns each record into a `RowChange` (`changes.py`), and writes it with the statements
-in `statements.py`. Both connect through `Database`, which translates driver errors into Connect errors.
+The `source/` polls tables or a query for new rows. The `sink/` turns each record into a `RowChange`
+(`changes.py`), and writes it. Both connect through `database/`, and `errors.py` translates driver errors into
+Connect errors. Dead letters name those errors by their module, so that file must not move.
 """

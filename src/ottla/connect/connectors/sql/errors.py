@@ -16,7 +16,7 @@ _INVALID_DATA_MYSQL: Final = (1118, 1153, 1265, 1292, 1364, 1366, 1644, 3140, 38
 _ABOUT_NAMES: Final = re.compile(r"(no such (table|column)|table \S+ has no column|ON CONFLICT clause).*")
 _FOREIGN_KEY_MYSQL: Final = (1216, 1217, 1451, 1452)
 _UNIQUE_MYSQL: Final = (1062, 1242)
-"""MySQL's error codes for a unique violation. An upsert raises 1242 on purpose (see `statements.py`)."""
+"""MySQL's error codes for a unique violation. An upsert raises 1242 on purpose (see `sink/statements.py`)."""
 _NAME_IN_MYSQL: Final = re.compile(
     r"(?:Data too long for|Out of range value for|Data truncated for) column '(\w+)' at row \d+"
     r"|(?:Column|Field) '(\w+)' (?:cannot be null|doesn't have a default value)"

@@ -10,9 +10,9 @@ from sqlalchemy import exc
 from sqlalchemy.dialects import mysql, postgresql
 
 from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused
-from ottla.connect.connectors.sql import mysql_session
 from ottla.connect.connectors.sql.changes import RowChange
-from ottla.connect.connectors.sql.database import Database
+from ottla.connect.connectors.sql.database import mysql_session
+from ottla.connect.connectors.sql.database.database import Database
 from ottla.connect.connectors.sql.new_columns import column_type
 from ottla.connect.converters.values.invalid_value import InvalidValue
 

@@ -14,7 +14,7 @@ from sqlalchemy import exc
 
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.sql.errors import ForeignKeyViolation, translated
-from ottla.connect.connectors.sql.statements import Write, execute
+from ottla.connect.connectors.sql.sink.statements import Write, execute
 
 _CHUNK_SIZE: Final = 32
 _REMEDY: Final = "If no other record resolves this, drop the constraint until the sink has caught up."

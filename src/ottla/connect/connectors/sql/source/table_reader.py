@@ -17,14 +17,14 @@ from sqlalchemy.dialects import mysql, postgresql
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.sql import bulk
-from ottla.connect.connectors.sql.barrier import Barrier
-from ottla.connect.connectors.sql.bulk import Rows
-from ottla.connect.connectors.sql.fields import Fields
-from ottla.connect.connectors.sql.open_transactions import can_list_transactions, open_transactions
 from ottla.connect.connectors.sql.parameters import INVALID_VALUE
-from ottla.connect.connectors.sql.positions import Condition, Order
-from ottla.connect.connectors.sql.source_config import SourceConfig
+from ottla.connect.connectors.sql.source import bulk
+from ottla.connect.connectors.sql.source.barrier import Barrier
+from ottla.connect.connectors.sql.source.bulk import Rows
+from ottla.connect.connectors.sql.source.config import SourceConfig
+from ottla.connect.connectors.sql.source.fields import Fields
+from ottla.connect.connectors.sql.source.open_transactions import can_list_transactions, open_transactions
+from ottla.connect.connectors.sql.source.positions import Condition, Order
 from ottla.connect.connectors.sql.tables import TableName, reflect, result_types
 
 _log: Final = logging.getLogger("ottla.connect")

@@ -13,10 +13,10 @@ from ottla.connect.api.connector import SelfReconnecting, Source
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.connectors.sql import unsupported_settings
-from ottla.connect.connectors.sql.database import Database
-from ottla.connect.connectors.sql.fields import Fields
-from ottla.connect.connectors.sql.source_config import SourceConfig
-from ottla.connect.connectors.sql.table_reader import TableReader
+from ottla.connect.connectors.sql.database.database import Database
+from ottla.connect.connectors.sql.source.config import SourceConfig
+from ottla.connect.connectors.sql.source.fields import Fields
+from ottla.connect.connectors.sql.source.table_reader import TableReader
 from ottla.connect.connectors.sql.tables import TableName
 from ottla.connect.connectors.time_zones import time_zone
 from ottla.connect.connectors.typed_fields.type_header import type_headers

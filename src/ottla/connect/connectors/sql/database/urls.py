@@ -8,7 +8,7 @@ from urllib.parse import parse_qsl, unquote
 from ottla.config.key_rules import Accepted, KeyRules, applied, ignored, refused, rule_for
 from ottla.config.settings import HIDDEN
 from ottla.connect.api.java_worker import USE_JAVA
-from ottla.connect.connectors.sql.mysql_options import MYSQL_RULES, mysql_tls_options
+from ottla.connect.connectors.sql.database.mysql_options import MYSQL_RULES, mysql_tls_options
 
 _DRIVERS: Final = {
     "postgresql": "postgresql+psycopg",

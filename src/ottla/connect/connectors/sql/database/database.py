@@ -13,11 +13,11 @@ from ottla.config.config_exception import invalid
 from ottla.config.settings import HIDDEN, Configurable, Secret, setting
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.task import ConnectorTask
-from ottla.connect.connectors.sql import mysql_session
+from ottla.connect.connectors.sql.database import mysql_session
+from ottla.connect.connectors.sql.database.mysql_options import pymysql_arguments
+from ottla.connect.connectors.sql.database.urls import Address, parse_url
 from ottla.connect.connectors.sql.errors import translated
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options
-from ottla.connect.connectors.sql.mysql_options import pymysql_arguments
-from ottla.connect.connectors.sql.urls import Address, parse_url
 from ottla.connect.connectors.time_zones import time_zone
 from ottla.extras import install_advice
 
@@ -130,7 +130,8 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
             engine = sa.create_engine(url, connect_args=_mysql_arguments(address), **options)
             sa.event.listen(engine, "connect", lambda raw, _: mysql_session.prepare(raw, is_source=is_source))
             return engine
-        from ottla.connect.connectors.sql import hang_detector, postgres_session  # psycopg is optional
+        # psycopg is optional
+        from ottla.connect.connectors.sql.database import hang_detector, postgres_session
     except ModuleNotFoundError as error:
         extra = "mysql" if address.dialect == "mysql" else "postgres"
         raise ConnectError(f"The package {error.name} is missing. {install_advice(extra)}") from None

@@ -2,7 +2,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.connect.connectors.sql.urls import parse_url
+from ottla.connect.connectors.sql.database.urls import parse_url
 
 
 def test_jdbc_options_are_translated_to_libpq_options() -> None:

@@ -3,7 +3,7 @@
 from typing import Literal
 
 from ottla.config.settings import setting
-from ottla.connect.connectors.sql.database import DatabaseConfig
+from ottla.connect.connectors.sql.database.database import DatabaseConfig
 from ottla.connect.connectors.sql.tables import TableName
 from ottla.connect.transforms.shared.checks import check_regex, check_regexes
 from ottla.java.regex import compile_java

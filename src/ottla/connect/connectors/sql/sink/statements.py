@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 import sqlalchemy as sa
 
 from ottla.connect.api.records import SinkRecord
-from ottla.connect.connectors.sql.cascades import Cascade
 from ottla.connect.connectors.sql.changes import Action
+from ottla.connect.connectors.sql.sink.cascades import Cascade
 from ottla.connect.connectors.sql.tables import TableName
 
 Row = tuple[Any, ...]

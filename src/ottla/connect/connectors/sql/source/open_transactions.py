@@ -8,7 +8,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from ottla.connect.connectors.sql.barrier import OpenTransactions
+from ottla.connect.connectors.sql.source.barrier import OpenTransactions
 
 _RUNNING: Final = """
     SELECT DISTINCT l.virtualtransaction || ' of process ' || l.pid

@@ -10,7 +10,7 @@ from ottla.client.core.stored_offset import StoredOffset
 from ottla.connect.api.confirmation import Confirmation
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.task import SinkTask
-from ottla.connect.connectors.sql.database import Database
+from ottla.connect.connectors.sql.database.database import Database
 from ottla.connect.connectors.sql.tables import TableName, reflect
 from ottla.protocol.ids import TopicPartition
 

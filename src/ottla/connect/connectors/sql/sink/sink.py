@@ -20,14 +20,14 @@ from ottla.connect.api.connector import SelfReconnecting, Sink
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.sql import unsupported_settings
-from ottla.connect.connectors.sql.cascades import Cascade, find_cascades
 from ottla.connect.connectors.sql.changes import Planner, RowChange
-from ottla.connect.connectors.sql.database import Database, DatabaseConfig
+from ottla.connect.connectors.sql.database.database import Database, DatabaseConfig
 from ottla.connect.connectors.sql.errors import ForeignKeyViolation, UniqueViolation
-from ottla.connect.connectors.sql.foreign_keys import Blocked, execute_reordered
-from ottla.connect.connectors.sql.offset_table import OffsetTable
 from ottla.connect.connectors.sql.parameters import Binding
-from ottla.connect.connectors.sql.statements import Statement, Write, execute
+from ottla.connect.connectors.sql.sink.cascades import Cascade, find_cascades
+from ottla.connect.connectors.sql.sink.foreign_keys import Blocked, execute_reordered
+from ottla.connect.connectors.sql.sink.offset_table import OffsetTable
+from ottla.connect.connectors.sql.sink.statements import Statement, Write, execute
 from ottla.connect.connectors.sql.tables import Columns, TableName, Tables, find_column
 from ottla.connect.connectors.time_zones import time_zone
 from ottla.connect.connectors.typed_fields import debezium

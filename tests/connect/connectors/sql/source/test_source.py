@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 import pytest
 
 from ottla.connect import ConnectError
-from ottla.connect.connectors.sql.barrier import Barrier, OpenTransactions
-from ottla.connect.connectors.sql.source import SqlSource
+from ottla.connect.connectors.sql.source.barrier import Barrier, OpenTransactions
+from ottla.connect.connectors.sql.source.source import SqlSource
 from ottla.testing import SourceDriver, check_source
 from tests.connect.connectors.sql.conftest import Sqlite
 

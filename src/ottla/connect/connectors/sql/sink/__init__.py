@@ -1,0 +1,5 @@
+"""The SQL sink, which inserts, updates and deletes rows.
+
+Start with `sink.py`, which writes with the statements in `statements.py`. `foreign_keys.py` reorders writes
+that the database rejects, and `offset_table.py` stores the offsets in the same transaction as the rows.
+"""
