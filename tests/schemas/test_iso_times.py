@@ -17,7 +17,7 @@ from ottla.connect import DataError, Record, Schema, Type
 from ottla.connect.connectors.fhir.cursor import parse_instant
 from ottla.connect.connectors.object_storage.parquet import Parquet
 from ottla.connect.connectors.object_storage.time_folders import time_in_field
-from ottla.connect.connectors.postgres.event_router import EventRouter
+from ottla.connect.connectors.postgres.transforms.event_router import EventRouter
 from ottla.connect.connectors.sql.parameters import Binding
 from ottla.connect.connectors.sql.source.fields import Fields
 from ottla.overview.records.cursor import ReadRefused

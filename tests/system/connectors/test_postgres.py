@@ -11,13 +11,13 @@ import psycopg
 import pytest
 
 from ottla.connect import ConnectError, Retry, SourceRecord
-from ottla.connect.connectors.postgres import replication
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.progress import CaptureProgress
-from ottla.connect.connectors.postgres.review import review_tables
-from ottla.connect.connectors.postgres.session import Session
-from ottla.connect.connectors.postgres.slot import Retention
+from ottla.connect.connectors.postgres.database import replication
+from ottla.connect.connectors.postgres.database.session import Session
+from ottla.connect.connectors.postgres.database.slot import Retention
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
+from ottla.connect.connectors.postgres.inventory.review import review_tables
 from ottla.connect.connectors.postgres.source import PostgresSource
 from ottla.connect.connectors.sql.database import hang_detector
 from ottla.connect.connectors.sql.sink.sink import SqlSink

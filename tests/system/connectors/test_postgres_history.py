@@ -9,7 +9,7 @@ import pytest
 
 from ottla.connect import ConnectError
 from ottla.connect.api.records import Position
-from ottla.connect.connectors.postgres.progress import CaptureProgress
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 from ottla.testing import SourceDriver
 from tests.support.postgres import Database, Postgres, postgres_server
 from tests.support.waiting import wait_until

@@ -7,8 +7,8 @@ from itertools import product
 import pytest
 
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.publication import published_tables
-from ottla.connect.connectors.postgres.session import Session
+from ottla.connect.connectors.postgres.database.publication import published_tables
+from ottla.connect.connectors.postgres.database.session import Session
 from tests.support.postgres import Database
 
 pytestmark = pytest.mark.needs("postgres")

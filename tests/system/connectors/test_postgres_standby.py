@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from ottla.connect.connectors.postgres import source as capturing
-from ottla.connect.connectors.postgres.session import literal
+from ottla.connect.connectors.postgres.database.session import literal
 from ottla.testing import SourceDriver
 from tests.support.postgres import PASSWORD, USER, Database, programs
 from tests.support.waiting import wait_until

@@ -51,10 +51,14 @@ EXTRAS: Final[list[Extra]] = [
     ),
     Extra(
         "io.debezium.transforms.ExtractNewRecordState",
-        "connectors.postgres.new_record_state.ExtractNewRecordState",
+        "connectors.postgres.transforms.new_record_state.ExtractNewRecordState",
         "sql",
     ),
-    Extra("io.debezium.transforms.outbox.EventRouter", "connectors.postgres.event_router.EventRouter", "sql"),
+    Extra(
+        "io.debezium.transforms.outbox.EventRouter",
+        "connectors.postgres.transforms.event_router.EventRouter",
+        "sql",
+    ),
     # HTTP and FHIR
     Extra("ottla.connect.WebhookSource", "connectors.http.webhook.WebhookSource"),
     Extra("io.confluent.connect.http.HttpSinkConnector", "connectors.http.sink.HttpSink"),

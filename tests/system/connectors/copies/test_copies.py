@@ -16,7 +16,7 @@ import pytest
 from ottla.connect import ConnectError
 from ottla.connect.connectors.postgres import changes, snapshot, stream
 from ottla.connect.connectors.postgres import source as capturing
-from ottla.connect.connectors.postgres.migrations import Migrations
+from ottla.connect.connectors.postgres.inventory.migrations import Migrations
 from ottla.connect.connectors.sql.source.source import SqlSource
 from ottla.connect.connectors.typed_fields import logical_types
 from ottla.testing.brokers import broker

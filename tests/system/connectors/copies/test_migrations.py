@@ -20,7 +20,7 @@ import pytest
 from ottla.connect import ConnectError, SourceRecord
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres import stream
-from ottla.connect.connectors.postgres.progress import CaptureProgress
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 from ottla.connect.tasks.pipeline import StageError
 from ottla.testing.brokers import broker
 from ottla.testing.registries import schema_registry

@@ -19,16 +19,16 @@ lose outbox events, whose rows are gone before a snapshot can see them.
 from typing import Final
 
 from ottla.connect.api.records import SourceRecord
-from ottla.connect.connectors.postgres.batch_session import BatchSession
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.events import Events, Place, completed
+from ottla.connect.connectors.postgres.database.batch_session import BatchSession
+from ottla.connect.connectors.postgres.inventory.later_snapshots import apply_signal
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 from ottla.connect.connectors.postgres.large_values import lacks_values, with_current_values
-from ottla.connect.connectors.postgres.later_snapshots import apply_signal
-from ottla.connect.connectors.postgres.pgoutput import TableChange
-from ottla.connect.connectors.postgres.progress import CaptureProgress
 from ottla.connect.connectors.postgres.relations import StreamedTable
 from ottla.connect.connectors.postgres.row_lookup import is_in_table
 from ottla.connect.connectors.postgres.snapshot import Snapshot
+from ottla.connect.connectors.postgres.values.events import Events, Place, completed
+from ottla.connect.connectors.postgres.values.pgoutput import TableChange
 
 _REMOVALS: Final = frozenset({"d", "t"})
 """The `op` codes for delete and truncate."""

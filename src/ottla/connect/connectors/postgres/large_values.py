@@ -8,9 +8,9 @@ import logging
 from typing import Final
 
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, TableChange
-from ottla.connect.connectors.postgres.session import Session, identifier, literal
-from ottla.connect.connectors.postgres.tables import Table
+from ottla.connect.connectors.postgres.database.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.values.pgoutput import UNCHANGED, TableChange
+from ottla.connect.connectors.postgres.values.tables import Table
 
 _log: Final = logging.getLogger("ottla.connect")
 _IS_RUNNING: Final = "SELECT 1 FROM pg_locks WHERE transactionid::text = %s"

@@ -17,15 +17,15 @@ from dataclasses import dataclass
 from typing import Final
 
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.connectors.postgres import inventory
-from ottla.connect.connectors.postgres.batch_session import BatchSession
-from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.database.batch_session import BatchSession
+from ottla.connect.connectors.postgres.inventory import inventory
+from ottla.connect.connectors.postgres.inventory.catalog import Catalog
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
+from ottla.connect.connectors.postgres.inventory.review import GONE, Review, review_tables
 from ottla.connect.connectors.postgres.large_values import check_visible
-from ottla.connect.connectors.postgres.pgoutput import Relation
-from ottla.connect.connectors.postgres.progress import CaptureProgress
-from ottla.connect.connectors.postgres.review import GONE, Review, review_tables
-from ottla.connect.connectors.postgres.tables import Table
+from ottla.connect.connectors.postgres.values.pgoutput import Relation
+from ottla.connect.connectors.postgres.values.tables import Table
 
 _IS_DEFERRABLE: Final = "SELECT 1 FROM pg_index WHERE indrelid = %s AND indisprimary AND NOT indimmediate"
 

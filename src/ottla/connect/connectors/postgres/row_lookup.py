@@ -5,10 +5,10 @@ example after the key was migrated, we assume that the row is gone: a duplicate 
 """
 
 from ottla.connect.api.errors import Retry
+from ottla.connect.connectors.postgres.database.session import Session, TableUnavailable, identifier, literal
 from ottla.connect.connectors.postgres.large_values import check_visible
-from ottla.connect.connectors.postgres.pgoutput import Row, escape_invalid_utf8
-from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier, literal
-from ottla.connect.connectors.postgres.tables import Table
+from ottla.connect.connectors.postgres.values.pgoutput import Row, escape_invalid_utf8
+from ottla.connect.connectors.postgres.values.tables import Table
 
 
 def lookup_query(rows: str, table: Table, row: Row) -> str:

@@ -29,11 +29,15 @@ from typing import Final, NamedTuple
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.records import SourceRecord
-from ottla.connect.connectors.postgres import inventory
-from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.events import Events, Place
-from ottla.connect.connectors.postgres.pgoutput import (
+from ottla.connect.connectors.postgres.database.publication import Published, published_tables, row_filter
+from ottla.connect.connectors.postgres.database.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.inventory import inventory
+from ottla.connect.connectors.postgres.inventory.catalog import Catalog
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress, KeyPart
+from ottla.connect.connectors.postgres.row_lookup import lookup_query
+from ottla.connect.connectors.postgres.values.events import Events, Place
+from ottla.connect.connectors.postgres.values.pgoutput import (
     Relation,
     RelationColumn,
     Row,
@@ -41,11 +45,7 @@ from ottla.connect.connectors.postgres.pgoutput import (
     escape_invalid_utf8,
     parse_copy_row,
 )
-from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart
-from ottla.connect.connectors.postgres.publication import Published, published_tables, row_filter
-from ottla.connect.connectors.postgres.row_lookup import lookup_query
-from ottla.connect.connectors.postgres.session import Session, identifier, literal
-from ottla.connect.connectors.postgres.tables import Table
+from ottla.connect.connectors.postgres.values.tables import Table
 
 _COLUMNS: Final = """
     SELECT attname, atttypid, atttypmod, format_type(atttypid, atttypmod),

@@ -11,25 +11,18 @@ from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.snapshot_source import SnapshotRequest, SnapshotSource
-from ottla.connect.connectors.postgres import foreign_settings, inventory
-from ottla.connect.connectors.postgres.catalog import Catalog
-from ottla.connect.connectors.postgres.column_masks import MASK_PREFIXES
+from ottla.connect.connectors.postgres import foreign_settings
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.events import Events
-from ottla.connect.connectors.postgres.gaps import Gap, format_gap_warning
-from ottla.connect.connectors.postgres.history import DIFFERENT_HISTORY
-from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot, with_request
-from ottla.connect.connectors.postgres.progress import CaptureProgress, from_debezium
-from ottla.connect.connectors.postgres.publication import (
+from ottla.connect.connectors.postgres.database.history import DIFFERENT_HISTORY
+from ottla.connect.connectors.postgres.database.publication import (
     complete_publication,
     ensure_publication,
     log_keyless_tables,
     log_unmatched_exclusions,
     published_tables,
 )
-from ottla.connect.connectors.postgres.review import review_tables
-from ottla.connect.connectors.postgres.session import Session
-from ottla.connect.connectors.postgres.slot import (
+from ottla.connect.connectors.postgres.database.session import Session
+from ottla.connect.connectors.postgres.database.slot import (
     Retention,
     check_no_gap,
     confirmed_lsn,
@@ -37,10 +30,18 @@ from ottla.connect.connectors.postgres.slot import (
     is_near_wal_limit,
     wal_ends_before,
 )
+from ottla.connect.connectors.postgres.database.standby import STANDBY_WARNING, is_standby_candidate
+from ottla.connect.connectors.postgres.inventory import inventory
+from ottla.connect.connectors.postgres.inventory.catalog import Catalog
+from ottla.connect.connectors.postgres.inventory.gaps import Gap, format_gap_warning
+from ottla.connect.connectors.postgres.inventory.later_snapshots import plan_snapshot, with_request
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress, from_debezium
+from ottla.connect.connectors.postgres.inventory.review import review_tables
 from ottla.connect.connectors.postgres.snapshot import Snapshot
-from ottla.connect.connectors.postgres.standby import STANDBY_WARNING, is_standby_candidate
 from ottla.connect.connectors.postgres.standby_wait import StandbyWait
 from ottla.connect.connectors.postgres.stream import Stream
+from ottla.connect.connectors.postgres.values.column_masks import MASK_PREFIXES
+from ottla.connect.connectors.postgres.values.events import Events
 from ottla.connect.connectors.typed_fields.type_header import type_headers
 
 _Batches = AsyncGenerator[list[SourceRecord], None]

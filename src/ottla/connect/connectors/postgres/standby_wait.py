@@ -11,8 +11,8 @@ from typing import Final
 
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.progress import CaptureProgress
-from ottla.connect.connectors.postgres.session import Session
+from ottla.connect.connectors.postgres.database.session import Session
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 
 _CHECK_INTERVAL_MS: Final = 5_000
 _IS_WAITING: Final = """

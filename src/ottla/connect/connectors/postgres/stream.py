@@ -7,13 +7,14 @@ Invariants:
 
 - The position never moves backwards, and never passes a change that hasn't been handled.
 - A stream that precedes a snapshot ends exactly at the snapshot's position.
-- Nothing is emitted or confirmed until the check in `history.py` has passed.
+- Nothing is emitted or confirmed until the check in `database/history.py` has passed.
 
 For example, at the offset (500, 2) the server resends the transaction that commits at 500, and we skip its
 first two changes. A change's own LSN wouldn't work as the offset: transactions interleave in the WAL, so a
 change written at 300 can arrive after one written at 400.
 
-See `replication.py` for the connection, `relations.py` for table definitions, and `changes.py` for records.
+See `database/replication.py` for the connection, `relations.py` for table definitions, and `changes.py`
+for records.
 """
 
 from collections.abc import AsyncGenerator
@@ -24,12 +25,18 @@ from typing import Final
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.api.task import SourceTask
-from ottla.connect.connectors.postgres.batch_session import BatchSession
 from ottla.connect.connectors.postgres.changes import ChangeHandler
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.events import Events, Place
-from ottla.connect.connectors.postgres.history import HistoryCheck, LastCommit
-from ottla.connect.connectors.postgres.pgoutput import (
+from ottla.connect.connectors.postgres.database.batch_session import BatchSession
+from ottla.connect.connectors.postgres.database.history import HistoryCheck, LastCommit
+from ottla.connect.connectors.postgres.database.replication import Messages, Replication
+from ottla.connect.connectors.postgres.database.session import Session
+from ottla.connect.connectors.postgres.database.slot import Retention, server_start_and_confirmed_lsn
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
+from ottla.connect.connectors.postgres.relations import Relations
+from ottla.connect.connectors.postgres.snapshot import Snapshot
+from ottla.connect.connectors.postgres.values.events import Events, Place
+from ottla.connect.connectors.postgres.values.pgoutput import (
     Begin,
     Commit,
     Keepalive,
@@ -37,12 +44,6 @@ from ottla.connect.connectors.postgres.pgoutput import (
     Relation,
     TableChange,
 )
-from ottla.connect.connectors.postgres.progress import CaptureProgress
-from ottla.connect.connectors.postgres.relations import Relations
-from ottla.connect.connectors.postgres.replication import Messages, Replication
-from ottla.connect.connectors.postgres.session import Session
-from ottla.connect.connectors.postgres.slot import Retention, server_start_and_confirmed_lsn
-from ottla.connect.connectors.postgres.snapshot import Snapshot
 
 _WAIT_S: Final = 0.2
 

@@ -1,11 +1,11 @@
 import pytest
 
 from ottla.config.config_exception import ConfigException
-from ottla.connect.connectors.postgres.column_masks import parse_column_masks
-from ottla.connect.connectors.postgres.events import Events, Place
-from ottla.connect.connectors.postgres.pgoutput import Relation, TableChange
-from ottla.connect.connectors.postgres.tables import Column, Table, field_of
-from ottla.connect.connectors.postgres.types import Codecs, PgType
+from ottla.connect.connectors.postgres.values.column_masks import parse_column_masks
+from ottla.connect.connectors.postgres.values.events import Events, Place
+from ottla.connect.connectors.postgres.values.pgoutput import Relation, TableChange
+from ottla.connect.connectors.postgres.values.tables import Column, Table, field_of
+from ottla.connect.connectors.postgres.values.types import Codecs, PgType
 
 
 def test_an_invalid_record_does_not_expose_excluded_or_masked_values() -> None:

@@ -25,7 +25,7 @@ PostgreSQL may send that transaction the first time and omit it the second time.
 from typing import Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError
-from ottla.connect.connectors.postgres.pgoutput import Begin, Commit, Keepalive, Message
+from ottla.connect.connectors.postgres.values.pgoutput import Begin, Commit, Keepalive, Message
 
 KEEP_SLOT: Final = (
     "To continue, stop the connector, keep the slot, and delete the offsets. The connector then sends every "

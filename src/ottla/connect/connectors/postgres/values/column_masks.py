@@ -13,8 +13,8 @@ from msgspec import structs
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.postgres.tables import EventField
-from ottla.connect.connectors.postgres.types import PgType
+from ottla.connect.connectors.postgres.values.tables import EventField
+from ottla.connect.connectors.postgres.values.types import PgType
 from ottla.connect.transforms.shared.checks import check_regex
 
 MASK_PREFIXES: Final = ("column.mask.", "column.truncate.")

@@ -6,8 +6,8 @@ from typing import Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
-from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier, literal
-from ottla.connect.connectors.postgres.slot import START_ANEW
+from ottla.connect.connectors.postgres.database.session import Session, TableUnavailable, identifier, literal
+from ottla.connect.connectors.postgres.database.slot import START_ANEW
 
 _log: Final = logging.getLogger("ottla.connect")
 _TABLES: Final = """

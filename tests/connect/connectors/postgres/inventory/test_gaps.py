@@ -2,7 +2,7 @@
 
 from ottla.backup.restoring.standby import AGE_MAX_MS
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.gaps import Gap, format_gap_warning
+from ottla.connect.connectors.postgres.inventory.gaps import Gap, format_gap_warning
 
 
 def test_the_warning_names_every_table_in_a_large_migration() -> None:

@@ -3,13 +3,13 @@
 from collections.abc import AsyncIterator, Iterator
 from typing import Final, NamedTuple
 
-from ottla.connect.connectors.postgres import inventory
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.gaps import Gap, with_gaps
-from ottla.connect.connectors.postgres.inventory import Inventory
-from ottla.connect.connectors.postgres.migrations import Migrations
-from ottla.connect.connectors.postgres.progress import CaptureProgress
-from ottla.connect.connectors.postgres.session import Session
+from ottla.connect.connectors.postgres.database.session import Session
+from ottla.connect.connectors.postgres.inventory import inventory
+from ottla.connect.connectors.postgres.inventory.gaps import Gap, with_gaps
+from ottla.connect.connectors.postgres.inventory.inventory import Inventory
+from ottla.connect.connectors.postgres.inventory.migrations import Migrations
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 
 GONE: Final = "it was dropped or renamed, or has left the publication"
 _OLDEST_XID: Final = "SELECT txid_snapshot_xmin(txid_current_snapshot())"

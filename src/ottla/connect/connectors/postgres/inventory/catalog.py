@@ -7,11 +7,11 @@ from msgspec import structs
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
-from ottla.connect.connectors.postgres.inventory import PARENTS, Inventory, former_parents
-from ottla.connect.connectors.postgres.pgoutput import Relation
-from ottla.connect.connectors.postgres.session import Session
-from ottla.connect.connectors.postgres.tables import Column, EventField, Table, field_of
-from ottla.connect.connectors.postgres.types import PgType
+from ottla.connect.connectors.postgres.database.session import Session
+from ottla.connect.connectors.postgres.inventory.inventory import PARENTS, Inventory, former_parents
+from ottla.connect.connectors.postgres.values.pgoutput import Relation
+from ottla.connect.connectors.postgres.values.tables import Column, EventField, Table, field_of
+from ottla.connect.connectors.postgres.values.types import PgType
 
 _log: Final = logging.getLogger("ottla.connect")
 _COLUMNS: Final = """

@@ -3,9 +3,9 @@
 import pytest
 
 from ottla.connect import ConnectError
-from ottla.connect.connectors.postgres.history import HistoryCheck, LastCommit
-from ottla.connect.connectors.postgres.pgoutput import Begin, Commit, Keepalive, Message
-from ottla.connect.connectors.postgres.progress import CaptureProgress
+from ottla.connect.connectors.postgres.database.history import HistoryCheck, LastCommit
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
+from ottla.connect.connectors.postgres.values.pgoutput import Begin, Commit, Keepalive, Message
 
 LAST = LastCommit(500, 77, "beds", "Monday")
 NO_COMMIT = LAST._replace(committed_us=None)

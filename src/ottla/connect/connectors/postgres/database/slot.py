@@ -6,9 +6,9 @@ from typing import Final
 
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.history import KEEP_SLOT
-from ottla.connect.connectors.postgres.pgoutput import format_lsn, parse_lsn
-from ottla.connect.connectors.postgres.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.database.history import KEEP_SLOT
+from ottla.connect.connectors.postgres.database.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.values.pgoutput import format_lsn, parse_lsn
 
 _SLOT: Final = """
     SELECT confirmed_flush_lsn::text, database = current_database() AND plugin = 'pgoutput', active_pid,

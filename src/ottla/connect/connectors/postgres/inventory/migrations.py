@@ -10,8 +10,8 @@ from collections.abc import AsyncIterator, Iterable, Iterator
 from typing import Final
 
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
-from ottla.connect.connectors.postgres.inventory import Entry, Storage, TableState
-from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier
+from ottla.connect.connectors.postgres.database.session import Session, TableUnavailable, identifier
+from ottla.connect.connectors.postgres.inventory.inventory import Entry, Storage, TableState
 
 _SAMPLE_ROWS: Final = 1_000
 _CREATION: Final = """

@@ -12,14 +12,14 @@ from msgspec import Struct
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.postgres.pgoutput import (
+from ottla.connect.connectors.postgres.values.pgoutput import (
     UNCHANGED,
     Relation,
     Row,
     TableChange,
     escape_invalid_utf8,
 )
-from ottla.connect.connectors.postgres.types import Codec, PgType, named
+from ottla.connect.connectors.postgres.values.types import Codec, PgType, named
 
 _STRING = Schema(Type.STRING)
 _LONG = Schema(Type.INT64)

@@ -16,8 +16,8 @@ from msgspec.structs import replace
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
-from ottla.connect.connectors.postgres.publication import published_tables
-from ottla.connect.connectors.postgres.session import Session
+from ottla.connect.connectors.postgres.database.publication import published_tables
+from ottla.connect.connectors.postgres.database.session import Session
 
 PARENTS: Final = """ARRAY(
     WITH RECURSIVE up (oid, depth) AS (

@@ -1,7 +1,7 @@
 """A separate connection for queries about a batch of changes. A streaming connection can't run them."""
 
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.session import Session
+from ottla.connect.connectors.postgres.database.session import Session
 
 
 class BatchSession:

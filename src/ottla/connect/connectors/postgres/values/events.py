@@ -9,9 +9,9 @@ from ottla import __version__
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Origin, TableChange
-from ottla.connect.connectors.postgres.tables import Table
-from ottla.connect.connectors.postgres.types import named
+from ottla.connect.connectors.postgres.values.pgoutput import UNCHANGED, Origin, TableChange
+from ottla.connect.connectors.postgres.values.tables import Table
+from ottla.connect.connectors.postgres.values.types import named
 
 _STRING: Final = Schema(Type.STRING)
 _HEARTBEAT: Final = named(Type.STRUCT, "connector.common.Heartbeat", fields={"ts_ms": Schema(Type.INT64)})

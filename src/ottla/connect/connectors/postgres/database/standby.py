@@ -8,7 +8,7 @@ later. We check the server's setting, because only privileged users can read
 import re
 from typing import Final
 
-from ottla.connect.connectors.postgres.session import Session
+from ottla.connect.connectors.postgres.database.session import Session
 
 STANDBY_WARNING: Final = (
     "PostgreSQL's synchronous_standby_names matches this connector. So that commits do not wait for it, it "

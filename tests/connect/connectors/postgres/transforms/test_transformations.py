@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from ottla.connect import ConnectError, DataError, Record, Source, SourceRecord
-from ottla.connect.connectors.postgres.event_router import EventRouter
-from ottla.connect.connectors.postgres.new_record_state import ExtractNewRecordState
+from ottla.connect.connectors.postgres.transforms.event_router import EventRouter
+from ottla.connect.connectors.postgres.transforms.new_record_state import ExtractNewRecordState
 from ottla.connect.converters.json.converter import JsonConverter
 from ottla.testing import SourceDriver
 

@@ -1,4 +1,4 @@
-"""Parsers for PostgreSQL's text representation of values, in the styles that `session.py` selects.
+"""Parsers for PostgreSQL's text representation of values, in the styles that `database/session.py` selects.
 
 They raise ValueError if the text can't be parsed.
 """

@@ -7,9 +7,9 @@ import msgspec
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
-from ottla.connect.connectors.postgres.gaps import Gap, with_gaps
-from ottla.connect.connectors.postgres.history import LastCommit
-from ottla.connect.connectors.postgres.inventory import decode
+from ottla.connect.connectors.postgres.database.history import LastCommit
+from ottla.connect.connectors.postgres.inventory.gaps import Gap, with_gaps
+from ottla.connect.connectors.postgres.inventory.inventory import decode
 
 _LISTS: Final = ("only", "repeated", "requested", "former")
 
@@ -57,7 +57,7 @@ class CaptureProgress(NamedTuple):
     former: tuple[int, ...] = ()
     """The oids of the tables that still exist, but are no longer captured."""
     last_commit: LastCommit | None = None
-    """Identifies the history that `position` belongs to. See `history.py`."""
+    """Identifies the history that `position` belongs to. See `database/history.py`."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:

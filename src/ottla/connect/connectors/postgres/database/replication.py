@@ -22,8 +22,8 @@ from typing import Final
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.pgoutput import Keepalive, Message, format_lsn, parse
-from ottla.connect.connectors.postgres.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.database.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.values.pgoutput import Keepalive, Message, format_lsn, parse
 
 Messages = list[tuple[int, Message | Keepalive]]
 """Messages in order of arrival, each paired with its LSN."""

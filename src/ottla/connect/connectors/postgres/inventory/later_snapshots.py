@@ -8,11 +8,11 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from ottla.connect.connectors.postgres import inventory
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
-from ottla.connect.connectors.postgres.pgoutput import Row
-from ottla.connect.connectors.postgres.progress import CaptureProgress
-from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier
+from ottla.connect.connectors.postgres.database.session import Session, TableUnavailable, identifier
+from ottla.connect.connectors.postgres.inventory import inventory
+from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
+from ottla.connect.connectors.postgres.values.pgoutput import Row
 
 _HAS_POLICY: Final = "SELECT 1 FROM pg_class WHERE oid = %s AND row_security_active(oid)"
 _log: Final = logging.getLogger("ottla.connect")
