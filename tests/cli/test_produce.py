@@ -12,8 +12,8 @@ from ottla.client import TopicPartition
 from ottla.client.blocking import Admin, Producer
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
+from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, encode
-from ottla.overview.records.registered import Schemas
 from ottla.protocol.murmur2 import partition_for_key
 from ottla.testing import Kafka, broker, schema_registry
 

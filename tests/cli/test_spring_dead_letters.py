@@ -8,7 +8,7 @@ from ottla.cli.main import run
 from ottla.client.blocking import Producer
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
-from ottla.overview.records.masking import ORIGIN_HEADERS, can_quote_record
+from ottla.overview.records.masking.masking import ORIGIN_HEADERS, can_quote_record
 from ottla.protocol.records.records import Header
 from ottla.testing import Kafka, broker
 

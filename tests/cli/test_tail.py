@@ -16,7 +16,7 @@ from ottla.cli.main import run
 from ottla.client import Admin, blocking
 from ottla.client.administering.groups import list_all_groups
 from ottla.testing import Kafka, broker
-from tests.overview.records.test_hl7_searches import ADMISSION, ADMISSION_JSON
+from tests.overview.records.matching.test_hl7_searches import ADMISSION, ADMISSION_JSON
 from tests.overview.records.topics import T0, with_cluster, write
 
 Output = pytest.CaptureFixture[str]

@@ -14,8 +14,8 @@ from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, id_prefix
 from ottla.config.config_exception import ConfigException
 from ottla.console.config import ConsoleConfig
-from ottla.overview.records.cursor import Cursor, Range
-from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.scanning.cursor import Cursor, Range
+from ottla.overview.records.scanning.leaders import Leaders
 from ottla.overview.records.single_record import write_record
 from ottla.protocol.records.records import Header
 from ottla.testing import Kafka, schema_registry

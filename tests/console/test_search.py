@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from ottla.client.blocking import Producer
-from ottla.overview.records.cursor import Cursor, Range, TimelineCursor
+from ottla.overview.records.scanning.cursor import Cursor, Range, TimelineCursor
 from ottla.testing import Kafka
 from tests.console.conftest import Audit
 from tests.console.test_access import allow, logged_in
-from tests.overview.records.test_exact_matches import HL7, HL7_JSON
+from tests.overview.records.matching.test_exact_matches import HL7, HL7_JSON
 from tests.overview.records.topics import T0
 from tests.support.console import Visitor, console
 from tests.support.guarded import guarded_broker

@@ -20,8 +20,8 @@ from ottla.connect.connectors.object_storage.time_folders import time_in_field
 from ottla.connect.connectors.postgres.transforms.event_router import EventRouter
 from ottla.connect.connectors.sql.parameters import Binding
 from ottla.connect.connectors.sql.source.fields import Fields
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.times import parse_time
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.times import parse_time
 from ottla.schemas.avro.types import Type as AvroType
 from ottla.schemas.iso_times import parse_iso_timestamp
 from tests.support.seeded import blocks

@@ -19,7 +19,7 @@ from ottla.overview.cluster.state import Condition
 from ottla.overview.cluster.stopping import StopBlocker
 from ottla.overview.findings import Severity
 from ottla.overview.readers import ResendStatus
-from ottla.overview.records.decoding import Format
+from ottla.overview.records.decoding.decoding import Format
 from ottla.server.requests.audited_changes import AuditedChange
 from ottla.streams import Version
 

@@ -9,7 +9,7 @@ from typing import Final, Self
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.key_rules import applied, ignored, prefixed
 from ottla.config.settings import setting, with_prefix
-from ottla.overview.records.masking import DisplayMasks
+from ottla.overview.records.masking.masking import DisplayMasks
 from ottla.web.config import TLS_RULES, ServiceConfig
 
 _SERVICE_RULES: Final = TLS_RULES | applied(["basic.auth.user.info"]) | ignored(["ssl.*"])

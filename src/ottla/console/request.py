@@ -19,8 +19,8 @@ from ottla.console.config import ConsoleConfig
 from ottla.console.rendering.language import preferred_language
 from ottla.console.rendering.templates import Templates, decode_path_segment
 from ottla.console.watching.watcher import Watcher, Watchers
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.times import parse_time
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.times import parse_time
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response

@@ -14,7 +14,7 @@ from ottla.console.request import Console, ConsoleRequest, Page
 from ottla.console.watching.denials import IS_POLLING
 from ottla.console.watching.watcher import StillLoading
 from ottla.overview.findings import NotFound
-from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.protocol.errors import (
     ApiError,

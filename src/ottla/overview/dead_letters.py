@@ -19,7 +19,7 @@ from ottla.client.dead_letters.id_set import IdSet
 from ottla.client.dead_letters.states import SUFFIX, DeadLetterStatus, State, StateRecord, StateTopic
 from ottla.client.serdes.schema_ids import KEY_HEADER
 from ottla.overview.findings import Finding, NotFound, Severity, Suggestion
-from ottla.overview.records.masking import ORIGIN_HEADERS
+from ottla.overview.records.masking.masking import ORIGIN_HEADERS
 from ottla.overview.text import Text
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import AuthorizationFailed, KafkaError

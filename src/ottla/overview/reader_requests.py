@@ -23,7 +23,7 @@ from ottla.overview.findings import NotFound
 from ottla.overview.groups import fetch_groups
 from ottla.overview.phrases import join_truncated, joined
 from ottla.overview.readers import Readers, ResendStatus, describe_wait
-from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 

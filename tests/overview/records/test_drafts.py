@@ -8,9 +8,9 @@ import pytest
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
-from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, encode, parse_headers
-from ottla.overview.records.registered import Schemas
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.records.schema_examples import example_text
 
 WARD = {"type": "enum", "name": "Ward", "symbols": ["ICU", "ER"]}

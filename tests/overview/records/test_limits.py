@@ -10,16 +10,16 @@ import pytest
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
-from ottla.overview.records.decoding import Decoder
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, open_cursor
+from ottla.overview.records.decoding.decoding import Decoder
+from ottla.overview.records.decoding.registered import Schemas
+from ottla.overview.records.matching.search import Search
 from ottla.overview.records.reading import read_step
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Search
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.opening import Selection, open_cursor
 from ottla.testing import Kafka
 from ottla.testing.brokers import broker_process
-from tests.overview.records.test_decoding import REGISTRY, value_of
-from tests.overview.records.test_shown_fields import showing
+from tests.overview.records.decoding.test_decoding import REGISTRY, value_of
+from tests.overview.records.masking.test_shown_fields import showing
 from tests.overview.records.topics import PLAIN, read_all, with_cluster, write
 
 pytestmark = pytest.mark.slow

@@ -7,10 +7,10 @@ import pytest
 
 from ottla.client import Producer
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, fetch_log_ends, open_cursor
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Search
+from ottla.overview.records.decoding.registered import Schemas
+from ottla.overview.records.matching.search import Search
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.opening import Selection, fetch_log_ends, open_cursor
 from ottla.overview.records.timeline import Timeline
 from ottla.testing import Kafka, broker
 from tests.overview.records.topics import with_cluster

@@ -15,15 +15,15 @@ from ottla.client.administering.topics import create_partitions
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import fetch_record_time
-from ottla.overview.records.chunks import RecordFilter, backward_fetch_offset, scan_backward
-from ottla.overview.records.cursor import Cursor, Range, ReadRefused
-from ottla.overview.records.decoding import Decoder
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, cursor_at_end, extend, open_cursor
+from ottla.overview.records.decoding.decoding import Decoder
+from ottla.overview.records.decoding.registered import Schemas
+from ottla.overview.records.masking.shown_fields import DisplayMask
+from ottla.overview.records.matching.search import Search
 from ottla.overview.records.reading import read_step
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Search
-from ottla.overview.records.shown_fields import DisplayMask
+from ottla.overview.records.scanning.chunks import RecordFilter, backward_fetch_offset, scan_backward
+from ottla.overview.records.scanning.cursor import Cursor, Range, ReadRefused
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.opening import Selection, cursor_at_end, extend, open_cursor
 from ottla.overview.records.single_record import read_record, write_record
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
@@ -230,7 +230,7 @@ def test_a_forged_cursor_is_rejected(text: str) -> None:
 
 
 def test_a_record_with_too_many_headers_is_not_decoded(kafka: Kafka, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ottla.overview.records.chunks.HEADERS_MAX", 2)
+    monkeypatch.setattr("ottla.overview.records.scanning.chunks.HEADERS_MAX", 2)
     monkeypatch.setattr("ottla.client.core.admin.single_record._HEADERS_MAX", 2)
     topic = kafka.topic()
 

@@ -14,20 +14,20 @@ from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.schema_ids import id_prefix
 from ottla.console.rendering.message_rows import all_fields, key_term, rows_of
-from ottla.overview.records.cursor import TimelineCursor
-from ottla.overview.records.masking import DisplayMasks
-from ottla.overview.records.opening import Selection
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Condition, Matcher, Search
+from ottla.overview.records.decoding.registered import Schemas
+from ottla.overview.records.masking.masking import DisplayMasks
+from ottla.overview.records.matching.search import Condition, Matcher, Search
+from ottla.overview.records.scanning.cursor import TimelineCursor
+from ottla.overview.records.scanning.opening import Selection
 from ottla.overview.records.timeline import Timeline
 from ottla.overview.records.topic_patterns import resolve_topics
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
 from ottla.testing import Kafka, broker
-from tests.overview.records.test_decoding import REGISTRY
-from tests.overview.records.test_exact_matches import avro
-from tests.overview.records.test_shown_fields import showing
-from tests.overview.records.test_words import envelope
+from tests.overview.records.decoding.test_decoding import REGISTRY
+from tests.overview.records.masking.test_shown_fields import showing
+from tests.overview.records.matching.test_exact_matches import avro
+from tests.overview.records.matching.test_words import envelope
 from tests.overview.records.topics import T0, stored, with_cluster
 from tests.support.seeded import EFFORT
 

@@ -9,13 +9,13 @@ from ottla.client import Producer
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.settings import ClientSettings
-from ottla.overview.records.cursor import Cursor
-from ottla.overview.records.decoding import Decoder, DisplayRecord
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, open_cursor
+from ottla.overview.records.decoding.decoding import Decoder, DisplayRecord
+from ottla.overview.records.decoding.registered import Schemas
+from ottla.overview.records.matching.search import Search
 from ottla.overview.records.reading import Step, read_step
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Search
+from ottla.overview.records.scanning.cursor import Cursor
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.opening import Selection, open_cursor
 
 Result = TypeVar("Result")
 PLAIN = Decoder(Schemas(None))

@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from ottla.testing import Kafka
-from tests.overview.records.test_hl7_searches import ADMISSION_JSON
+from tests.overview.records.matching.test_hl7_searches import ADMISSION_JSON
 from tests.system.console.browser import check_page
 
 pytestmark = [pytest.mark.needs("chromium"), pytest.mark.slow]

@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from ottla.client.blocking import Producer
-from ottla.overview.records.cursor import Cursor, Range, TimelineCursor
+from ottla.overview.records.scanning.cursor import Cursor, Range, TimelineCursor
 from ottla.testing import Kafka
 from tests.console.test_access import logged_in
 from tests.support.console import console

@@ -7,7 +7,7 @@ from playwright.sync_api import Page, expect
 
 from ottla.client.blocking import Producer
 from ottla.testing import Kafka
-from tests.overview.records.test_exact_matches import HL7
+from tests.overview.records.matching.test_exact_matches import HL7
 from tests.system.console.browser import check_page
 
 pytestmark = [pytest.mark.needs("chromium"), pytest.mark.slow]

@@ -7,7 +7,7 @@ from ottla.backup.errors import UnstableCluster
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.overview.findings import NotFound
-from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.scanning.leaders import Leaders
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.server.core.tiering.catalog import Catalog

@@ -22,10 +22,10 @@ from ottla.client.blocking import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.serdes.serde import RegistryError
 from ottla.host.windows import END_OF_INPUT
-from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, encode
 from ottla.overview.records.export import ExportedPart, ExportedRecord, parse_json_line
-from ottla.overview.records.registered import Schemas
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.records.schema_use import parts_with_schema
 from ottla.overview.records.tombstones import plan_tombstones
 from ottla.overview.topics import fetch_topics

@@ -27,21 +27,21 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
 from ottla.operations.missing_permission import describe_missing_permission
 from ottla.overview.findings import NotFound
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import DisplayRecord
-from ottla.overview.records.fields import parse_paths
-from ottla.overview.records.opening import Selection, cursor_at_end
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Search, parse_condition
+from ottla.overview.records.decoding.decoding import DisplayRecord
+from ottla.overview.records.decoding.registered import Schemas
+from ottla.overview.records.matching.fields import parse_paths
+from ottla.overview.records.matching.search import Search, parse_condition
+from ottla.overview.records.matching.words import Word
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.opening import Selection, cursor_at_end
+from ottla.overview.records.scanning.times import parse_time
 from ottla.overview.records.timeline import Timeline
-from ottla.overview.records.times import parse_time
 from ottla.overview.records.topic_patterns import (
     ALL_EXCLUDED,
     ResolvedTopics,
     parse_topic_patterns,
     resolve_topics,
 )
-from ottla.overview.records.words import Word
 from ottla.overview.topics import fetch_topics
 from ottla.protocol.authorization import Operation
 

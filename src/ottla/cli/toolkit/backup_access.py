@@ -21,8 +21,8 @@ from ottla.host.object_stores.urls import store_from_url
 from ottla.host.ports import StoreUnavailable
 from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import format_duration
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.times import parse_duration, parse_time
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.times import parse_duration, parse_time
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.tiering import StoreSettings, store_settings

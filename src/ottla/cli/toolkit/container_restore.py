@@ -22,8 +22,8 @@ from ottla.cli.toolkit.standby import lock
 from ottla.host.allocator import share_one_arena
 from ottla.host.ports import Disk
 from ottla.host.system_calls import raise_open_files_limit
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.times import parse_time
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.times import parse_time
 from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.first_start.quorum_founder import is_own_address
 from ottla.server.node.storage.formatter import RESTORING_FILE, FormatOptions

@@ -8,13 +8,13 @@ from typing import Final
 import click
 
 from ottla.cli.toolkit.output import format_local_time
-from ottla.overview.records.decoding import Content, DisplayRecord
-from ottla.overview.records.display import format_full, format_preview, tokens, visible
+from ottla.overview.records.decoding.decoding import Content, DisplayRecord
+from ottla.overview.records.decoding.display import format_full, format_preview, tokens, visible
+from ottla.overview.records.decoding.registered import REGISTRY_PROBLEMS
 from ottla.overview.records.export import format_json_line
-from ottla.overview.records.fields import Fields
-from ottla.overview.records.parsed_values import as_segments
-from ottla.overview.records.registered import REGISTRY_PROBLEMS
-from ottla.overview.records.words import Word
+from ottla.overview.records.matching.fields import Fields
+from ottla.overview.records.matching.parsed_values import as_segments
+from ottla.overview.records.matching.words import Word
 
 _LINE_MAX: Final = 100
 _VALUE_MAX: Final = 10_000

@@ -5,7 +5,7 @@ from functools import cache
 import click
 
 from ottla.cli.toolkit.addresses import REGISTRY, TargetCluster
-from ottla.overview.records.registered import Schemas
+from ottla.overview.records.decoding.registered import Schemas
 
 
 def record_schemas(target: TargetCluster) -> Schemas:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from ottla.overview.records.search import Search
+from ottla.overview.records.matching.search import Search
 from ottla.overview.records.timeline import Timeline
 from ottla.overview.text import fill
 

@@ -19,7 +19,7 @@ from ottla.overview.dead_letters import (
 )
 from ottla.overview.deliveries import deliveries
 from ottla.overview.phrases import joined
-from ottla.overview.records.mask_rules import MASK
+from ottla.overview.records.masking.rules import MASK
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.web.errors import HttpError

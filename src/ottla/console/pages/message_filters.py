@@ -12,15 +12,15 @@ from typing import Final, NamedTuple, TypeVar
 
 from ottla.console.rendering import contents, message_rows
 from ottla.console.request import ConsoleRequest, InvalidFields
-from ottla.overview.records.cursor import Cursor, ReadRefused, TimelineCursor
-from ottla.overview.records.decoding import DisplayRecord
-from ottla.overview.records.fields import parse_paths
-from ottla.overview.records.opening import LEFT_OUT, Selection
-from ottla.overview.records.search import Search, parse_condition
-from ottla.overview.records.threads import run_in_thread
-from ottla.overview.records.times import parse_time
+from ottla.overview.records.decoding.decoding import DisplayRecord
+from ottla.overview.records.matching.fields import parse_paths
+from ottla.overview.records.matching.search import Search, parse_condition
+from ottla.overview.records.matching.words import Word
+from ottla.overview.records.scanning.cursor import Cursor, ReadRefused, TimelineCursor
+from ottla.overview.records.scanning.opening import LEFT_OUT, Selection
+from ottla.overview.records.scanning.threads import run_in_thread
+from ottla.overview.records.scanning.times import parse_time
 from ottla.overview.records.topic_patterns import parse_topic_patterns
-from ottla.overview.records.words import Word
 from ottla.overview.text import Text
 from ottla.web.messages import Response
 

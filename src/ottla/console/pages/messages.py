@@ -25,16 +25,16 @@ from ottla.console.pages.message_filters import (
 )
 from ottla.console.rendering import contents, message_rows
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
-from ottla.overview.records.cursor import Cursor
-from ottla.overview.records.decoding import Decoder, DisplayRecord
+from ottla.overview.records.decoding.decoding import Decoder, DisplayRecord
 from ottla.overview.records.export import format_json_line
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import cursor_at_end, extend, open_cursor
-from ottla.overview.records.parsed_values import as_segments
+from ottla.overview.records.masking.shown_fields import DisplayMask
+from ottla.overview.records.matching.parsed_values import as_segments
 from ottla.overview.records.reading import read_step
-from ottla.overview.records.shown_fields import DisplayMask
+from ottla.overview.records.scanning.cursor import Cursor
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.opening import cursor_at_end, extend, open_cursor
+from ottla.overview.records.scanning.threads import run_in_thread
 from ottla.overview.records.single_record import Found, read_record
-from ottla.overview.records.threads import run_in_thread
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response

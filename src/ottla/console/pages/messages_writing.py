@@ -18,10 +18,10 @@ from ottla.overview.records.drafts import (
     lossless_draft,
     parse_headers,
 )
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.mask_rules import MASK
+from ottla.overview.records.masking.rules import MASK
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.threads import run_in_thread
 from ottla.overview.records.single_record import has_usual_partition, write_record
-from ottla.overview.records.threads import run_in_thread
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response

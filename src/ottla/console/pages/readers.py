@@ -13,8 +13,8 @@ from ottla.overview import reader_requests
 from ottla.overview.findings import NotFound
 from ottla.overview.reader_requests import OffsetSelection, ResendPlan, TimeSelection, parse_offsets
 from ottla.overview.readers import READING_S
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.times import parse_time
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.times import parse_time
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.web.errors import HttpError

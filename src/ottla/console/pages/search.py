@@ -20,12 +20,12 @@ from ottla.console.pages.message_filters import (
     used_filters,
 )
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
-from ottla.overview.records.counts import estimate_counts
-from ottla.overview.records.cursor import TOPICS_MAX, TimelineCursor
-from ottla.overview.records.decoding import DisplayRecord
-from ottla.overview.records.threads import run_in_thread
+from ottla.overview.records.decoding.decoding import DisplayRecord
+from ottla.overview.records.scanning.counts import estimate_counts
+from ottla.overview.records.scanning.cursor import TOPICS_MAX, TimelineCursor
+from ottla.overview.records.scanning.threads import run_in_thread
+from ottla.overview.records.scanning.times import parse_duration
 from ottla.overview.records.timeline import Timeline
-from ottla.overview.records.times import parse_duration
 from ottla.overview.records.topic_patterns import ALL_EXCLUDED, ResolvedTopics, resolve_topics
 from ottla.overview.text import Text
 from ottla.web.messages import Response

@@ -3,10 +3,10 @@
 import re
 from typing import Final
 
-from ottla.overview.records.decoding import Content, DisplayRecord
-from ottla.overview.records.display import format_full, format_preview, tokens, visible
-from ottla.overview.records.parsed_values import as_segments
-from ottla.overview.records.words import Word
+from ottla.overview.records.decoding.decoding import Content, DisplayRecord
+from ottla.overview.records.decoding.display import format_full, format_preview, tokens, visible
+from ottla.overview.records.matching.parsed_values import as_segments
+from ottla.overview.records.matching.words import Word
 
 _LINE_MAX = 240
 _FULL_MAX = 200_000

@@ -5,12 +5,12 @@ from contextlib import suppress
 from itertools import islice
 from typing import Final, NamedTuple
 
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Content, DisplayRecord
-from ottla.overview.records.display import format_preview
-from ottla.overview.records.fields import Fields, parse_path
-from ottla.overview.records.keys import key_text
-from ottla.overview.records.mask_rules import MASK
+from ottla.overview.records.decoding.decoding import Content, DisplayRecord
+from ottla.overview.records.decoding.display import format_preview
+from ottla.overview.records.masking.rules import MASK
+from ottla.overview.records.matching.fields import Fields, parse_path
+from ottla.overview.records.matching.keys import key_text
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.schemas.hl7.message import Message
 from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES
 

@@ -10,7 +10,7 @@ import msgspec
 
 from ottla.console.config import ConsoleConfig
 from ottla.net.listening import is_private
-from ottla.overview.records.registered import Schemas
+from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.http_client import HttpClient, PeerUnreachable

@@ -11,10 +11,10 @@ from msgspec import MsgspecError, Raw, json
 
 from ottla.client.serdes.schema_ids import id_prefix
 from ottla.client.serdes.serde import RegistryError
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Content, DisplayRecord
-from ottla.overview.records.display import format_full, visible
-from ottla.overview.records.registered import NoSchema, Schemas, decode_avro_tree
+from ottla.overview.records.decoding.decoding import Content, DisplayRecord
+from ottla.overview.records.decoding.display import format_full, visible
+from ottla.overview.records.decoding.registered import NoSchema, Schemas, decode_avro_tree
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.protocol.records.records import Header
 from ottla.schemas.hl7.errors import Hl7Error

@@ -7,8 +7,8 @@ from typing import Annotated, Any, Final, NamedTuple
 from msgspec import Meta, MsgspecError, Raw, Struct, json
 
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER
-from ottla.overview.records.decoding import Content, DisplayRecord, Format
-from ottla.overview.records.display import visible
+from ottla.overview.records.decoding.decoding import Content, DisplayRecord, Format
+from ottla.overview.records.decoding.display import visible
 from ottla.protocol.records.records import Header
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message

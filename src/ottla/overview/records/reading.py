@@ -3,14 +3,14 @@
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.overview.records.chunks import RecordFilter
-from ottla.overview.records.cursor import Cursor
-from ottla.overview.records.decoding import Decoder, DisplayRecord
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.merge import merge_step
-from ottla.overview.records.search import Matcher, Search
-from ottla.overview.records.threads import run_in_thread
-from ottla.overview.records.topic_scan import TopicScan
+from ottla.overview.records.decoding.decoding import Decoder, DisplayRecord
+from ottla.overview.records.matching.search import Matcher, Search
+from ottla.overview.records.scanning.chunks import RecordFilter
+from ottla.overview.records.scanning.cursor import Cursor
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.merge import merge_step
+from ottla.overview.records.scanning.threads import run_in_thread
+from ottla.overview.records.scanning.topic_scan import TopicScan
 from ottla.overview.text import Text
 
 _EVERYTHING: Final = Search()

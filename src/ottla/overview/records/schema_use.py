@@ -3,11 +3,11 @@
 from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview.records.decoding import Decoder, DisplayRecord
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, open_cursor
+from ottla.overview.records.decoding.decoding import Decoder, DisplayRecord
+from ottla.overview.records.decoding.registered import NO_REGISTRY, Schemas
 from ottla.overview.records.reading import read_step
-from ottla.overview.records.registered import NO_REGISTRY, Schemas
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.opening import Selection, open_cursor
 
 _RECORDS_MAX: Final = 100
 """How far to look back for a record that is not a tombstone."""

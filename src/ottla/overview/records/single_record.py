@@ -11,10 +11,10 @@ from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.findings import NotFound
-from ottla.overview.records.chunks import HEADERS_MAX
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import check_partition
+from ottla.overview.records.scanning.chunks import HEADERS_MAX
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.opening import check_partition
 from ottla.overview.text import Text
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition

@@ -8,17 +8,17 @@ from typing import Final
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.findings import NotFound
-from ottla.overview.records.chunks import RecordFilter
-from ottla.overview.records.cursor import Cursor, ReadRefused
-from ottla.overview.records.decoding import Decoder, DisplayRecord
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.masking import DisplayMasks
-from ottla.overview.records.merge import merge_step
-from ottla.overview.records.opening import Selection, extend, fetch_log_ends, open_cursor
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Matcher, Search
-from ottla.overview.records.threads import run_in_thread
-from ottla.overview.records.topic_scan import TopicScan
+from ottla.overview.records.decoding.decoding import Decoder, DisplayRecord
+from ottla.overview.records.decoding.registered import Schemas
+from ottla.overview.records.masking.masking import DisplayMasks
+from ottla.overview.records.matching.search import Matcher, Search
+from ottla.overview.records.scanning.chunks import RecordFilter
+from ottla.overview.records.scanning.cursor import Cursor, ReadRefused
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.merge import merge_step
+from ottla.overview.records.scanning.opening import Selection, extend, fetch_log_ends, open_cursor
+from ottla.overview.records.scanning.threads import run_in_thread
+from ottla.overview.records.scanning.topic_scan import TopicScan
 from ottla.overview.text import Text
 from ottla.protocol.errors import AuthorizationFailed
 

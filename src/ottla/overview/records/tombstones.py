@@ -10,11 +10,11 @@ from typing import NamedTuple
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.record import RawRecord
-from ottla.overview.records.chunks import RecordFilter
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.leaders import Leaders, unavailable_notices
-from ottla.overview.records.opening import Selection, open_cursor
 from ottla.overview.records.reading import read_raw_step
+from ottla.overview.records.scanning.chunks import RecordFilter
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.leaders import Leaders, unavailable_notices
+from ottla.overview.records.scanning.opening import Selection, open_cursor
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.murmur2 import partition_for_key
 

@@ -6,8 +6,8 @@ from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import list_topics
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.masking import TOPIC_PATTERN
+from ottla.overview.records.masking.masking import TOPIC_PATTERN
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.overview.topic_names import is_internal_state_topic
 

@@ -9,8 +9,8 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.overview.findings import NotFound
-from ottla.overview.records.chunks import HEADERS_MAX
-from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.scanning.chunks import HEADERS_MAX
+from ottla.overview.records.scanning.leaders import Leaders
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression

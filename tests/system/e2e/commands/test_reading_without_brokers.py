@@ -7,9 +7,9 @@ import pytest
 
 from ottla.cli.main import run
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, open_cursor
 from ottla.overview.records.reading import Step
+from ottla.overview.records.scanning.leaders import Leaders
+from ottla.overview.records.scanning.opening import Selection, open_cursor
 from tests.overview.records.topics import read_rest, texts, with_cluster, write
 from tests.support.nodes.our_cluster import our_cluster
 

@@ -16,8 +16,8 @@ from ottla.overview import offset_resets
 from ottla.overview.groups import fetch_groups
 from ottla.overview.offset_resets import Plan, ResetTarget
 from ottla.overview.phrases import join_truncated
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.times import parse_time
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.times import parse_time
 from ottla.overview.topics import fetch_topics
 
 group_options = cluster_options("GROUP", complete_groups, is_change=True)

@@ -24,8 +24,8 @@ from ottla.overview.reader_requests import (
     parse_offsets,
 )
 from ottla.overview.readers import Readers, ResendStatus
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.times import parse_time
+from ottla.overview.records.scanning.cursor import ReadRefused
+from ottla.overview.records.scanning.times import parse_time
 from ottla.protocol.ids import TopicPartition
 
 _GROUP_HELP: Final = (

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import Any, Final
 
-from ottla.overview.records.decoding import Content, as_text
-from ottla.overview.records.json_values import NOT_JSON, parse_json
-from ottla.overview.records.mask_rules import PARTS_MAX
+from ottla.overview.records.decoding.decoding import Content, as_text
+from ottla.overview.records.masking.rules import PARTS_MAX
+from ottla.overview.records.matching.json_values import NOT_JSON, parse_json
 from ottla.overview.text import Text
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.json_form import from_json, is_json_form

@@ -14,8 +14,8 @@ from typing import Any
 
 from msgspec import json
 
-from ottla.overview.records.mask_rules import HEADER, HL7_RULE, MASK, Unmaskable, hl7_positions, is_path
-from ottla.overview.records.masked_hl7 import Hl7Mask
+from ottla.overview.records.masking.hl7 import Hl7Mask
+from ottla.overview.records.masking.rules import HEADER, HL7_RULE, MASK, Unmaskable, hl7_positions, is_path
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.json_form import from_json, to_json
 from ottla.schemas.hl7.message import Message

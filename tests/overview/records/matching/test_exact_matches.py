@@ -7,15 +7,15 @@ import pytest
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.schema_ids import id_prefix
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Decoder
-from ottla.overview.records.fields import Fields
-from ottla.overview.records.keys import key_text
-from ottla.overview.records.registered import NO_REGISTRY, Schemas
-from ottla.overview.records.search import Condition, Matcher, Search, parse_condition
+from ottla.overview.records.decoding.decoding import Decoder
+from ottla.overview.records.decoding.registered import NO_REGISTRY, Schemas
+from ottla.overview.records.matching.fields import Fields
+from ottla.overview.records.matching.keys import key_text
+from ottla.overview.records.matching.search import Condition, Matcher, Search, parse_condition
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
-from tests.overview.records.test_decoding import REGISTRY, finds
+from tests.overview.records.decoding.test_decoding import REGISTRY, finds
 from tests.overview.records.topics import PLAIN, stored
 
 DECODER = Decoder(Schemas(REGISTRY))

@@ -5,8 +5,8 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.admin.offsets import EARLIEST, LATEST, MAX_TIMESTAMP
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.records.cursor import Cursor, Range, ReadRefused
-from ottla.overview.records.leaders import Leaders, unavailable_notices
+from ottla.overview.records.scanning.cursor import Cursor, Range, ReadRefused
+from ottla.overview.records.scanning.leaders import Leaders, unavailable_notices
 from ottla.overview.text import Text
 
 LEFT_OUT: Final = Text("Messages arrive faster than they can be shown, so some are skipped.")

@@ -4,7 +4,7 @@ import re
 from datetime import tzinfo
 from typing import Final
 
-from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.schemas.iso_times import parse_iso_timestamp
 

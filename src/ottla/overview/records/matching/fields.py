@@ -1,4 +1,4 @@
-"""Looks up values by field path, for filters and columns. See `shown_fields.py` for the syntax.
+"""Looks up values by field path, for filters and columns. See `masking/shown_fields.py` for the syntax.
 
 Records are masked before they get here, so a result can never depend on a hidden field.
 """
@@ -7,13 +7,13 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import DisplayRecord
-from ottla.overview.records.json_values import NOT_JSON, format_value
-from ottla.overview.records.keys import key_text
-from ottla.overview.records.mask_rules import HEADER, HL7_RULE
-from ottla.overview.records.parsed_values import ParsedValue, payload_of
-from ottla.overview.records.shown_fields import canonical_rule, covers
+from ottla.overview.records.decoding.decoding import DisplayRecord
+from ottla.overview.records.masking.rules import HEADER, HL7_RULE
+from ottla.overview.records.masking.shown_fields import canonical_rule, covers
+from ottla.overview.records.matching.json_values import NOT_JSON, format_value
+from ottla.overview.records.matching.keys import key_text
+from ottla.overview.records.matching.parsed_values import ParsedValue, payload_of
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.schemas.hl7.message import Message, Segment, part_of
 

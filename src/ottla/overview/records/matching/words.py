@@ -5,11 +5,11 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from ottla.overview.records.decoding import Content, possible_texts
-from ottla.overview.records.display import visible
-from ottla.overview.records.keys import ExactKey
-from ottla.overview.records.parsed_values import hl7_readings
-from ottla.overview.records.prechecks import TermCheck, may_be_hl7
+from ottla.overview.records.decoding.decoding import Content, possible_texts
+from ottla.overview.records.decoding.display import visible
+from ottla.overview.records.matching.keys import ExactKey
+from ottla.overview.records.matching.parsed_values import hl7_readings
+from ottla.overview.records.matching.prechecks import TermCheck, may_be_hl7
 from ottla.schemas.hl7.charsets import declared_encoding
 from ottla.schemas.hl7.delimiters import delimiters_of
 from ottla.schemas.hl7.errors import Hl7Error

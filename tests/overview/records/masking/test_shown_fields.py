@@ -11,15 +11,15 @@ from hypothesis import strategies as st
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
-from ottla.overview.records.decoding import Decoder
+from ottla.overview.records.decoding.decoding import Decoder
+from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.export import format_json_line
-from ottla.overview.records.mask_rules import MASK
-from ottla.overview.records.masking import DisplayMasks
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Matcher, Search
+from ottla.overview.records.masking.masking import DisplayMasks
+from ottla.overview.records.masking.rules import MASK
+from ottla.overview.records.matching.search import Matcher, Search
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
-from tests.overview.records.test_decoding import JSON_SCHEMA, REGISTRY, value_of
+from tests.overview.records.decoding.test_decoding import JSON_SCHEMA, REGISTRY, value_of
 from tests.overview.records.topics import stored
 from tests.schemas.hl7_samples import ODD, admission
 

@@ -7,7 +7,7 @@ from typing import Final, Literal
 
 from msgspec import MsgspecError, json
 
-from ottla.overview.records.decoding import Content
+from ottla.overview.records.decoding.decoding import Content
 
 Token = Literal["name", "string", "number", "word", ""]
 _TOKEN: Final = re.compile(

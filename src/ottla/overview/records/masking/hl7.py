@@ -6,7 +6,7 @@ from functools import lru_cache
 from operator import itemgetter
 from typing import Final
 
-from ottla.overview.records.mask_rules import PARTS_MAX, Places, Unmaskable
+from ottla.overview.records.masking.rules import PARTS_MAX, Places, Unmaskable
 from ottla.schemas.hl7.message import BLANKS
 
 _START: Final = re.compile(r"MSH([!-/:-@\[-`{-~])(?:(?!\1)[!-/:-@\[-`{-~]){2,5}(?=\1|[\r\n]|\Z)").match

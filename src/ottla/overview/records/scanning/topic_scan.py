@@ -6,7 +6,7 @@ from typing import Final
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.record import RawRecord
-from ottla.overview.records.chunks import (
+from ottla.overview.records.scanning.chunks import (
     Chunk,
     RecordFilter,
     backward_fetch_offset,
@@ -14,10 +14,10 @@ from ottla.overview.records.chunks import (
     scan_forward,
     weight,
 )
-from ottla.overview.records.cursor import Cursor, Range, ReadRefused
-from ottla.overview.records.leaders import Leaders, unavailable_notices
-from ottla.overview.records.step_budget import StepBudget
-from ottla.overview.records.threads import run_in_thread
+from ottla.overview.records.scanning.cursor import Cursor, Range, ReadRefused
+from ottla.overview.records.scanning.leaders import Leaders, unavailable_notices
+from ottla.overview.records.scanning.step_budget import StepBudget
+from ottla.overview.records.scanning.threads import run_in_thread
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression

@@ -4,7 +4,7 @@ import json
 from decimal import Decimal
 from typing import Any, Final
 
-from ottla.overview.records.mask_rules import PARTS_MAX
+from ottla.overview.records.masking.rules import PARTS_MAX
 
 NOT_JSON: Final = object()
 # Unlike msgspec, the standard library accepts the NaN that decoded Avro can contain.

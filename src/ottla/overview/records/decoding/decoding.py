@@ -15,10 +15,10 @@ from msgspec import MsgspecError, Raw, json
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, schema_id_of
 from ottla.client.serdes.serde import RegistryError
-from ottla.overview.records.mask_rules import MASK, Unmaskable, parsed
-from ottla.overview.records.masking import ORIGIN_HEADERS, DisplayMasks, can_quote_record
-from ottla.overview.records.registered import NoSchema, Schemas, decode_tree, type_name
-from ottla.overview.records.shown_fields import DisplayMask
+from ottla.overview.records.decoding.registered import NoSchema, Schemas, decode_tree, type_name
+from ottla.overview.records.masking.masking import ORIGIN_HEADERS, DisplayMasks, can_quote_record
+from ottla.overview.records.masking.rules import MASK, Unmaskable, parsed
+from ottla.overview.records.masking.shown_fields import DisplayMask
 from ottla.overview.text import Text
 from ottla.schemas.hl7.charsets import declared_encoding, decode
 from ottla.schemas.hl7.errors import Hl7Error

@@ -8,7 +8,7 @@ from typing import Final
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.overview.findings import NotFound
-from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.scanning.leaders import Leaders
 from ottla.protocol.errors import AuthorizationFailed
 
 _TOPICS_AT_ONCE: Final = 20

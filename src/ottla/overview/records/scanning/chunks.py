@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.record import RawRecord
-from ottla.overview.records.cursor import SPAN_MAX, Range
+from ottla.overview.records.scanning.cursor import SPAN_MAX, Range
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import batches
 from ottla.protocol.wire.messages.fetch_response import PartitionData

@@ -15,15 +15,15 @@ from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.schema_ids import VALUE_HEADER, id_prefix
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Decoder
-from ottla.overview.records.display import format_full, format_preview
+from ottla.overview.records.decoding.decoding import Decoder
+from ottla.overview.records.decoding.display import format_full, format_preview
+from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, draft_of, encode, lossless_draft
 from ottla.overview.records.export import format_json_line
-from ottla.overview.records.mask_rules import MASK
-from ottla.overview.records.masking import DisplayMasks
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Matcher, Search
+from ottla.overview.records.masking.masking import DisplayMasks
+from ottla.overview.records.masking.rules import MASK
+from ottla.overview.records.matching.search import Matcher, Search
+from ottla.overview.records.scanning.cursor import ReadRefused
 from tests.client.logical_types import LOGICAL_TYPES, encoded
 from tests.overview.records.topics import PLAIN, stored
 from tests.schemas.hl7_samples import ANY_BYTES, admission

@@ -9,20 +9,20 @@ from hypothesis import strategies as st
 
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.serdes.schema_ids import KEY_HEADER
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Decoder
-from ottla.overview.records.fields import Fields
-from ottla.overview.records.json_values import Term
-from ottla.overview.records.masking import DisplayMasks
-from ottla.overview.records.registered import Schemas
-from ottla.overview.records.search import Condition, Matcher, Search, parse_condition
+from ottla.overview.records.decoding.decoding import Decoder
+from ottla.overview.records.decoding.registered import Schemas
+from ottla.overview.records.masking.masking import DisplayMasks
+from ottla.overview.records.matching.fields import Fields
+from ottla.overview.records.matching.json_values import Term
+from ottla.overview.records.matching.search import Condition, Matcher, Search, parse_condition
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.records.topic_patterns import parse_topic_patterns
 from ottla.schemas.hl7.delimiters import STANDARD
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
-from tests.overview.records.test_decoding import finds
-from tests.overview.records.test_exact_matches import DECODER, HL7, HL7_JSON, avro
-from tests.overview.records.test_shown_fields import showing
+from tests.overview.records.decoding.test_decoding import finds
+from tests.overview.records.masking.test_shown_fields import showing
+from tests.overview.records.matching.test_exact_matches import DECODER, HL7, HL7_JSON, avro
 from tests.overview.records.topics import PLAIN, stored
 
 

@@ -8,16 +8,22 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.schema_ids import KEY_HEADER
-from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Content, Decoder, possible_texts
-from ottla.overview.records.display import unescape_json
-from ottla.overview.records.fields import Fields, parse_path
-from ottla.overview.records.json_values import Term
-from ottla.overview.records.keys import ExactKey
-from ottla.overview.records.parsed_values import hl7_readings
-from ottla.overview.records.prechecks import ConditionCheck, PathCheck, TermCheck, is_in_value, may_be_hl7
-from ottla.overview.records.registered import REGISTRY_PROBLEMS
-from ottla.overview.records.words import Word
+from ottla.overview.records.decoding.decoding import Content, Decoder, possible_texts
+from ottla.overview.records.decoding.display import unescape_json
+from ottla.overview.records.decoding.registered import REGISTRY_PROBLEMS
+from ottla.overview.records.matching.fields import Fields, parse_path
+from ottla.overview.records.matching.json_values import Term
+from ottla.overview.records.matching.keys import ExactKey
+from ottla.overview.records.matching.parsed_values import hl7_readings
+from ottla.overview.records.matching.prechecks import (
+    ConditionCheck,
+    PathCheck,
+    TermCheck,
+    is_in_value,
+    may_be_hl7,
+)
+from ottla.overview.records.matching.words import Word
+from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.text import Text
 
 _AFTER_NAME: Final = re.compile(r'":\s*')

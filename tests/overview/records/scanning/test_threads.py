@@ -3,7 +3,7 @@
 import asyncio
 import threading
 
-from ottla.overview.records.threads import run_in_thread
+from ottla.overview.records.scanning.threads import run_in_thread
 
 
 def test_decoding_blocked_on_a_registry_does_not_starve_logins_of_threads() -> None:

@@ -11,9 +11,9 @@ from decimal import Decimal
 from functools import lru_cache
 from typing import Final
 
-from ottla.overview.records.decoding import Content
-from ottla.overview.records.json_values import parse_json
-from ottla.overview.records.mask_rules import HEADER, HL7_RULE
+from ottla.overview.records.decoding.decoding import Content
+from ottla.overview.records.masking.rules import HEADER, HL7_RULE
+from ottla.overview.records.matching.json_values import parse_json
 from ottla.schemas.hl7.message import BLANKS
 
 _ESCAPES: Final = re.compile(r'\\(?=(u[0-9a-fA-F]{4}|["\\/bfnrt]|X(?:[0-9a-fA-F]{2})++))').findall

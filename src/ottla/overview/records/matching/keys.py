@@ -3,8 +3,8 @@
 from contextlib import suppress
 from typing import Any
 
-from ottla.overview.records.decoding import Content
-from ottla.overview.records.json_values import NOT_JSON, Term, format_value, parse_json
+from ottla.overview.records.decoding.decoding import Content
+from ottla.overview.records.matching.json_values import NOT_JSON, Term, format_value, parse_json
 
 
 class ExactKey:

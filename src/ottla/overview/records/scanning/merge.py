@@ -11,10 +11,10 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.overview.records.chunks import weight
-from ottla.overview.records.leaders import bytes_per_partition
-from ottla.overview.records.step_budget import StepBudget
-from ottla.overview.records.topic_scan import TopicScan
+from ottla.overview.records.scanning.chunks import weight
+from ottla.overview.records.scanning.leaders import bytes_per_partition
+from ottla.overview.records.scanning.step_budget import StepBudget
+from ottla.overview.records.scanning.topic_scan import TopicScan
 
 _PARTITIONS_PER_ROUND: Final = 64
 

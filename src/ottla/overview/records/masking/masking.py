@@ -6,7 +6,7 @@ from fnmatch import fnmatchcase
 from typing import Final
 
 from ottla.client.core.spring_headers import SPRING_PREFIXES
-from ottla.overview.records.shown_fields import DisplayMask
+from ottla.overview.records.masking.shown_fields import DisplayMask
 
 ORIGIN_HEADERS: Final = frozenset(
     {"__connect.errors.topic", "__streams.errors.topic", "__dlq.errors.topic"}

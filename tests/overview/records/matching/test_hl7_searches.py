@@ -9,14 +9,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ottla.console.rendering.message_rows import all_fields
-from ottla.overview.records.fields import Fields
-from ottla.overview.records.prechecks import TermCheck
-from ottla.overview.records.search import Condition, Matcher, Search
+from ottla.overview.records.matching.fields import Fields
+from ottla.overview.records.matching.prechecks import TermCheck
+from ottla.overview.records.matching.search import Condition, Matcher, Search
 from ottla.schemas.hl7.delimiters import delimiters_of
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
-from tests.overview.records.test_decoding import finds
-from tests.overview.records.test_shown_fields import showing
+from tests.overview.records.decoding.test_decoding import finds
+from tests.overview.records.masking.test_shown_fields import showing
 from tests.overview.records.topics import PLAIN, stored
 
 ADMISSION = (
