@@ -26,7 +26,7 @@ from ottla.client.connecting.cluster import cluster_of
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.server.config.tiering import URL, store_settings
-from ottla.server.core.controller import delete_topics as topic_deletion
+from ottla.server.core.controller.topics import delete_topics as topic_deletion
 from ottla.sim.mount import Mount
 from ottla.sim.world import SimWorld
 from tests.backup.site import ADDRESS, VITALS, Site

@@ -22,7 +22,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
-from ottla.server.core.controller import delete_topics as topic_deletion
+from ottla.server.core.controller.topics import delete_topics as topic_deletion
 from ottla.server.node.monitoring import tiering
 from ottla.server.node.monitoring.slices import Slices
 from ottla.server.runtime.tiering import abandoned_copies

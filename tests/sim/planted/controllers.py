@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from ottla.server.core.controller.partition_change import PartitionChangeBuilder
-from ottla.server.core.controller.registration import RegisterBroker
+from ottla.server.core.controller.brokers.registration import RegisterBroker
+from ottla.server.core.controller.leadership.partition_change import PartitionChangeBuilder
 from ottla.server.core.metadata import topics
 from ottla.server.core.metadata.features import FeaturesImage
 from ottla.server.core.metadata.loader import MetadataLoader

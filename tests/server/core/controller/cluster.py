@@ -25,14 +25,14 @@ from ottla.protocol.wire.messages.create_topics_request import (
 from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
 from ottla.protocol.wire.metadata_records import decode_metadata_record, encode_metadata_record
 from ottla.server.core.controller.activation import Activate
+from ottla.server.core.controller.brokers.heartbeats import BrokerHeartbeat
+from ottla.server.core.controller.brokers.registration import RegisterBroker
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.create_topics import CreateTopics
-from ottla.server.core.controller.heartbeats import BrokerHeartbeat
 from ottla.server.core.controller.machine import ControllerMachine
-from ottla.server.core.controller.registration import RegisterBroker
 from ottla.server.core.controller.sessions import SoftState
 from ottla.server.core.controller.settings import ControllerConfig, EffectiveConfig, Quorum
 from ottla.server.core.controller.state import ControllerState, apply_all
+from ottla.server.core.controller.topics.create_topics import CreateTopics
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.features import SUPPORTED
 from ottla.server.core.metadata.image import MetadataImage

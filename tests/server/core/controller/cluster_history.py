@@ -10,10 +10,10 @@ from ottla.protocol.wire.messages.alter_partition_reassignments_request import (
 )
 from ottla.protocol.wire.messages.create_topics_request import CreateTopicsRequest
 from ottla.protocol.wire.messages.elect_leaders_request import ElectLeadersRequest
-from ottla.server.core.controller.create_topics import CreateTopics
-from ottla.server.core.controller.elections import ElectLeaders
-from ottla.server.core.controller.reassignments import AlterPartitionReassignments
+from ottla.server.core.controller.leadership.elections import ElectLeaders
 from ottla.server.core.controller.state import ControllerState
+from ottla.server.core.controller.topics.create_topics import CreateTopics
+from ottla.server.core.controller.topics.reassignments import AlterPartitionReassignments
 from ottla.server.core.metadata.partitions import LeaderRecoveryState, PartitionRegistration
 from tests.server.core.controller.cluster import a_topic
 from tests.server.core.controller.simulated_broker import TOPIC, Broker

@@ -17,9 +17,9 @@ from ottla.protocol.wire.messages.alter_partition_request import (
 from ottla.protocol.wire.messages.alter_partition_response import AlterPartitionResponse
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
 from ottla.protocol.wire.messages.create_topics_response import CreatableTopicResult, CreateTopicsResponse
-from ottla.server.core.controller.create_topics import CreateTopics
 from ottla.server.core.controller.isr import AlterPartition
-from ottla.server.core.controller.reassignments import AlterPartitionReassignments
+from ottla.server.core.controller.topics.create_topics import CreateTopics
+from ottla.server.core.controller.topics.reassignments import AlterPartitionReassignments
 from ottla.server.core.metadata.partitions import PartitionRegistration
 from tests.server.core.controller.cluster import Cluster
 

@@ -14,9 +14,9 @@ from ottla.protocol.wire.messages.alter_partition_request import (
 from ottla.protocol.wire.messages.broker_heartbeat_request import BrokerHeartbeatRequest
 from ottla.protocol.wire.messages.broker_heartbeat_response import BrokerHeartbeatResponse
 from ottla.protocol.wire.messages.broker_registration_response import BrokerRegistrationResponse
-from ottla.server.core.controller.heartbeats import BrokerHeartbeat, FenceDeadBroker
+from ottla.server.core.controller.brokers.heartbeats import BrokerHeartbeat, FenceDeadBroker
+from ottla.server.core.controller.brokers.registration import RegisterBroker
 from ottla.server.core.controller.isr import AlterPartition
-from ottla.server.core.controller.registration import RegisterBroker
 from ottla.server.core.metadata.partitions import PartitionRegistration
 from tests.server.core.controller.cluster import a_registration, incarnation
 from tests.support.seeded import must

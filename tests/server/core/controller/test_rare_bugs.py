@@ -8,10 +8,10 @@ import pytest
 
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.controller import isr
-from ottla.server.core.controller.leadership import leader_and_isr_updates
-from ottla.server.core.controller.partition_change import PartitionChangeBuilder
-from ottla.server.core.controller.partition_search import in_isr, partitions_where
-from ottla.server.core.controller.registration import RegisterBroker
+from ottla.server.core.controller.brokers.registration import RegisterBroker
+from ottla.server.core.controller.leadership.leadership import leader_and_isr_updates
+from ottla.server.core.controller.leadership.partition_change import PartitionChangeBuilder
+from ottla.server.core.controller.leadership.partition_search import in_isr, partitions_where
 from tests.server.core.controller.cluster_history import World, move, run_history
 from tests.server.core.controller.simulated_broker import Broker
 from tests.support.seeded import PlantedBug

@@ -2,10 +2,12 @@
 
 import pytest
 
-from ottla.server.core.controller import heartbeats, isr, reassignments
-from ottla.server.core.controller.partition_change import Election, PartitionChangeBuilder
-from ottla.server.core.controller.reassignment import Reassignment, Replicas, without
-from ottla.server.core.controller.registration_change import registration_change
+from ottla.server.core.controller import isr
+from ottla.server.core.controller.brokers import heartbeats
+from ottla.server.core.controller.brokers.registration_change import registration_change
+from ottla.server.core.controller.leadership.partition_change import Election, PartitionChangeBuilder
+from ottla.server.core.controller.leadership.reassignment import Reassignment, Replicas, without
+from ottla.server.core.controller.topics import reassignments
 from tests.server.core.controller.cluster_history import run_history
 from tests.support.seeded import EFFORT, PlantedBug, blocks
 

@@ -17,8 +17,8 @@ from ottla.protocol.wire.messages.controller_registration_request import (
     Feature,
     Listener,
 )
+from ottla.server.core.controller.brokers.directories import AssignReplicasToDirs
 from ottla.server.core.controller.controllers import RegisterController, UnregisterController
-from ottla.server.core.controller.directories import AssignReplicasToDirs
 from ottla.server.core.controller.isr import AlterPartition
 from ottla.server.core.controller.producer_ids import AllocateProducerIds
 from ottla.server.core.metadata.brokers import Endpoint

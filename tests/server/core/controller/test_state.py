@@ -15,15 +15,15 @@ from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsReque
 from ottla.protocol.wire.messages.elect_leaders_request import ElectLeadersRequest
 from ottla.protocol.wire.messages.end_transaction_record import EndTransactionRecord
 from ottla.protocol.wire.messages.topic_record import TopicRecord
+from ottla.server.core.controller.brokers.registration import UnregisterBroker
 from ottla.server.core.controller.configs import IncrementalAlterConfigs
-from ottla.server.core.controller.delete_topics import DeleteTopics
-from ottla.server.core.controller.elections import ElectLeaders
+from ottla.server.core.controller.leadership.elections import ElectLeaders
 from ottla.server.core.controller.machine import ControllerMachine
 from ottla.server.core.controller.periodic import BalanceLeaders, ElectUncleanLeaders
 from ottla.server.core.controller.producer_ids import AllocateProducerIds
-from ottla.server.core.controller.registration import UnregisterBroker
 from ottla.server.core.controller.sessions import SoftState
 from ottla.server.core.controller.state import ControllerState, apply_all
+from ottla.server.core.controller.topics.delete_topics import DeleteTopics
 from ottla.server.core.metadata.image import Provenance
 from ottla.server.core.metadata.loader import MetadataLoader
 from ottla.server.core.metadata.partitions import NO_LEADER

@@ -3,7 +3,7 @@
 import asyncio
 from typing import Final
 
-from ottla.server.core.controller.partition_search import has_partition_where
+from ottla.server.core.controller.leadership.partition_search import has_partition_where
 from ottla.sim.cluster.isr_checker import newest_image
 from ottla.sim.cluster.members import Members
 from ottla.sim.cluster.plan import Fault, Kind

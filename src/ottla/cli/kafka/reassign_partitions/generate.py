@@ -18,7 +18,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
-from ottla.server.core.controller.placement import UsableBroker, place_replicas
+from ottla.server.core.controller.topics.placement import UsableBroker, place_replicas
 
 
 async def generate(cluster: Cluster, options: Options) -> None:

@@ -5,6 +5,6 @@ current state from a `ControllerContext`, writes metadata records to that contex
 Nothing here performs I/O: the caller appends the records to the metadata log, and replaying them is the only
 way to change the durable `ControllerState`.
 
-Start with `machine.py` and `context.py`, then read a simple command such as `producer_ids.py`. Broker
-liveness is handled in `heartbeats.py` and `failover.py`, and leader elections in `partition_change.py`.
+Start with `machine.py` and `context.py`, then read a simple command such as `producer_ids.py`. Most commands
+are in `brokers/`, `topics/` and `security/`, and `leadership/` elects the leaders of partitions.
 """

@@ -7,10 +7,10 @@ from ottla.protocol.wire.messages.abort_transaction_record import AbortTransacti
 from ottla.protocol.wire.messages.begin_transaction_record import BeginTransactionRecord
 from ottla.protocol.wire.messages.end_transaction_record import EndTransactionRecord
 from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
+from ottla.server.core.controller.brokers.failover import resume_failover
+from ottla.server.core.controller.brokers.heartbeats import start_session_timer
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.controller.eligible_replicas import uniform_min_isr_records
-from ottla.server.core.controller.failover import resume_failover
-from ottla.server.core.controller.heartbeats import start_session_timer
 from ottla.server.core.controller.periodic import start_periodic_timers
 from ottla.server.core.controller.sessions import BrokerSession, SoftState
 from ottla.server.core.metadata import metadata_version

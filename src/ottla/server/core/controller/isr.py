@@ -11,10 +11,10 @@ from ottla.protocol.wire.messages.alter_partition_request import (
     PartitionData,
 )
 from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
+from ottla.server.core.controller.brokers.heartbeats import registered
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.heartbeats import registered
-from ottla.server.core.controller.leadership import partition_change_builder
-from ottla.server.core.controller.partition_change import Election
+from ottla.server.core.controller.leadership.leadership import partition_change_builder
+from ottla.server.core.controller.leadership.partition_change import Election
 from ottla.server.core.controller.topic_configs import unclean_election_enabled
 from ottla.server.core.metadata.partitions import (
     NO_LEADER_CHANGE,

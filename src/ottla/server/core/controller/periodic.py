@@ -5,9 +5,9 @@ from typing import Final, NamedTuple
 from ottla.protocol.wire.messages.no_op_record import NoOpRecord
 from ottla.protocol.wire.messages.remove_delegation_token_record import RemoveDelegationTokenRecord
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.leadership import partition_change_builder
-from ottla.server.core.controller.partition_change import Election
-from ottla.server.core.controller.partition_search import (
+from ottla.server.core.controller.leadership.leadership import partition_change_builder
+from ottla.server.core.controller.leadership.partition_change import Election
+from ottla.server.core.controller.leadership.partition_search import (
     has_no_leader,
     lacks_preferred_leader,
     partitions_where,

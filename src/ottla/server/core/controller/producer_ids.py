@@ -6,8 +6,8 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.allocate_producer_ids_request import AllocateProducerIdsRequest
 from ottla.protocol.wire.messages.allocate_producer_ids_response import AllocateProducerIdsResponse
 from ottla.protocol.wire.messages.producer_ids_record import ProducerIdsRecord
+from ottla.server.core.controller.brokers.heartbeats import registered
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.heartbeats import registered
 from ottla.server.core.metadata.producer_ids import BLOCK_SIZE
 from ottla.server.core.metadata.record import MetadataRecord
 

@@ -6,7 +6,7 @@ it again, because a broker is only watched after it has accepted a connection.
 
 import asyncio
 
-from ottla.server.core.controller.heartbeats import FenceDeadBroker
+from ottla.server.core.controller.brokers.heartbeats import FenceDeadBroker
 from ottla.server.core.metadata.brokers import BrokerRegistration
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import MetadataImage

@@ -10,7 +10,7 @@ Permission: ALTER_CONFIGS on the cluster.
 from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.alter_client_quotas_request import AlterClientQuotasRequest
 from ottla.protocol.wire.messages.alter_client_quotas_response import AlterClientQuotasResponse
-from ottla.server.core.controller.client_quotas import AlterClientQuotas
+from ottla.server.core.controller.security.client_quotas import AlterClientQuotas
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

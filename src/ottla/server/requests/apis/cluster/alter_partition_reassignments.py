@@ -15,7 +15,7 @@ from ottla.protocol.wire.messages.alter_partition_reassignments_request import (
 from ottla.protocol.wire.messages.alter_partition_reassignments_response import (
     AlterPartitionReassignmentsResponse,
 )
-from ottla.server.core.controller.reassignments import AlterPartitionReassignments
+from ottla.server.core.controller.topics.reassignments import AlterPartitionReassignments
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

@@ -13,7 +13,7 @@ from ottla.protocol.wire.messages.alter_user_scram_credentials_request import Al
 from ottla.protocol.wire.messages.alter_user_scram_credentials_response import (
     AlterUserScramCredentialsResponse,
 )
-from ottla.server.core.controller.scram import AlterUserScramCredentials
+from ottla.server.core.controller.security.scram import AlterUserScramCredentials
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

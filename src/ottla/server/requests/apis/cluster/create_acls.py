@@ -12,7 +12,7 @@ Permission: ALTER on the cluster.
 from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.create_acls_request import CreateAclsRequest
 from ottla.protocol.wire.messages.create_acls_response import CreateAclsResponse
-from ottla.server.core.controller.acls import CreateAcls
+from ottla.server.core.controller.security.acls import CreateAcls
 from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import no_authorizer_error, submit

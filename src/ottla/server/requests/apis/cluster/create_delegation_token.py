@@ -13,7 +13,10 @@ from ottla.protocol.authorization import Operation, Principal, Resource, Resourc
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.create_delegation_token_request import CreateDelegationTokenRequest
 from ottla.protocol.wire.messages.create_delegation_token_response import CreateDelegationTokenResponse
-from ottla.server.core.controller.delegation_tokens import CreateDelegationToken, token_error_response
+from ottla.server.core.controller.security.delegation_tokens import (
+    CreateDelegationToken,
+    token_error_response,
+)
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.forwarding import forward_request

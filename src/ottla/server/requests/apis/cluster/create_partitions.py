@@ -17,7 +17,7 @@ from ottla.protocol.wire.messages.create_partitions_response import (
     CreatePartitionsResponse,
     CreatePartitionsTopicResult,
 )
-from ottla.server.core.controller.create_partitions import CreatePartitions
+from ottla.server.core.controller.topics.create_partitions import CreatePartitions
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import permitted_topics

@@ -18,7 +18,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.wire.messages.create_topics_request import CreateTopicsRequest
 from ottla.protocol.wire.messages.create_topics_response import CreatableTopicResult, CreateTopicsResponse
-from ottla.server.core.controller.create_topics import CreateTopics
+from ottla.server.core.controller.topics.create_topics import CreateTopics
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permission_log import TRACE

@@ -11,7 +11,7 @@ Permission: ALTER on the cluster.
 from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.delete_acls_request import DeleteAclsRequest
 from ottla.protocol.wire.messages.delete_acls_response import DeleteAclsResponse
-from ottla.server.core.controller.acls import DeleteAcls
+from ottla.server.core.controller.security.acls import DeleteAcls
 from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import no_authorizer_error, submit

@@ -11,7 +11,7 @@ topic's name only if the client also has DESCRIBE.
 from ottla.protocol.authorization import CLUSTER, Operation, allow_all
 from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest
 from ottla.protocol.wire.messages.delete_topics_response import DeleteTopicsResponse
-from ottla.server.core.controller.delete_topics import DeleteTopics
+from ottla.server.core.controller.topics.delete_topics import DeleteTopics
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permission_log import TRACE

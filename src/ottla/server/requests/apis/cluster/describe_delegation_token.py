@@ -16,7 +16,7 @@ from ottla.protocol.wire.messages.describe_delegation_token_response import (
     DescribedDelegationTokenRenewer,
     DescribeDelegationTokenResponse,
 )
-from ottla.server.core.controller.delegation_tokens import REQUESTER_SINCE_VERSION
+from ottla.server.core.controller.security.delegation_tokens import REQUESTER_SINCE_VERSION
 from ottla.server.core.metadata.delegation_tokens import DelegationToken
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import may_use_tokens

@@ -11,7 +11,7 @@ Permission: ALTER on the cluster.
 from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.elect_leaders_request import ElectLeadersRequest
 from ottla.protocol.wire.messages.elect_leaders_response import ElectLeadersResponse
-from ottla.server.core.controller.elections import ElectLeaders
+from ottla.server.core.controller.leadership.elections import ElectLeaders
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

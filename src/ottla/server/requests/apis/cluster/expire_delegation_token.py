@@ -12,7 +12,7 @@ Permission: none.
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.expire_delegation_token_request import ExpireDelegationTokenRequest
 from ottla.protocol.wire.messages.expire_delegation_token_response import ExpireDelegationTokenResponse
-from ottla.server.core.controller.delegation_tokens import ExpireDelegationToken
+from ottla.server.core.controller.security.delegation_tokens import ExpireDelegationToken
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.forwarding import forward_request

@@ -14,7 +14,7 @@ from ottla.protocol.wire.messages.list_partition_reassignments_request import (
 from ottla.protocol.wire.messages.list_partition_reassignments_response import (
     ListPartitionReassignmentsResponse,
 )
-from ottla.server.core.controller.reassignments import ListPartitionReassignments
+from ottla.server.core.controller.topics.reassignments import ListPartitionReassignments
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

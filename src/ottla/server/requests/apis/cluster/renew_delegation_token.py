@@ -12,7 +12,7 @@ Permission: none.
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.renew_delegation_token_request import RenewDelegationTokenRequest
 from ottla.protocol.wire.messages.renew_delegation_token_response import RenewDelegationTokenResponse
-from ottla.server.core.controller.delegation_tokens import RenewDelegationToken
+from ottla.server.core.controller.security.delegation_tokens import RenewDelegationToken
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.forwarding import forward_request

@@ -10,7 +10,7 @@ Permission: ALTER on the cluster.
 from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.unregister_broker_request import UnregisterBrokerRequest
 from ottla.protocol.wire.messages.unregister_broker_response import UnregisterBrokerResponse
-from ottla.server.core.controller.registration import UnregisterBroker
+from ottla.server.core.controller.brokers.registration import UnregisterBroker
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

@@ -11,7 +11,7 @@ Permission: CLUSTER_ACTION on the cluster.
 from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.assign_replicas_to_dirs_request import AssignReplicasToDirsRequest
 from ottla.protocol.wire.messages.assign_replicas_to_dirs_response import AssignReplicasToDirsResponse
-from ottla.server.core.controller.directories import AssignReplicasToDirs
+from ottla.server.core.controller.brokers.directories import AssignReplicasToDirs
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

@@ -10,7 +10,7 @@ Permission: CLUSTER_ACTION on the cluster.
 from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.broker_heartbeat_request import BrokerHeartbeatRequest
 from ottla.protocol.wire.messages.broker_heartbeat_response import BrokerHeartbeatResponse
-from ottla.server.core.controller.heartbeats import BrokerHeartbeat
+from ottla.server.core.controller.brokers.heartbeats import BrokerHeartbeat
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

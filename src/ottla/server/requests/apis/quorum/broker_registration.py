@@ -12,7 +12,7 @@ Permission: CLUSTER_ACTION on the cluster.
 from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.broker_registration_request import BrokerRegistrationRequest
 from ottla.protocol.wire.messages.broker_registration_response import BrokerRegistrationResponse
-from ottla.server.core.controller.registration import RegisterBroker
+from ottla.server.core.controller.brokers.registration import RegisterBroker
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit

@@ -1,0 +1,5 @@
+"""Commands that register brokers, and track whether they and their log directories are alive.
+
+Start with `heartbeats.py`, which fences, unfences and shuts down a broker. `failover.py` then moves its
+partitions to other leaders.
+"""
