@@ -20,7 +20,7 @@ _NEAREST_TESTS = [
     "tests/protocol/records",
     "tests/client/core",
     "tests/client/consuming/test_raw_iterator.py",
-    "tests/server/core/log/test_cleaner.py",
+    "tests/server/core/log/compaction/test_cleaner.py",
 ]
 
 

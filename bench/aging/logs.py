@@ -11,7 +11,7 @@ from bench.aging.cluster import BILLS, IMPORTED, PATIENCE_S, READINGS, WARDS, Ag
 from bench.frames import MIB
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
-from ottla.server.core.log.segment_files import LOG, file_name
+from ottla.server.core.log.files.segment_files import LOG, file_name
 
 _FETCHES = 200
 _FETCH_BYTES = 64 * 1024

@@ -23,9 +23,9 @@ from ottla.protocol.wire.metadata_records import encode_metadata_record
 from ottla.server.core.groups.committed_offset import CommittedOffset
 from ottla.server.core.groups.records import encode_record, offset_commit
 from ottla.server.core.log import leader_epochs
+from ottla.server.core.log.files.segment_files import file_name
 from ottla.server.core.log.leader_epochs import EpochStart, encode_epochs
-from ottla.server.core.log.producer_snapshots import SnapshotContent
-from ottla.server.core.log.segment_files import file_name
+from ottla.server.core.log.producers.snapshots import SnapshotContent
 from ottla.server.core.tiering import layout
 from ottla.server.core.tiering.records import (
     CopyState,

@@ -13,7 +13,7 @@ from bench.aging.probes import peak_memory_mb
 from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import CPU_TIME, PEAK_MEMORY, Figures
-from ottla.server.core.log.checkpoints import CLEAN_SHUTDOWN
+from ottla.server.core.log.files.checkpoints import CLEAN_SHUTDOWN
 
 _SEGMENT_BYTES = 1_000_000_000
 

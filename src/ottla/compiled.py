@@ -20,7 +20,7 @@ MODULES = (
     "ottla.protocol.records.record_scan",
     "ottla.protocol.records.record_spans",
     "ottla.protocol.records.record_encoding",
-    "ottla.server.core.log.offset_map",
+    "ottla.server.core.log.compaction.offset_map",
     "ottla.server.core.state_machine.replay_queue",
     "ottla.client.consuming.raw_iterator",
     "ottla.client.core.consumer.decoding",

@@ -19,7 +19,7 @@ from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsTopic,
 )
 from ottla.server.core.groups.records import encode_record
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.machine import SimMachine

@@ -17,7 +17,7 @@ from ottla.protocol.election_type import ElectionType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, TopicPartition
 from ottla.protocol.topics import GROUP_METADATA_TOPIC
-from ottla.server.core.log.disk_waits import PAUSE, DiskWait
+from ottla.server.core.log.files.disk_waits import PAUSE, DiskWait
 from ottla.server.runtime.loop import disk_steps
 from ottla.server.runtime.loop.fair_share import FairShare
 from ottla.server.runtime.loop.step_queue import StepQueue

@@ -12,7 +12,7 @@ from ottla.protocol.wire.coordinator_records import encode_coordinator_key
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.offset_commit_key import OffsetCommitKey
 from ottla.protocol.wire.messages.offset_fetch_request import OffsetFetchRequest, OffsetFetchRequestGroup
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.machine import SimMachine

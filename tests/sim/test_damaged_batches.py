@@ -16,7 +16,7 @@ from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsRequest,
     ListOffsetsTopic,
 )
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.history import History
 from ottla.sim.world import SimWorld

@@ -19,7 +19,7 @@ from ottla.protocol.wire.messages.fetch_request import (
     ForgottenTopic,
 )
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.cleaning import Cleaner
 from ottla.server.runtime.partitions.partition import Partition

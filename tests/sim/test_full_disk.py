@@ -6,7 +6,7 @@ import pytest
 
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.logs import check_log, log_bytes

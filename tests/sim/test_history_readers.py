@@ -8,7 +8,7 @@ from ottla.client import Consumer, Producer
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.server.config import tiering
-from ottla.server.core.log import segment
+from ottla.server.core.log.segments import segment
 from ottla.server.core.tiering import layout
 from ottla.server.core.tiering.remote_segment import RemoteSegment
 from ottla.server.runtime.tiering import downloads, scrubber

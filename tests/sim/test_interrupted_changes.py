@@ -11,7 +11,7 @@ import pytest
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.protocol.errors import ApiError
-from ottla.server.core.log.checkpoints import read_partition_metadata
+from ottla.server.core.log.files.checkpoints import read_partition_metadata
 from ottla.sim.checkers.logs import check_log
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.members import create_cluster

@@ -12,7 +12,7 @@ from ottla.protocol.wire.messages.add_partitions_to_txn_request import (
 )
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.sim.machine import SimMachine
 from tests.server.core.log.a_log import a_transactional_batch
 from tests.sim.one_node import produce_request

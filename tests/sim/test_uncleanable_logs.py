@@ -12,7 +12,7 @@ from ottla.protocol.wire.messages.delete_records_request import (
     DeleteRecordsTopic,
 )
 from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.node.monitoring.partitions import families
 from ottla.server.node.monitoring.slices import Slices
 from ottla.sim.checkers.whole_node import broker_of, partitions_of

@@ -12,8 +12,8 @@ from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.index import METADATA_RECORDS
 from ottla.protocol.wire.metadata_records import encode_metadata_record
-from ottla.server.core.log.producer_entry import BatchMetadata, ProducerEntry
-from ottla.server.core.log.producer_snapshots import SnapshotContent
+from ottla.server.core.log.producers.entry import BatchMetadata, ProducerEntry
+from ottla.server.core.log.producers.snapshots import SnapshotContent
 from tests.cli.kafka.transcript import DATA
 from tests.server.core.metadata.histories import history
 

@@ -20,7 +20,7 @@ from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinato
 from ottla.protocol.wire.messages.share_fetch_request import FetchPartition, FetchTopic, ShareFetchRequest
 from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
 from ottla.protocol.wire.primitives import put_unsigned_varint
-from ottla.server.core.log import incoming
+from ottla.server.core.log.batches import incoming
 from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.checkers.whole_node import partitions_of
 from tests.server.requests.node_in_process import Client, a_node

@@ -15,7 +15,7 @@ from ottla.protocol.records.records import Record
 from ottla.protocol.wire.messages.end_txn_request import EndTxnRequest
 from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.metadata.partitions import partition_of
 from ottla.server.core.replication.leader import StateChanged
 from ottla.server.requests.fast.repeated_produce import RepeatedProduce

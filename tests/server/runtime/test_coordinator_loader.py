@@ -23,7 +23,7 @@ from ottla.protocol.wire.messages.transaction_log_value import TransactionLogVal
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.machine import GroupMachine
 from ottla.server.core.groups.state import GroupsState
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.shares.coordinator.config import ShareCoordinatorConfig
 from ottla.server.core.shares.coordinator.machine import ShareMachine

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from ottla.server.core.log.disk_waits import PAUSE, DiskSteps
+from ottla.server.core.log.files.disk_waits import PAUSE, DiskSteps
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.disk_steps import complete_all
 from ottla.server.runtime.loop.fair_share import FairShare

@@ -8,8 +8,8 @@ import pytest
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import BrokerId, Offset
 from ottla.protocol.uuid import Uuid
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.origin import Origin
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.topics import Topic
 from ottla.server.core.replication.config import ReplicationConfig

@@ -10,9 +10,9 @@ import pytest
 
 from ottla.protocol.ids import BrokerId, Offset, TopicPartition
 from ottla.protocol.uuid import Uuid
-from ottla.server.core.log.checkpoints import RECOVERY_POINTS, read_offsets
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.disk_waits import wait_for
+from ottla.server.core.log.files.checkpoints import RECOVERY_POINTS, read_offsets
+from ottla.server.core.log.files.disk_waits import wait_for
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration

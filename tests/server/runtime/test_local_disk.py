@@ -19,7 +19,7 @@ from ottla.host.ports import ColdRead
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import Uuid
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.disk_waits import read_when_cached, wait_for
+from ottla.server.core.log.files.disk_waits import read_when_cached, wait_for
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.log_directory import LogDirectory

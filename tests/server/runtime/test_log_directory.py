@@ -9,8 +9,8 @@ import pytest
 
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.uuid import Uuid
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.files.checkpoint_file import CheckpointDamaged
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.partitions.closing import CLOSING_LOGS_MAX
 from ottla.server.runtime.partitions.log_directories import LogDirectories

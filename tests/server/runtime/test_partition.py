@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 
 from ottla.protocol.errors import ErrorCode
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.origin import Origin
 from ottla.server.core.replication.fetch_plan import FetchingFollower
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 from tests.server.core.log.a_log import a_batch, at

@@ -10,7 +10,7 @@ from ottla.overview.findings import Suggestion
 from ottla.protocol.election_type import ElectionType
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import HEADER_SIZE
-from ottla.server.core.log.checkpoints import RECOVERY_POINTS, encode_offsets
+from ottla.server.core.log.files.checkpoints import RECOVERY_POINTS, encode_offsets
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
 from ottla.sim.machine import SimMachine
 from tests.sim.availability.busy_cluster import BusyCluster

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.replication.fetch_sessions import FetchResult
 from ottla.server.runtime.partitions.fetching import PendingFetch
 from ottla.sim.invariants import Invariant

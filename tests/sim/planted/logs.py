@@ -7,16 +7,18 @@ from ottla.host.ports import CacheOnly
 from ottla.protocol.records import batch
 from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.records.record_spans import RecordSpan
-from ottla.server.core.log import loading, partition_log, producer_rules, recovery
-from ottla.server.core.log.batch_filter import BatchFilter
-from ottla.server.core.log.file_changes import FileChanges
+from ottla.server.core.log import partition_log
+from ottla.server.core.log.compaction.batch_filter import BatchFilter
+from ottla.server.core.log.files.file_changes import FileChanges
 from ottla.server.core.log.flusher import Flusher
-from ottla.server.core.log.offset_index import OffsetIndex
+from ottla.server.core.log.loading import loading, recovery
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producer_log import ProducerLog
-from ottla.server.core.log.producer_state import ProducerState
+from ottla.server.core.log.producers import rules as producer_rules
+from ottla.server.core.log.producers.producer_log import ProducerLog
+from ottla.server.core.log.producers.state import ProducerState
 from ottla.server.core.log.readable_log import ReadableLog
-from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.segments.offset_index import OffsetIndex
+from ottla.server.core.log.segments.segment import Segment
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 from tests.sim.planted.scenarios import KILLS, POWER_CUTS

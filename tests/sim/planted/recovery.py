@@ -13,7 +13,7 @@ from ottla.backup.restoring.checkpoint import StagedLog
 from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.protocol.ids import Offset
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producer_snapshots import SnapshotContent
+from ottla.server.core.log.producers.snapshots import SnapshotContent
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.tiering.layout import CorruptRemoteSegment
 from ottla.server.core.tiering.records import RemoteSegmentMetadata

@@ -6,7 +6,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch import batches
 from ottla.server.core.log.partition_log import Appended, PartitionLog
-from ottla.server.core.log.producer_state import PendingProducerUpdates
+from ottla.server.core.log.producers.state import PendingProducerUpdates
 from ottla.server.core.replication import fetch_plan
 from ottla.server.core.replication.ack_waiters import AckWaiters
 from ottla.server.core.replication.follower import FollowerReplica

@@ -1,9 +1,9 @@
 """Planted bugs that only show between the steps of a computation, or in a copy of the producer state."""
 
 from ottla.protocol.ids import Offset
-from ottla.server.core.log.producer_copies import ProducerCopies
-from ottla.server.core.log.producer_log import ProducerLog
-from ottla.server.core.log.producer_replay import SegmentReplay
+from ottla.server.core.log.producers.copies import ProducerCopies
+from ottla.server.core.log.producers.producer_log import ProducerLog
+from ottla.server.core.log.producers.replay import SegmentReplay
 from ottla.server.core.replication.follower import Effect, FollowerReplica, TruncateFullyAndStartAt
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead

@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from ottla.protocol.errors import ErrorCode
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producer_entry import NO_OFFSET
-from ottla.server.core.log.producer_state import PendingProducerUpdates
+from ottla.server.core.log.producers.entry import NO_OFFSET
+from ottla.server.core.log.producers.state import PendingProducerUpdates
 from ottla.server.core.transactions import timeouts
 from ottla.server.core.transactions.context import TransactionsContext
 from ottla.server.core.transactions.end_transaction import EndTransaction, _prepare

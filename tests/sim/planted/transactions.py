@@ -7,10 +7,11 @@ from ottla.protocol.ids import TopicPartition
 from ottla.server.core.groups import apply as groups_apply
 from ottla.server.core.groups.offsets.commit import CommitOffsets
 from ottla.server.core.groups.state import GroupsState
-from ottla.server.core.log import producer_rules, producer_state
-from ottla.server.core.log.producer_entry import ProducerEntry
+from ottla.server.core.log.producers import rules as producer_rules
+from ottla.server.core.log.producers import state as producer_state
+from ottla.server.core.log.producers.entry import ProducerEntry
 from ottla.server.core.log.readable_log import ReadableLog
-from ottla.server.core.log.transaction_index import TransactionIndex
+from ottla.server.core.log.segments.transaction_index import TransactionIndex
 from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.core.transactions import add_partitions, machine
 from ottla.server.core.transactions.context import TransactionsContext

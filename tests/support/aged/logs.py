@@ -8,10 +8,10 @@ from pathlib import Path
 
 from ottla.protocol.wire.messages.no_op_record import NoOpRecord
 from ottla.protocol.wire.metadata_records import encode_metadata_record
-from ottla.server.core.log.checkpoint_file import encode_checkpoint
-from ottla.server.core.log.checkpoints import CLEANED_OFFSETS, HIGH_WATERMARKS, RECOVERY_POINTS
+from ottla.server.core.log.files.checkpoint_file import encode_checkpoint
+from ottla.server.core.log.files.checkpoints import CLEANED_OFFSETS, HIGH_WATERMARKS, RECOVERY_POINTS
+from ottla.server.core.log.files.segment_files import LOG, file_name
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
-from ottla.server.core.log.segment_files import LOG, file_name
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.replay import BRACKETS, apply_all
 from ottla.server.core.metadata.snapshot import records_of

@@ -7,7 +7,7 @@ from struct import Struct
 
 from ottla.protocol.records.batch import ATTRIBUTES_AT, HEADER_SIZE, MAGIC, read_header
 from ottla.protocol.records.crc32c import crc32c
-from ottla.server.core.log import segment_files as files
+from ottla.server.core.log.files import segment_files as files
 from tests.support.aged.shapes import ABORT, Batch
 
 Timestamps = Callable[[float], int]

@@ -13,9 +13,9 @@ from ottla.backup.repository.manifest import Manifest, MirroredHistory, Partitio
 from ottla.backup.repository.repository import Repository
 from ottla.client.core.admin.offsets import EARLIEST_LOCAL
 from ottla.protocol.ids import Offset, TopicPartition
-from ottla.server.core.log import producer_snapshots
 from ottla.server.core.log.leader_epochs import EpochStart
-from ottla.server.core.log.producer_entry import NO_OFFSET
+from ottla.server.core.log.producers import snapshots as producer_snapshots
+from ottla.server.core.log.producers.entry import NO_OFFSET
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.tiering.history import spans_between
 from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata

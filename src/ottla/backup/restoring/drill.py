@@ -21,9 +21,9 @@ from ottla.backup.restoring.node import STAGING, NodeToRestore
 from ottla.backup.restoring.nodes import claim
 from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.host.system_calls import full_sync
-from ottla.server.core.log.checkpoints import PARTITION_METADATA
+from ottla.server.core.log.files.checkpoints import PARTITION_METADATA
+from ottla.server.core.log.files.segment_files import SEGMENT_SUFFIXES, SNAPSHOT, file_name
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
-from ottla.server.core.log.segment_files import SEGMENT_SUFFIXES, SNAPSHOT, file_name
 
 
 async def copy_standby(

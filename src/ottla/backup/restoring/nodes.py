@@ -20,15 +20,15 @@ from ottla.client.runtime.ports import current_ports, wall_ms
 from ottla.host.ports import Disk
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
-from ottla.server.core.log.checkpoints import (
+from ottla.server.core.log.files.checkpoints import (
     HIGH_WATERMARKS,
     LOG_STARTS,
     RECOVERY_POINTS,
     encode_offsets,
     write_clean_shutdown,
 )
+from ottla.server.core.log.files.segment_files import LOG
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.segment_files import LOG
 from ottla.server.core.metadata.snapshot import records_of
 from ottla.server.node.first_start.formatting import format_node, node_to_format
 from ottla.server.node.storage.directory_locks import LOCK_FILE

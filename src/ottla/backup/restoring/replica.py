@@ -24,12 +24,12 @@ from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import Record
-from ottla.server.core.log.checkpoints import PARTITION_METADATA, partition_metadata
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.loading import open_log
+from ottla.server.core.log.files.checkpoints import PARTITION_METADATA, partition_metadata
+from ottla.server.core.log.files.segment_files import LOG, file_name, offset_of
+from ottla.server.core.log.loading.loading import open_log
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
-from ottla.server.core.log.segment_files import LOG, file_name, offset_of
+from ottla.server.core.log.producers.entry import NO_OFFSET, ProducerEntry
 from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.state_machine.now import Now
 

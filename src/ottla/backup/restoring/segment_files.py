@@ -7,7 +7,7 @@ from ottla.host.ports import Disk, File
 from ottla.protocol.records.batch import LOG_OVERHEAD, batch_size, batches, validate
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.segments.segment import Segment
 
 TAIL: Final = ".tail"
 """The suffix that is added to a log's directory name to form the name of its tail file."""

@@ -18,9 +18,9 @@ from ottla.ottla_command import ottla_command
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.uuid import format_uuid
 from ottla.server.config.tiering import has_tiered_storage
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.files.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.loading.recovery import SegmentOverflow
 from ottla.server.core.log.readable_log import UNREADABLE
-from ottla.server.core.log.recovery import SegmentOverflow
 from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.configuration.support import check_node_supported, warn_about_ignored
 from ottla.server.node.node import Node

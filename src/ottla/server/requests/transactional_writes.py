@@ -9,7 +9,7 @@ from typing import TypeVar
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.records.batch import BatchHeader
-from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
+from ottla.server.core.log.producers.entry import NO_OFFSET, ProducerEntry
 from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.runtime.partitions.partition import Partition

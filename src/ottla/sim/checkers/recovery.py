@@ -6,12 +6,12 @@ from typing import Any
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.topics import METADATA_TOPIC
-from ottla.server.core.log.checkpoints import LOG_STARTS, RECOVERY_POINTS, read_offsets
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.directory_names import parse_directory_name
-from ottla.server.core.log.loading import open_log
+from ottla.server.core.log.files.checkpoints import LOG_STARTS, RECOVERY_POINTS, read_offsets
+from ottla.server.core.log.files.directory_names import parse_directory_name
+from ottla.server.core.log.files.segment_files import DELETED
+from ottla.server.core.log.loading.loading import open_log
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.segment_files import DELETED
 from ottla.server.core.raft.snapshot_recovery import InconsistentSnapshots
 from ottla.server.node.configuration.settings import metadata_log_config
 from ottla.server.runtime.quorum.metadata_log import MetadataLog

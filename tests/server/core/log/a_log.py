@@ -11,11 +11,11 @@ from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record, records
 from ottla.protocol.records.work import WithJobs, WorkBudget
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.loading import LoadingStep, open_log
+from ottla.server.core.log.loading.loading import LoadingStep, open_log
 from ottla.server.core.log.offset_lookup import FoundOffset
-from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.partition_log import Appended, PartitionLog
 from ottla.server.core.state_machine.now import Now
 from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk

@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch import set_base_offset, set_leader_epoch
 from ottla.protocol.records.control import build_end_transaction
-from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS
+from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS
 from tests.server.core.log.a_log import START_MS, a_batch, a_log, an_idempotent_batch, at, opened
 from tests.server.core.log.memory_disk import MemoryDisk
 from tests.support.seeded import must

@@ -13,13 +13,13 @@ from typing import Any, NamedTuple, cast
 
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.control import end_transaction
-from ottla.server.core.log.cleanable import cleanable
-from ottla.server.core.log.cleaner import clean
-from ottla.server.core.log.disk_waits import DiskWait
-from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.compaction.cleanable import cleanable
+from ottla.server.core.log.compaction.cleaner import clean
+from ottla.server.core.log.compaction.offset_map import OffsetMap
+from ottla.server.core.log.files.disk_waits import DiskWait
+from ottla.server.core.log.files.segment_files import SNAPSHOT, offset_of
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.segment import Segment
-from ottla.server.core.log.segment_files import SNAPSHOT, offset_of
+from ottla.server.core.log.segments.segment import Segment
 from ottla.sim.disk import SimDisk
 from ottla.sim.mount import Mount, ProcessKilled
 from ottla.sim.trace import Trace

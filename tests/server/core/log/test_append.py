@@ -19,7 +19,7 @@ from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.control import ControlType, control_key
 from ottla.protocol.records.records import Record, records
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Appended
 from tests.server.core.log.a_log import (
     START_MS,

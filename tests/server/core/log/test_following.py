@@ -7,8 +7,8 @@ from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import Record
-from ottla.server.core.log.append_refused import AppendRefused
-from ottla.server.core.log.assigned_offsets import OffsetsOutOfOrder
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.assigned_offsets import OffsetsOutOfOrder
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
     a_batch,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.files.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.leader_epochs import EpochStart, LeaderEpochs
 from tests.server.core.log.a_log import FOLDER, a_batch, a_log, put
 from tests.server.core.log.memory_disk import MemoryDisk

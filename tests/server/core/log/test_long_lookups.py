@@ -4,7 +4,7 @@ import pytest
 
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.work import WorkBudget
-from ottla.server.core.log.disk_waits import PAUSE
+from ottla.server.core.log.files.disk_waits import PAUSE
 from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import START_MS, a_batch, a_log, at, put, run

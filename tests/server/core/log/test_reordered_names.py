@@ -5,9 +5,9 @@ from contextlib import suppress
 from itertools import product
 
 from ottla.protocol.ids import Offset
-from ottla.server.core.log.cleanable import cleanable
-from ottla.server.core.log.cleaner import clean
-from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.compaction.cleanable import cleanable
+from ottla.server.core.log.compaction.cleaner import clean
+from ottla.server.core.log.compaction.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
     FOLDER,

@@ -3,10 +3,10 @@
 import pytest
 
 from ottla.protocol.ids import Offset
-from ottla.server.core.log import transaction_index
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producer_log import ProducerLog
+from ottla.server.core.log.producers.producer_log import ProducerLog
+from ottla.server.core.log.segments import transaction_index
 from tests.server.core.log.a_log import (
     FOLDER,
     a_batch,

@@ -5,7 +5,7 @@ from ottla.protocol.ids import Offset
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.transaction_version import TV_2
-from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.batches.origin import Origin
 from tests.server.core.log.a_log import (
     a_batch,
     a_log,

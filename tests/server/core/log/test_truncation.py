@@ -7,8 +7,8 @@ from hypothesis import strategies as st
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
-from ottla.server.core.log.assigned_offsets import UnexpectedOffset
-from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS
+from ottla.server.core.log.batches.assigned_offsets import UnexpectedOffset
+from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS
 from tests.server.core.log.a_log import (
     FOLDER,
     a_batch,

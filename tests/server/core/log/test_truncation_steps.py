@@ -5,7 +5,7 @@ import pytest
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.batch import HEADER_SIZE, MAGIC_AT
 from ottla.protocol.records.invalid_record import CorruptBatch
-from ottla.server.core.log.disk_waits import PAUSE, DiskSteps
+from ottla.server.core.log.files.disk_waits import PAUSE, DiskSteps
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
     START_MS,

@@ -6,7 +6,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.protocol.wire.messages.topic_record import TopicRecord
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.replication.disk_space import DirectorySpace, DiskSpace, check_interval_s
 from tests.server.core.metadata.histories import image_of
 from tests.server.core.replication.a_partition import a_leader

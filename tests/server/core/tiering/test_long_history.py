@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from ottla.protocol.ids import Offset
 from ottla.server.core.log.leader_epochs import EpochStart
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producer_snapshots import SnapshotContent
+from ottla.server.core.log.producers.snapshots import SnapshotContent
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.tiering import history as history_module
 from ottla.server.core.tiering import policy

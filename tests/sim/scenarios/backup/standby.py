@@ -12,7 +12,7 @@ from ottla.backup.restoring.nodes import restore_nodes
 from ottla.backup.restoring.standby import Standby
 from ottla.host.ports import Disk, StoreUnavailable
 from ottla.protocol.records.batch import batches
-from ottla.server.core.log.checkpoints import HIGH_WATERMARKS, LOG_STARTS
+from ottla.server.core.log.files.checkpoints import HIGH_WATERMARKS, LOG_STARTS
 from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.sim.disk import SimDisk
 from ottla.sim.invariants import Invariant, Violation

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.batch import BatchHeader, batches
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.segments.segment import Segment
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine

@@ -12,8 +12,8 @@ from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.nodes import restore_nodes
 from ottla.backup.restoring.staged_logs import StagedLogs
-from ottla.server.core.log import producer_snapshots
-from ottla.server.core.log.segment_files import SNAPSHOT
+from ottla.server.core.log.files.segment_files import SNAPSHOT
+from ottla.server.core.log.producers import snapshots as producer_snapshots
 from ottla.sim.cluster.members import add_machines
 from ottla.sim.disk import SimDisk
 from ottla.sim.invariants import Invariant, Violation

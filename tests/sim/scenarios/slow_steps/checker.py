@@ -4,9 +4,9 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from ottla.protocol.records.batch import BatchHeader
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producer_copies import ProducerCopy
-from ottla.server.core.log.producer_entry import ProducerEntry
-from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.producers.copies import ProducerCopy
+from ottla.server.core.log.producers.entry import ProducerEntry
+from ottla.server.core.log.segments.segment import Segment
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine

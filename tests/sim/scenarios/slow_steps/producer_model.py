@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from ottla.protocol.records.batch import BatchHeader
-from ottla.server.core.log.producer_entry import ProducerEntry
+from ottla.server.core.log.producers.entry import ProducerEntry
 
 _IN_FLIGHT_MAX = 5
 _NO_TRANSACTION = -1

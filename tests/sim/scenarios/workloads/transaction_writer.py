@@ -9,9 +9,9 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record
-from ottla.server.core.log.append_refused import AppendRefused
-from ottla.server.core.log.origin import Origin
-from ottla.server.core.log.producer_entry import NO_OFFSET
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.origin import Origin
+from ottla.server.core.log.producers.entry import NO_OFFSET
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 from ottla.sim.history import History

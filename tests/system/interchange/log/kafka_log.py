@@ -10,7 +10,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import batches
 from ottla.protocol.records.records import records
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.loading import open_log
+from ottla.server.core.log.loading.loading import open_log
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.state_machine.now import Now
 from tests.server.core.log.a_log import START_MS, first_since, newest_record, read_all, run

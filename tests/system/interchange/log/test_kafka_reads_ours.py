@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from ottla.protocol.ids import Offset
-from ottla.server.core.log.checkpoints import PARTITION_METADATA, partition_metadata
+from ottla.server.core.log.files.checkpoints import PARTITION_METADATA, partition_metadata
 from tests.server.core.log.a_log import START_MS, at
 from tests.system.interchange.log.file_disk import RealDisk
 from tests.system.interchange.log.kafka_log import KafkaLog, describe, load_log, read, time

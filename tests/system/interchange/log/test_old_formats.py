@@ -11,9 +11,9 @@ import pytest
 from ottla.cli.kafka.dump_log import main as dump_log
 from ottla.client.blocking import Consumer
 from ottla.protocol.ids import LeaderEpoch, Offset
-from ottla.server.core.log.cleanable import cleanable
-from ottla.server.core.log.cleaner import clean
-from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.compaction.cleanable import cleanable
+from ottla.server.core.log.compaction.cleaner import clean
+from ottla.server.core.log.compaction.offset_map import OffsetMap
 from tests.server.core.log.a_log import START_MS, a_batch, a_log, at, put, read_all, run
 from tests.support.nodes.our_cluster import our_cluster
 from tests.support.nodes.replicated import Replicated

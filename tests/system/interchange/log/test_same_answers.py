@@ -13,9 +13,9 @@ from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.state_machine.now import Now
 from tests.server.core.log.a_log import START_MS

@@ -10,9 +10,9 @@ import pytest
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.records import Record
-from ottla.server.core.log.cleanable import cleanable
-from ottla.server.core.log.cleaner import clean
-from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.compaction.cleanable import cleanable
+from ottla.server.core.log.compaction.cleaner import clean
+from ottla.server.core.log.compaction.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import START_MS, at, put, put_marker, run
 from tests.system.interchange.log.kafka_log import KafkaLog, describe, load_log, read

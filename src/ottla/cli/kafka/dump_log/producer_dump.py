@@ -4,8 +4,8 @@ import sys
 from struct import Struct
 
 from ottla.cli.shared.files import read_bytes
-from ottla.server.core.log.producer_entry import NO_OFFSET
-from ottla.server.core.log.producer_snapshots import SnapshotDamaged, decode
+from ottla.server.core.log.producers.entry import NO_OFFSET
+from ottla.server.core.log.producers.snapshots import SnapshotDamaged, decode
 
 _ABORTED = Struct(">hqqqq")
 

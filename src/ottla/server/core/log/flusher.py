@@ -25,11 +25,11 @@ skip a damaged segment.
 from collections.abc import Callable
 
 from ottla.host.ports import File
-from ottla.server.core.log.checkpoints import PARTITION_METADATA
+from ottla.server.core.log.files.checkpoints import PARTITION_METADATA
 from ottla.server.core.log.leader_epochs import LeaderEpochs
-from ottla.server.core.log.partition_directory import PartitionDirectory
-from ottla.server.core.log.producer_snapshots import ProducerSnapshots
-from ottla.server.core.log.segments import Segments
+from ottla.server.core.log.producers.snapshots import ProducerSnapshots
+from ottla.server.core.log.segments.partition_directory import PartitionDirectory
+from ottla.server.core.log.segments.segments import Segments
 
 FlushCallback = Callable[[OSError | None], None]
 _NO_LIMIT = 2**63 - 1

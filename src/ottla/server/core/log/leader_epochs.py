@@ -26,7 +26,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from ottla.host.ports import Disk
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged, encode_checkpoint, parse_checkpoint
+from ottla.server.core.log.files.checkpoint_file import CheckpointDamaged, encode_checkpoint, parse_checkpoint
 
 FILE_NAME = "leader-epoch-checkpoint"
 UNDEFINED_EPOCH = -1

@@ -6,7 +6,7 @@ from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_TIMESTAMP, BatchHea
 from ottla.protocol.records.records import find_spans, record_bytes
 from ottla.protocol.records.work import WorkBudget
 from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
-from ottla.server.core.log.segments import ReadableSegments
+from ottla.server.core.log.segments.segments import ReadableSegments
 
 _SCAN_BYTES_MAX = 1024 * 1024
 _SCAN_BATCHES_MAX = 1000

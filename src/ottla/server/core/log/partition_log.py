@@ -1,7 +1,7 @@
 """A partition's log, with appends, reads, truncation and deletion (`UnifiedLog`, `LocalLog`).
 
-Appends are synchronous, while other file changes are queued (see `file_changes.py`). The log never reads a
-clock: callers pass in `now`, and the high watermark where it matters.
+Appends are synchronous, while other file changes are queued (see `files/file_changes.py`). The log never
+reads a clock: callers pass in `now`, and the high watermark where it matters.
 """
 
 from collections import deque
@@ -22,25 +22,26 @@ from ottla.protocol.records.batch import (
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.work import WorkBudget, WorkBudgetExceeded, unlimited
 from ottla.protocol.transaction_version import TV_0
-from ottla.server.core.log.append_refused import AppendRefused
-from ottla.server.core.log.assigned_offsets import check_assigned
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.assigned_offsets import check_assigned
+from ottla.server.core.log.batches.incoming import check_batch
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.disk_waits import DiskSteps
+from ottla.server.core.log.files.disk_waits import DiskSteps
+from ottla.server.core.log.files.read_ahead import read_ahead
+from ottla.server.core.log.files.segment_files import CLEANED
 from ottla.server.core.log.flusher import Flusher
-from ottla.server.core.log.incoming import check_batch
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.leader_epochs import LeaderEpochs
-from ottla.server.core.log.origin import Origin
-from ottla.server.core.log.partition_directory import PartitionDirectory
-from ottla.server.core.log.producer_entry import BatchMetadata
-from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
-from ottla.server.core.log.producer_snapshots import ProducerSnapshots
-from ottla.server.core.log.producer_state import PendingProducerUpdates, ProducerState
-from ottla.server.core.log.read_ahead import read_ahead
-from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice
+from ottla.server.core.log.producers.entry import BatchMetadata
+from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
+from ottla.server.core.log.producers.snapshots import ProducerSnapshots
+from ottla.server.core.log.producers.state import PendingProducerUpdates, ProducerState
 from ottla.server.core.log.readable_log import ReadableLog
 from ottla.server.core.log.remote_prefix import RemotePrefix
-from ottla.server.core.log.retention import (
+from ottla.server.core.log.segments.partition_directory import PartitionDirectory
+from ottla.server.core.log.segments.read_plan import OffsetOutOfRange, Slice
+from ottla.server.core.log.segments.retention import (
     Deletion,
     Reason,
     before_start,
@@ -48,9 +49,14 @@ from ottla.server.core.log.retention import (
     local_rules,
     rules,
 )
-from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchAt, BatchSummary, Segment, summary_of
-from ottla.server.core.log.segment_files import CLEANED
-from ottla.server.core.log.segments import Segments
+from ottla.server.core.log.segments.segment import (
+    RELATIVE_OFFSET_MAX,
+    BatchAt,
+    BatchSummary,
+    Segment,
+    summary_of,
+)
+from ottla.server.core.log.segments.segments import Segments
 from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 from ottla.server.core.log.truncation import Truncation, file_truncator
 from ottla.server.core.state_machine.now import Now

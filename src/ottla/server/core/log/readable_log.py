@@ -15,14 +15,14 @@ from ottla.protocol.records.invalid_record import (
 )
 from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log import offset_lookup
-from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, read_when_cached
+from ottla.server.core.log.files.disk_waits import PAUSE, DiskSteps, read_when_cached
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
-from ottla.server.core.log.producer_entry import ProducerEntry
-from ottla.server.core.log.producer_log import ProducerLog
-from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice, plan_read
-from ottla.server.core.log.segments import ReadableSegments, Segments
-from ottla.server.core.log.transaction_index import IndexDamaged
+from ottla.server.core.log.producers.entry import ProducerEntry
+from ottla.server.core.log.producers.producer_log import ProducerLog
+from ottla.server.core.log.segments.read_plan import OffsetOutOfRange, Slice, plan_read
+from ottla.server.core.log.segments.segments import ReadableSegments, Segments
+from ottla.server.core.log.segments.transaction_index import IndexDamaged
 
 T = TypeVar("T")
 UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)

@@ -26,13 +26,13 @@ from collections.abc import Callable
 
 from ottla.host.ports import Disk
 from ottla.protocol.records.batch import HEADER_SIZE
-from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
-from ottla.server.core.log.producer_log import ProducerLog
-from ottla.server.core.log.producer_replay import position_after, range_near
-from ottla.server.core.log.read_ahead import FileRange, ReadSteps
-from ottla.server.core.log.segment import Segment
-from ottla.server.core.log.segment_files import DELETED
-from ottla.server.core.log.segments import Segments
+from ottla.server.core.log.files.read_ahead import FileRange, ReadSteps
+from ottla.server.core.log.files.segment_files import DELETED
+from ottla.server.core.log.producers.entry import NO_OFFSET, ProducerEntry
+from ottla.server.core.log.producers.producer_log import ProducerLog
+from ottla.server.core.log.producers.replay import position_after, range_near
+from ottla.server.core.log.segments.segment import Segment
+from ottla.server.core.log.segments.segments import Segments
 from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 
 _COPY_BYTES = 1 << 20

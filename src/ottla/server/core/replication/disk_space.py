@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from ottla.protocol.disk_reserve import RESERVE_BYTES_MAX, reserve_bytes
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.replication.leader import LeaderReplica

@@ -11,7 +11,7 @@ from itertools import islice
 from typing import Protocol
 
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.server.core.log.read_plan import Slice
+from ottla.server.core.log.segments.read_plan import Slice
 from ottla.server.core.replication.topic_traffic import TopicTraffic
 
 INVALID_SESSION = 0

@@ -15,7 +15,7 @@ import msgspec
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.uuid import format_uuid
-from ottla.server.core.log.segment_files import file_name
+from ottla.server.core.log.files.segment_files import file_name
 from ottla.server.core.tiering.records import RemoteSegmentMetadata
 
 LOG: Final = ".log"

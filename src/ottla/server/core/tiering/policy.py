@@ -5,7 +5,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
 from ottla.server.core.tiering.spans import Span, estimate_bytes_from

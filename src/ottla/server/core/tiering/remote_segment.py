@@ -12,10 +12,10 @@ from struct import Struct
 from typing import Final, NamedTuple, Protocol, cast
 
 from ottla.host.ports import File
-from ottla.server.core.log.offset_index import OffsetIndex
-from ottla.server.core.log.segment import Segment
-from ottla.server.core.log.time_index import TimeIndex
-from ottla.server.core.log.transaction_index import AbortedTransaction, find_position, read_aborted
+from ottla.server.core.log.segments.offset_index import OffsetIndex
+from ottla.server.core.log.segments.segment import Segment
+from ottla.server.core.log.segments.time_index import TimeIndex
+from ottla.server.core.log.segments.transaction_index import AbortedTransaction, find_position, read_aborted
 from ottla.server.core.tiering.layout import BLOCK_BYTES, LOG, CorruptRemoteSegment, Indexes, object_key
 from ottla.server.core.tiering.records import RemoteSegmentMetadata
 

@@ -5,8 +5,8 @@ from collections.abc import Callable, Iterator
 
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.log.readable_log import ReadableLog
-from ottla.server.core.log.segment import Segment
-from ottla.server.core.log.transaction_index import AbortedTransaction, collect_aborted
+from ottla.server.core.log.segments.segment import Segment
+from ottla.server.core.log.segments.transaction_index import AbortedTransaction, collect_aborted
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.remote_segment import CopySource, MissingSegment, RemoteSegment
 from ottla.server.core.tiering.spans import Span, count_until

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.wire.primitives import UnsupportedVersion
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged
-from ottla.server.core.log.loading import open_log
+from ottla.server.core.log.files.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.loading.loading import open_log
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.raft.batches import InvalidBatch

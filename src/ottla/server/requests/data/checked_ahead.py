@@ -8,11 +8,11 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.protocol.wire.messages.produce_request import PartitionProduceData, ProduceRequest
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.incoming import check_batch
+from ottla.server.core.log.batches.origin import Origin
+from ottla.server.core.log.batches.record_errors import RECORD_ERRORS_MAX
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.incoming import check_batch
-from ottla.server.core.log.origin import Origin
-from ottla.server.core.log.record_errors import RECORD_ERRORS_MAX
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.produced_batch import BatchRefused, extract_single_batch
 from ottla.server.requests.permission_log import TRACE

@@ -34,9 +34,9 @@ from ottla.protocol.wire.messages.produce_response import (
     TopicProduceResponse,
 )
 from ottla.protocol.wire.primitives import Reader
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.config import FOREVER
-from ottla.server.core.log.origin import Origin
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.state_machine.now import Now
 from ottla.server.network.pause_reasons import PauseReason

@@ -8,8 +8,8 @@ from typing import Any, Generic, TypeVar
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Ticket, epoch_of_restore
-from ottla.server.core.log.disk_waits import DiskWait
-from ottla.server.core.log.read_plan import OffsetOutOfRange
+from ottla.server.core.log.files.disk_waits import DiskWait
+from ottla.server.core.log.segments.read_plan import OffsetOutOfRange
 from ottla.server.core.state_machine.decision import Command, Event
 from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog

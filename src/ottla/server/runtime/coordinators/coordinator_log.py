@@ -13,7 +13,7 @@ from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record as LogRecord
 from ottla.protocol.transaction_version import TV_0
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Origin
 from ottla.server.core.state_machine.now import Now
 from ottla.server.core.state_machine.transaction_marker import TransactionMarker

@@ -14,7 +14,7 @@ from ottla.protocol.records.invalid_record import (
 from ottla.protocol.records.records import Record, iter_span_chunks, record_bytes
 from ottla.protocol.wire.coordinator_records import UnknownRecordType
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, read_when_cached
+from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait, read_when_cached
 from ottla.server.core.state_machine.decision import IllegalReplay
 from ottla.server.core.state_machine.replay_queue import LogReplayQueue, Queued
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine

@@ -7,7 +7,7 @@ from ottla.protocol.topics import GROUP_METADATA_TOPIC
 from ottla.protocol.uuid import ZERO
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.offsets.complete_transaction import CompleteTransaction
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Origin
 from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.core.state_machine.transaction_marker import TransactionMarker

@@ -1,10 +1,10 @@
-"""Runs computations that wait for the disk (see `core/log/disk_waits.py`) inside asyncio tasks."""
+"""Runs computations that wait for the disk (see `core/log/files/disk_waits.py`) inside asyncio tasks."""
 
 import asyncio
 from collections.abc import Iterable
 from typing import TypeVar
 
-from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, DiskWait
+from ottla.server.core.log.files.disk_waits import PAUSE, DiskSteps, DiskWait
 from ottla.server.runtime.loop.fair_share import FairShare
 
 T = TypeVar("T")

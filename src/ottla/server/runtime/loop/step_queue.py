@@ -8,7 +8,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 
-from ottla.server.core.log.disk_waits import DiskWait
+from ottla.server.core.log.files.disk_waits import DiskWait
 
 
 class StepQueue:

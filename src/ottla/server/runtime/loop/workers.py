@@ -6,7 +6,7 @@ from functools import partial
 from typing import TypeVar
 
 from ottla.protocol.records.work import WithJobs
-from ottla.server.core.log.disk_waits import PAUSE, DiskWait
+from ottla.server.core.log.files.disk_waits import PAUSE, DiskWait
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.disk_steps import end_of
 from ottla.server.runtime.loop.step_queue import StepQueue

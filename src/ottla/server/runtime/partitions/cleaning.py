@@ -9,10 +9,10 @@ from functools import partial
 from ottla.host.ports import Disk
 from ottla.protocol.disk_reserve import writable_bytes
 from ottla.protocol.records.work import Job
-from ottla.server.core.log.cleanable import Cleanable, cleanable, must_roll, pick_log_to_compact
-from ottla.server.core.log.cleaner import Cleaned, Cleaning, CleaningAborted, NoRoomToClean, clean
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, wait_for
-from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.compaction.cleanable import Cleanable, cleanable, must_roll, pick_log_to_compact
+from ottla.server.core.log.compaction.cleaner import Cleaned, Cleaning, CleaningAborted, NoRoomToClean, clean
+from ottla.server.core.log.compaction.offset_map import OffsetMap
+from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait, wait_for
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.replication.throttle import UNLIMITED

@@ -22,7 +22,7 @@ from typing import NamedTuple
 
 from ottla.protocol.disk_reserve import writable_bytes
 from ottla.protocol.ids import Offset, TopicPartition
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, read_when_cached, wait_for
+from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait, read_when_cached, wait_for
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.throttle import Throttle

@@ -5,9 +5,9 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from ottla.protocol.ids import LeaderEpoch, Offset
-from ottla.server.core.log.append_refused import AppendRefused
-from ottla.server.core.log.assigned_offsets import OffsetsOutOfOrder, UnexpectedOffset
-from ottla.server.core.log.disk_waits import PAUSE, DiskSteps
+from ottla.server.core.log.batches.append_refused import AppendRefused
+from ottla.server.core.log.batches.assigned_offsets import OffsetsOutOfOrder, UnexpectedOffset
+from ottla.server.core.log.files.disk_waits import PAUSE, DiskSteps
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.readable_log import UNREADABLE

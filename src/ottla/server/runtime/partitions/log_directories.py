@@ -9,7 +9,7 @@ from itertools import combinations
 
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.uuid import Uuid
-from ottla.server.core.log.disk_waits import DiskSteps, wait_for
+from ottla.server.core.log.files.disk_waits import DiskSteps, wait_for
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.clock import Clock

@@ -15,8 +15,9 @@ from ottla.host.ports import Disk, Done, Entropy
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.uuid import ZERO, Uuid
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged
-from ottla.server.core.log.checkpoints import (
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.files.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.files.checkpoints import (
     CLEANED_OFFSETS,
     HIGH_WATERMARKS,
     LOG_STARTS,
@@ -29,16 +30,15 @@ from ottla.server.core.log.checkpoints import (
     read_partition_metadata,
     write_clean_shutdown,
 )
-from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.directory_names import (
+from ottla.server.core.log.files.directory_names import (
     DELETE,
     FUTURE,
     STRAY,
     marked_directory_name,
     parse_directory_name,
 )
-from ottla.server.core.log.disk_waits import DiskSteps
-from ottla.server.core.log.loading import (
+from ottla.server.core.log.files.disk_waits import DiskSteps
+from ottla.server.core.log.loading.loading import (
     LoadingStep,
     RebuiltEpochs,
     RebuiltIndexes,
@@ -47,7 +47,7 @@ from ottla.server.core.log.loading import (
     open_log,
 )
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS
+from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.closing import close_logs

@@ -5,8 +5,8 @@ from functools import partial
 
 from ottla.host.ports import Disk, Done
 from ottla.protocol.ids import TopicPartition
-from ottla.server.core.log.checkpoints import encode_offsets
-from ottla.server.core.log.disk_waits import DiskSteps, wait_for
+from ottla.server.core.log.files.checkpoints import encode_offsets
+from ottla.server.core.log.files.disk_waits import DiskSteps, wait_for
 
 
 class OffsetFile:

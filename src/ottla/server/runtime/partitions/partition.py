@@ -11,9 +11,9 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset, Ticket, TopicPartition
 from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.transaction_version import TV_0
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, wait_for
+from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait, wait_for
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import Appended, Origin, PartitionLog
 from ottla.server.core.log.remote_prefix import RemotePrefix

@@ -7,7 +7,7 @@ from functools import partial
 from ottla.protocol.errors import NO_ERROR, ErrorCode
 from ottla.protocol.ids import BrokerId, Offset, TopicPartition
 from ottla.protocol.uuid import ZERO
-from ottla.server.core.log.disk_waits import DiskSteps
+from ottla.server.core.log.files.disk_waits import DiskSteps
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes

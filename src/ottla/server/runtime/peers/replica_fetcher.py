@@ -15,7 +15,7 @@ from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsTopic,
 )
 from ottla.protocol.wire.primitives import UnsupportedVersion
-from ottla.server.core.log.disk_waits import DiskSteps
+from ottla.server.core.log.files.disk_waits import DiskSteps
 from ottla.server.core.metadata.brokers import Endpoint
 from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.replication.fetch_session_handler import FetchSessionHandler, Key, PartitionEffects

@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Iterator
 
 from ottla.protocol.ids import BrokerId
-from ottla.server.core.log.disk_waits import DiskWait
+from ottla.server.core.log.files.disk_waits import DiskWait
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.local_changes import local_changes

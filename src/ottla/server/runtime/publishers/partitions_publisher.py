@@ -5,7 +5,7 @@ Deleted partitions are handled first, then those that the broker leads, and fina
 
 from collections.abc import Callable, Iterable, Iterator
 
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait
+from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait
 from ottla.server.core.metadata.delta import PartitionChange
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.local_changes import LocalChanges

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from ottla.host.ports import Disk
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged, encode_checkpoint, parse_checkpoint
+from ottla.server.core.log.files.checkpoint_file import CheckpointDamaged, encode_checkpoint, parse_checkpoint
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.raft.history_check import CommittedBatch

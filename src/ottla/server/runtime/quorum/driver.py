@@ -9,7 +9,7 @@ from ottla.ottla_command import with_runnable_commands
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.protocol.wire.message import Message
-from ottla.server.core.log.disk_waits import DiskSteps
+from ottla.server.core.log.files.disk_waits import DiskSteps
 from ottla.server.core.raft.batches import PreparedBatch
 from ottla.server.core.raft.core import RaftCore
 from ottla.server.core.raft.effects import (

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator
 
 from ottla.host.ports import Disk
 from ottla.protocol.ids import LeaderEpoch, Offset
-from ottla.server.core.log.disk_waits import DiskSteps
+from ottla.server.core.log.files.disk_waits import DiskSteps
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.raft.batches import BatchView, read_batches
 from ottla.server.core.raft.control_records import recover_voters

@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from itertools import islice
 
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait
+from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import MetadataImage, Provenance
 from ottla.server.core.metadata.loader import MetadataLoader

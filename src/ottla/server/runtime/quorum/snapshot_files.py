@@ -1,8 +1,8 @@
 """Manages the metadata log's snapshot files, which are named `<end offset>-<epoch>.checkpoint`."""
 
 from ottla.host.ports import Disk
-from ottla.server.core.log.disk_waits import DiskSteps, read_when_cached
-from ottla.server.core.log.file_changes import FileChanges
+from ottla.server.core.log.files.disk_waits import DiskSteps, read_when_cached
+from ottla.server.core.log.files.file_changes import FileChanges
 from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.snapshots import parse_snapshot_name, part_name, snapshot_name
 

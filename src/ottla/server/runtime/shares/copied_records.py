@@ -10,8 +10,8 @@ from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.records.records import find_spans, record_bytes
 from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log.offset_lookup import LogGone
-from ottla.server.core.log.read_plan import OffsetOutOfRange
 from ottla.server.core.log.readable_log import UNREADABLE, ReadableLog
+from ottla.server.core.log.segments.read_plan import OffsetOutOfRange
 from ottla.server.core.shares.dead_letter_queue import Original
 
 _log = logging.getLogger("org.apache.kafka.server.share.dlq.ShareGroupDLQRecordFetcher")

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Self
 
 from ottla.protocol.records.batch import BatchHeader
-from ottla.server.core.log.read_plan import Slice
+from ottla.server.core.log.segments.read_plan import Slice
 from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import StateBatch
 from ottla.server.runtime.shares.batch_gaps import may_have_gaps

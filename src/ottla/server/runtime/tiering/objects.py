@@ -14,9 +14,9 @@ from ottla.protocol.ids import Offset
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.uuid import is_restored
 from ottla.server.config.tiering import StoreSettings
-from ottla.server.core.log import producer_snapshots
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.files.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.leader_epochs import decode_epochs
+from ottla.server.core.log.producers import snapshots as producer_snapshots
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.throttle import UNLIMITED, Throttle
 from ottla.server.core.tiering import layout

@@ -22,7 +22,7 @@ from ottla.protocol.wire.messages.alter_replica_log_dirs_response import (
     AlterReplicaLogDirsResponse,
     AlterReplicaLogDirTopicResult,
 )
-from ottla.server.core.log.directory_names import can_be_moved
+from ottla.server.core.log.files.directory_names import can_be_moved
 from ottla.server.requests.context import RequestContext
 
 

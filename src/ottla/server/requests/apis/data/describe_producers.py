@@ -16,7 +16,7 @@ from ottla.protocol.wire.messages.describe_producers_response import (
     ProducerState,
     TopicResponse,
 )
-from ottla.server.core.log.producer_entry import ProducerEntry
+from ottla.server.core.log.producers.entry import ProducerEntry
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.steps import Steps, map_in_steps
 

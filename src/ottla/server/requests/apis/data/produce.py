@@ -41,7 +41,7 @@ from ottla.protocol.wire.messages.produce_response import (
     TopicProduceResponse,
 )
 from ottla.protocol.wire.primitives import ProtocolError
-from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Appended, Origin
 from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds
 from ottla.server.core.state_machine.now import Now

@@ -1,0 +1,177 @@
+"""A log's producer state snapshots, stored as `<offset>.snapshot` (ProducerSnapshot.json v1).
+
+A snapshot is written on every roll and on a clean shutdown, so that loading the log only has to read a few
+batches. If a snapshot is corrupt, the previous one is used instead.
+"""
+
+from bisect import insort
+from collections.abc import Iterable, Iterator, Mapping
+from struct import Struct
+
+from ottla.host.ports import File
+from ottla.protocol.records.batch import NO_SEQUENCE, NO_TIMESTAMP
+from ottla.protocol.records.crc32c import crc32c
+from ottla.server.core.log.files.segment_files import SNAPSHOT, offset_of
+from ottla.server.core.log.producers.entry import NO_OFFSET, BatchMetadata, ProducerEntry
+from ottla.server.core.log.segments.partition_directory import PartitionDirectory
+
+_VERSION = 1
+_PREFIX = Struct(">hI")  # the version, and a checksum of everything that follows
+_ENTRIES_AT = _PREFIX.size + 4  # entries follow the entry count
+_ENTRY = Struct(">qhiqiqiq")
+"""The on-disk layout of a `ProducerEntry`. Writing an entry through the generated class takes five times as
+long."""
+_UNENCODED_MAX = 500
+_NO_BATCH = BatchMetadata(NO_SEQUENCE, NO_OFFSET, 0, NO_TIMESTAMP)
+
+
+class SnapshotDamaged(Exception):
+    """A producer snapshot is corrupt."""
+
+
+class ProducerSnapshots:
+    """Reads, writes and removes one log's snapshot files."""
+
+    def __init__(self, partition_dir: PartitionDirectory) -> None:
+        self._partition_dir = partition_dir
+        self.offsets: list[int] = []
+        self.unsynced: dict[int, File] = {}
+        """Snapshot files that the log's next flush must include, keyed by offset."""
+
+    @property
+    def latest(self) -> int | None:
+        return self.offsets[-1] if self.offsets else None
+
+    def find(self, names: Iterable[str]) -> None:
+        """Pick out the snapshots from the directory listing `names`."""
+        assert not self.offsets, "the directory is searched before any snapshot is written"
+        found = {offset_of(name) for name in names if name.endswith(SNAPSHOT)}
+        self.offsets = sorted(offset for offset in found if offset is not None)
+
+    def write(self, offset: int, content: "SnapshotContent") -> None:
+        assert not self._partition_dir.is_deleted, "a deleted log gets no new snapshot"
+        file = self.unsynced[offset] = self._partition_dir.disk.open(
+            self._partition_dir.file(offset, SNAPSHOT)
+        )
+
+        data = content.encode()
+        file.write(0, data)
+        file.truncate(len(data))
+        if offset not in self.offsets:
+            insort(self.offsets, offset)
+
+    def adopt(self, offset: int, content: bytes) -> None:
+        """Enqueue a durable write of another replica's snapshot."""
+        self._partition_dir.changes.replace(self._partition_dir.file(offset, SNAPSHOT), content)
+        insort(self.offsets, offset)
+
+    def content(self, offset: int) -> bytes:
+        """Return a snapshot's raw bytes. Raises ColdRead or OSError."""
+        file = self._partition_dir.disk.file(self._partition_dir.file(offset, SNAPSHOT))
+        return file.read(0, file.size())
+
+    def file(self, offset: int) -> File | None:
+        """Return a snapshot's file, or None if it is missing."""
+        disk = self._partition_dir.disk
+        path = self._partition_dir.file(offset, SNAPSHOT)
+        return disk.file(path) if disk.exists(path) else None
+
+    def read(self, offset: int) -> Iterator[ProducerEntry]:
+        """Validate a snapshot, and return an iterator that decodes its entries. Raises SnapshotDamaged."""
+        try:
+            return _entries_in(self._partition_dir.disk.read_all(self._partition_dir.file(offset, SNAPSHOT)))
+        except FileNotFoundError:
+            raise SnapshotDamaged(f"there is no snapshot at offset {offset}") from None
+
+    def remove(self, offset: int) -> None:
+        if offset in self.offsets:
+            self.offsets.remove(offset)
+            self.unsynced.pop(offset, None)
+            self._partition_dir.changes.remove(self._partition_dir.file(offset, SNAPSHOT))
+            assert offset not in self.offsets, "an offset has at most one snapshot"
+
+    def remove_below(self, end: int) -> None:
+        for offset in [offset for offset in self.offsets if offset < end]:
+            self.remove(offset)
+
+    def remove_all(self) -> None:
+        for offset in list(self.offsets):
+            self.remove(offset)
+        assert self.latest is None, "no snapshot is left to load"
+
+
+class SnapshotContent:
+    """A log's next snapshot, encoded incrementally, a few hundred changed producers at a time.
+
+    Encoding 200,000 producers at once when a segment rolls would block the node for a fifth of a second.
+    """
+
+    __slots__ = ("_changed", "_encoded")
+
+    def __init__(self) -> None:
+        self._encoded: dict[int, bytes] = {}
+        self._changed: dict[int, ProducerEntry] = {}
+        """Entries that haven't been encoded yet. Encoding is deferred so that a busy producer's entry is
+        encoded only once for many batches."""
+
+    def update(self, entries: Mapping[int, ProducerEntry]) -> None:
+        """Add or replace the given producers' entries."""
+        self._changed.update(entries)
+        if len(self._changed) > _UNENCODED_MAX:
+            self._encode_changed()
+
+    def remove(self, producer_id: int) -> None:
+        self._encoded.pop(producer_id, None)
+        self._changed.pop(producer_id, None)
+
+    def encode(self) -> bytearray:
+        """Return the snapshot file's contents."""
+        self._encode_changed()
+        data = bytearray(_PREFIX.size) + len(self._encoded).to_bytes(4, "big")
+        for entry in self._encoded.values():
+            data += entry
+        _PREFIX.pack_into(data, 0, _VERSION, crc32c(memoryview(data)[_PREFIX.size :]))
+        return data
+
+    def _encode_changed(self) -> None:
+        for producer_id, epoch, coordinator_epoch, timestamp, start, batches in self._changed.values():
+            sequence, offset, delta, _ = batches[-1] if batches else _NO_BATCH
+            self._encoded[producer_id] = _ENTRY.pack(
+                producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, start
+            )
+        self._changed.clear()
+
+
+def decode(data: bytes) -> list[ProducerEntry]:
+    """Parse a snapshot. Raises SnapshotDamaged."""
+    return list(_entries_in(data))
+
+
+def _entries_in(data: bytes) -> Iterator[ProducerEntry]:
+    if len(data) < _PREFIX.size:
+        raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
+    version, checksum = _PREFIX.unpack_from(data)
+    if version != _VERSION:
+        raise SnapshotDamaged(f"Snapshot contained an unknown file version {version}")
+    computed = crc32c(memoryview(data)[_PREFIX.size :])
+    if checksum != computed:
+        raise SnapshotDamaged(
+            f"Snapshot is corrupt (CRC is no longer valid). Stored crc: {checksum}. Computed crc: {computed}"
+        )
+
+    end = _ENTRIES_AT + _ENTRY.size * int.from_bytes(data[_PREFIX.size : _ENTRIES_AT], "big")
+    if len(data) < end:
+        raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
+    return map(_producer, _ENTRY.iter_unpack(memoryview(data)[_ENTRIES_AT:end]))
+
+
+def _producer(fields: tuple[int, ...]) -> ProducerEntry:
+    producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction_start = fields
+    return ProducerEntry(
+        producer_id=producer_id,
+        epoch=epoch,
+        coordinator_epoch=coordinator_epoch,
+        last_timestamp=timestamp,
+        transaction_start=transaction_start,
+        batches=(BatchMetadata(sequence, offset, delta, timestamp),) if offset >= 0 else (),
+    )

@@ -1,0 +1,104 @@
+"""Decides which segments to delete under a log's retention settings (`UnifiedLog`)."""
+
+from collections.abc import Callable
+from enum import Enum
+from typing import NamedTuple
+
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.segments.segment import Segment
+from ottla.server.core.log.segments.segments import Segments
+
+
+class Reason(Enum):
+    """The reason for deleting segments."""
+
+    LOG_START = "log start offset breach"
+    RETENTION_BYTES = "log retention size breach"
+    RETENTION_MS = "log retention time breach"
+    LOCAL_BYTES = "local log retention size breach"
+    LOCAL_MS = "local log retention time breach"
+
+
+class Deletion(NamedTuple):
+    """Records which segments were deleted, and why."""
+
+    reason: Reason
+    base_offsets: list[int]
+
+
+RetentionRule = Callable[[Segment, Segment | None], bool]
+"""A predicate that takes a segment and its successor, and returns whether the segment should be deleted."""
+
+
+def deletable_segments(
+    segments: Segments, high_watermark: int, log_end: int, breached: RetentionRule
+) -> list[Segment]:
+    """Return the oldest segments that exceed a retention limit and contain only committed records.
+
+    This means that the log start offset never passes the high watermark. An empty active segment is always
+    kept.
+    """
+    deletable: list[Segment] = []
+    for segment in segments:
+        following = segments.higher(segment.base_offset)
+        end = log_end if following is None else following.base_offset
+        if end > high_watermark or not breached(segment, following):
+            break
+        if following is None and segment.size == 0:
+            break
+        deletable.append(segment)
+    return deletable
+
+
+def before_start(log_start: int) -> RetentionRule:
+    """Return the rule for segments that end before the start of the log."""
+    return lambda segment, following: following is not None and following.base_offset <= log_start
+
+
+def size_retention_rule(retention_bytes: int, size: int) -> RetentionRule:
+    """Return the `retention.bytes` rule: delete a segment if the rest of the log still fills the limit."""
+    excess = size - retention_bytes
+
+    def breached(segment: Segment, following: Segment | None) -> bool:
+        nonlocal excess
+        if excess < segment.size:
+            return False
+        excess -= segment.size
+        return True
+
+    return breached
+
+
+def time_retention_rule(retention_ms: int, now_ms: int) -> RetentionRule:
+    """Return the rule for segments that are too old, or that compaction has emptied."""
+    return lambda segment, following: not segment.size or now_ms - segment.largest_timestamp > retention_ms
+
+
+def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tuple[Reason, RetentionRule]]:
+    """Return the log's retention rules, in the order in which they are applied.
+
+    A tiered log is different: its leader applies retention by advancing the log start offset (see
+    `tiering/policy.py`).
+    """
+    applied = [(Reason.LOG_START, before_start(log_start))]
+    if config.deletes and not config.remote_storage_enable:
+        if 0 <= config.retention_bytes <= size:
+            applied.append((Reason.RETENTION_BYTES, size_retention_rule(config.retention_bytes, size)))
+        if config.retention_ms >= 0:
+            applied.append((Reason.RETENTION_MS, time_retention_rule(config.retention_ms, now_ms)))
+    return applied
+
+
+def local_rules(config: LogConfig, size: int, now_ms: int) -> list[tuple[Reason, RetentionRule]]:
+    """Return the rules for deleting a tiered log's local segments once they have been copied."""
+    applied = []
+    if 0 <= config.local_bytes <= size:
+        applied.append((Reason.LOCAL_BYTES, size_retention_rule(config.local_bytes, size)))
+    if config.local_ms >= 0:
+        applied.append(
+            (
+                Reason.LOCAL_MS,
+                lambda segment, _: not segment.size or segment.local_age_ms(now_ms) > config.local_ms,
+            )
+        )
+    return applied
