@@ -4,5 +4,5 @@ They support PostgreSQL, MySQL (including MariaDB) and SQLite, through SQLAlchem
 
 The `source/` polls tables or a query for new rows. The `sink/` turns each record into a `RowChange`
 (`changes.py`), and writes it. Both connect through `database/`, and `errors.py` translates driver errors into
-Connect errors. Dead letters name those errors by their module, so that file must not move.
+Connect errors. Dead letters name the exceptions that it defines by their module, so it must not move.
 """

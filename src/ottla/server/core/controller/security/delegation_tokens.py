@@ -1,6 +1,6 @@
 """CreateDelegationToken (38), RenewDelegationToken (39) and ExpireDelegationToken (40), from KIP-48.
 
-See `DelegationTokenControlManager`. `periodic.py` removes expired tokens.
+See `DelegationTokenControlManager`. `controller/periodic.py` removes expired tokens.
 """
 
 from typing import Final, NamedTuple
