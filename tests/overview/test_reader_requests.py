@@ -24,8 +24,8 @@ from ottla.overview.reader_requests import (
 from ottla.overview.readers import Readers, ResendStatus
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.world import SimWorld
+from tests.client.consuming.shares.test_share_consumer import prepare
 from tests.client.dead_letters.test_replays_in_time import NODE, SERVERS
-from tests.client.share_groups.test_share_consumer import prepare
 from tests.sim.scenarios.single_node import single_node
 
 pytestmark = pytest.mark.integration

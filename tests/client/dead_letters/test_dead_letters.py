@@ -11,7 +11,7 @@ from pydantic import BaseModel
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, Topic
 from ottla.client.serdes.serde import RawBytes
 from ottla.protocol.errors import KafkaError
-from tests.client.processing.test_processing import a_consumer, write
+from tests.client.consuming.processing.test_processing import a_consumer, write
 from tests.client.running import run
 
 pytestmark = pytest.mark.integration

@@ -11,8 +11,8 @@ import pytest
 from ottla.client import Acknowledgement, Admin, Consumer, ConsumerRecord, Producer, ShareConsumer
 from ottla.client.core.dead_letter import CONNECT, DeadLetter, letter_headers
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from tests.client.consuming.shares.test_share_consumer import prepare
 from tests.client.running import run
-from tests.client.share_groups.test_share_consumer import prepare
 from tests.overview.letters import operating
 from tests.support.waiting import wait_until_async
 

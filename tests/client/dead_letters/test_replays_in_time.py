@@ -7,7 +7,7 @@ import pytest
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, ShareConsumer
 from ottla.sim.world import SimWorld
-from tests.client.share_groups.test_share_consumer import prepare
+from tests.client.consuming.shares.test_share_consumer import prepare
 from tests.overview.letters import operating
 from tests.sim.scenarios.programs.program import SETTINGS
 from tests.sim.scenarios.single_node import single_node

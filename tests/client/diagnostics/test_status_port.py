@@ -10,9 +10,9 @@ from urllib.request import urlopen
 import pytest
 
 from ottla.client import ConnectionFailed, Consumer, ShareConsumer, Supervisor
-from tests.client.processing.test_processing import Record, a_consumer, write
+from tests.client.consuming.processing.test_processing import Record, a_consumer, write
+from tests.client.consuming.shares.test_share_consumer import prepare
 from tests.client.running import run
-from tests.client.share_groups.test_share_consumer import prepare
 from tests.support.waiting import wait_until_async
 
 pytestmark = pytest.mark.integration

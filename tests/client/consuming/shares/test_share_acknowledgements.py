@@ -10,8 +10,8 @@ from ottla.client import Acknowledgement, Admin, ApiError, ConsumerRecord, Produ
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.share_consumer import AcknowledgedOffsets
 from ottla.testing import broker
+from tests.client.consuming.shares.test_share_consumer import prepare
 from tests.client.running import run
-from tests.client.share_groups.test_share_consumer import prepare
 from tests.support.waiting import wait_until_async
 
 pytestmark = pytest.mark.integration

@@ -9,7 +9,7 @@ import pytest
 
 from ottla.client import Consumer, Topic, TopicPartition, blocking
 from ottla.client.serdes.json_serdes import Json
-from tests.client.processing.test_processing import Record, a_consumer, write
+from tests.client.consuming.processing.test_processing import Record, a_consumer, write
 from tests.client.running import run
 
 pytestmark = pytest.mark.integration

@@ -7,8 +7,8 @@ import pytest
 
 from ottla.client import Acknowledgement, ConsumerRecord, Producer
 from ottla.client.share_consumer import AcknowledgedOffsets
+from tests.client.consuming.shares.test_share_acknowledgements import a_worker
 from tests.client.running import run
-from tests.client.share_groups.test_share_acknowledgements import a_worker
 
 pytestmark = pytest.mark.integration
 

@@ -22,7 +22,7 @@ from ottla.client import (
     blocking,
 )
 from ottla.testing import broker
-from tests.client.processing.test_processing import Record, a_consumer, write
+from tests.client.consuming.processing.test_processing import Record, a_consumer, write
 from tests.client.producing.test_transaction_states import committed
 from tests.client.running import run
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node

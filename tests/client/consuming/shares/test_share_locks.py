@@ -9,8 +9,8 @@ import pytest
 from ottla.client import ConsumerRecord, Producer
 from ottla.client.share_consumer import AcknowledgedOffsets
 from ottla.testing import broker
+from tests.client.consuming.shares.test_share_acknowledgements import a_worker
 from tests.client.running import run
-from tests.client.share_groups.test_share_acknowledgements import a_worker
 
 pytestmark = pytest.mark.integration
 

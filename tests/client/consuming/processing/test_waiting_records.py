@@ -8,9 +8,9 @@ import pytest
 
 from ottla.client import Admin, Consumer, MetricName, Producer, TopicPartition
 from ottla.testing import broker
-from tests.client.processing.test_processing import Record, a_consumer, write
+from tests.client.consuming.processing.test_processing import Record, a_consumer, write
+from tests.client.consuming.shares.test_share_acknowledgements import a_worker
 from tests.client.running import run
-from tests.client.share_groups.test_share_acknowledgements import a_worker
 from tests.support.waiting import wait_until_async
 
 TEN_MINUTES = [600_000]

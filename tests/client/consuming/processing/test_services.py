@@ -23,7 +23,7 @@ from ottla.client import (
 from ottla.client.core.dead_letter import DeadLetter
 from ottla.sim.world import SimWorld
 from ottla.testing import broker
-from tests.client.processing.test_processing import Record, a_consumer, write
+from tests.client.consuming.processing.test_processing import Record, a_consumer, write
 from tests.client.running import run
 from tests.sim.scenarios.programs.program import SETTINGS
 from tests.sim.scenarios.single_node import HOST, single_node
