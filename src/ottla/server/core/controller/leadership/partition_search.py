@@ -1,7 +1,7 @@
-"""Finds the partitions affected by a broker change, by scanning all partitions.
+"""Finds the partitions affected by a broker change or a periodic election, by scanning all partitions.
 
-Broker changes are rare, and the scan is cheap compared with handling the partitions that it finds. An index
-would have to be updated for every record, and rebuilt whenever a controller becomes active.
+Both are rare, and the scan is cheap compared with handling the partitions that it finds. An index would have
+to be updated for every record, and rebuilt whenever a controller becomes active.
 """
 
 from bisect import bisect_left
