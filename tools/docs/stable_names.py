@@ -72,6 +72,10 @@ the action.
 
 {urls}
 
+## Subcommands
+
+{subcommands}
+
 ## Options
 
 Each row lists a command's options, including those of its subcommands.
@@ -123,31 +127,51 @@ def stable_names_page() -> str:
         monitoring=_table("Kind", {"Metrics": _strings(_METRICS, r"ottla_\w+"), "Alerts": alerts}),
         audit=_table("Kind", _audit()),
         urls=_table("Service", _urls()),
+        subcommands=_table("Command", _visible_subcommands()),
         options=_table("Command", {f"`{name}`": found for name, found in options().items() if found}),
     )
 
 
 def options() -> dict[str, set[str]]:
     """Return the options of each of Ottla's own commands."""
+    return {name: set(_options(command)) for name, command in _commands().items()}
+
+
+def _commands() -> dict[str, click.Command]:
     names = sorted(OWN_MODULES.keys() - HIDDEN_COMMANDS)
-    return {name: set(_options(import_module(OWN_MODULES[name]).command)) for name in names}
+    return {name: import_module(OWN_MODULES[name]).command for name in names}
+
+
+def _visible_subcommands() -> _Rows:
+    return {
+        f"`{name}`": [each for each, subcommand in found.items() if not subcommand.hidden]
+        for name, command in _commands().items()
+        if (found := _subcommands(command))
+    }
+
+
+def _subcommands(command: click.Command) -> dict[str, click.Command]:
+    if not isinstance(command, click.Group):
+        return {}
+
+    context = click.Context(command)
+    names = command.list_commands(context)
+    return {name: subcommand for name in names if (subcommand := command.get_command(context, name))}
 
 
 def _options(command: click.Command) -> Iterator[str]:
     for parameter in command.params:
         if isinstance(parameter, click.Option) and not parameter.hidden:
             yield from parameter.opts + parameter.secondary_opts
-    if isinstance(command, click.Group):
-        context = click.Context(command)
-        for name in command.list_commands(context):
-            if subcommand := command.get_command(context, name):
-                yield from _options(subcommand)
+    for subcommand in _subcommands(command).values():
+        yield from _options(subcommand)
 
 
 def _fields() -> _Rows:
     rows = {_code(names.split()): _keys(files) - _NOT_PRINTED for names, files in JSON_OF_COMMANDS.items()}
     suffixes = _keys(JSON_OF_COMMANDS["tail"], r"[A-Z]\w+")
     rows["`tail`"] |= {part + suffix for part in ("key", "value") for suffix in ("", *suffixes)}
+    rows["`connect`"] |= _strings("cli/commands/connect/show.py", "records_per_second")
 
     rows |= {title: _keys(files) for title, files in _JSON_OF_SERVICES.items()}
     rows["Connect: `/ottla/overview`"] |= {*WaitingRecord._fields, *TopicPartition._fields}
