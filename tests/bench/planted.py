@@ -21,6 +21,7 @@ _CALLED_ONCE = {
     "fetch": "ottla.server.requests.context.RequestContext.authorize_topic",
     "offset_commit": "ottla.server.requests.context.RequestContext.authorize_group",
     "process": "ottla.client.serdes.json_serdes.Json.deserialize",
+    "process_batches": "ottla.client.serdes.json_serdes.Json.deserialize",
     "streams": "ottla.client.serdes.json_serdes.Json.deserialize",
     "connect_sink": "ottla.connect.tasks.pipeline.Pipeline.decode",
     "connect_source": "ottla.connect.tasks.pipeline.Pipeline.encode",
