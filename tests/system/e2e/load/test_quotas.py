@@ -106,7 +106,7 @@ def test_creating_partitions_beyond_the_quota_is_rejected(
 def test_the_request_percentage_quota_throttles_a_client(
     client: Connection, request: pytest.FixtureRequest
 ) -> None:
-    limit(client, request.node.name, "request_percentage", 0.001)
+    limit(client, request.node.name, "request_percentage", 0.00001)  # 1 µs in a window of 10 s
     responses = [ask(client, "metadata", 5, MetadataRequest()) for _ in range(3)]
     assert 0 < responses[-1].throttle_time_ms <= 1_000
 
