@@ -163,7 +163,7 @@ site: $(VENV)/site $(MINISEARCH)/index.js
 # The site serves its own copy of the search library, with the library's licence.
 $(MINISEARCH)/index.js: tools/docs/package-lock.json
 	@command -v npm >/dev/null 2>&1 || { echo "Building the site needs npm. Install Node.js first." >&2; exit 1; }
-	npm ci --silent --prefix $(<D)
+	cd $(<D) && npm ci --silent
 	mkdir -p $(@D) && cp $(addprefix $(<D)/node_modules/minisearch/,LICENSE.txt dist/umd/index.js) $(@D)
 
 ## Retake the screenshots in docs/images/ (needs Chromium)
@@ -290,7 +290,7 @@ build/kafka/streams-test-utils/complete: $(KAFKA)/complete
 
 # Installs the JavaScript clients. Without npm, their tests are skipped.
 $(NODE_MODULES)/complete: tests/system/clients/node/package-lock.json
-	@if command -v npm >/dev/null 2>&1; then npm ci --silent --prefix $(dir $<) && touch $@; \
+	@if command -v npm >/dev/null 2>&1; then (cd $(<D) && npm ci --silent) && touch $@; \
 	else echo "npm is missing: tests of JavaScript clients are skipped"; fi
 
 oracle: $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete build/kafka/streams-test-utils/complete
