@@ -160,9 +160,11 @@ def _section(title: str, rows: Sequence[Row]) -> str:
 
 
 def _origin(results: Results) -> str:
-    """Describe the run's command, date, machine and repetitions, in a form that suits both languages."""
-    origin = f"{results.date}, Apache Kafka {KAFKA_VERSION}, {results.machine}, n = {results.repetitions}"
-    origin += f", {rounded(results.duration_s / 60, decimals_max=0)} min"
+    """Describe what ran, when and on which machine, in a form that suits both languages."""
+    origin = (
+        f"{results.date}, commit `{results.commit}`, Apache Kafka {KAFKA_VERSION}, {results.machine}, "
+        f"n = {results.repetitions}, {rounded(results.duration_s / 60, decimals_max=0)} min"
+    )
     return fill(f"`{results.command}`, {origin}", _WIDTH, break_on_hyphens=False) + "\n"
 
 

@@ -4,6 +4,7 @@ import os
 import platform
 import re
 import shutil
+import subprocess
 import sys
 import sysconfig
 import tempfile
@@ -14,7 +15,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from tests.support import postgres
-from tests.support.paths import FRAMEWORKS
+from tests.support.paths import FRAMEWORKS, ROOT
 
 from bench.before import Before
 from bench.cases.case import BOTH, Case
@@ -46,6 +47,7 @@ def measure(
         directory = Path(name)
         results = Results(
             date=f"{datetime.now(UTC):%Y-%m-%d}",
+            commit=_commit(),
             machine=_machine(),
             command=command,
             repetitions=repetitions,
@@ -98,6 +100,13 @@ def _show_progress(text: str) -> None:
         print(f"\r\x1b[K{text}", end="", file=sys.stderr, flush=True)
     elif text:
         print(time.strftime("%X"), text, file=sys.stderr, flush=True)
+
+
+def _commit() -> str:
+    """Return the checkout's commit, followed by `-dirty` if there are uncommitted changes."""
+    command = "git describe --always --dirty --exclude='*'"
+    found = subprocess.run(command, shell=True, cwd=ROOT, capture_output=True, text=True, check=False)
+    return found.stdout.strip() or "unknown"
 
 
 def _machine() -> str:

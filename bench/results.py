@@ -89,6 +89,7 @@ class Results:
     """Results of one run on one machine."""
 
     date: str
+    commit: str
     machine: str
     command: str
     repetitions: int

@@ -53,7 +53,7 @@ def with_frameworks() -> list[Row]:
 def results_of(rows: list[Row]) -> Results:
     start = row("Startup and idle", "start of a formatted node", TIME, 0.5, 4)
     rest = row("Startup and idle", "a node at rest", RESIDENT, 40, 1_200)
-    return Results("2030-01-02", "a machine", "make bench", 3, [*rows, start, rest])
+    return Results("2030-01-02", "1a2b3c4d", "a machine", "make bench", 3, [*rows, start, rest])
 
 
 def written(results: Results, root: Path) -> dict[str, str]:
@@ -78,6 +78,12 @@ def test_the_pages_omit_the_ratio_for_a_lagging_peer_and_explain_why(tmp_path: P
     assert not any("1.5" in text or "1,5" in text for text in generated)
     assert f"- {SMALL}, Apache Kafka: it fell behind\n" in pages["docs/performance.md"]
     assert "A ratio is omitted if" in pages["docs/index.md"]
+
+
+def test_the_pages_name_the_commit_that_was_measured(tmp_path: Path) -> None:
+    pages = written(results_of(hospital(SMALL, 30, 20)), tmp_path)
+    for page in ("docs/performance.md", "docs/index.md", "docs/es/index.md"):
+        assert "2030-01-02, commit `1a2b3c4d`," in pages[page]
 
 
 def test_hospital_results_show_the_range_across_runs(tmp_path: Path) -> None:
