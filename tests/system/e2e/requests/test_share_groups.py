@@ -106,29 +106,31 @@ def test_records_held_by_a_dead_consumer_are_redelivered_to_another(bootstrap: s
 
 @pytest.mark.needs("kafka")
 def test_java_and_python_consumers_share_a_partition(bootstrap: str) -> None:
-    values = {f"v{number}" for number in range(200)}
-    seen: list[str] = []
+    """The Java consumer skips the records that the Python consumer holds."""
+    values = [f"v{number}" for number in range(200)]
+
+    def read_in_java(count: int) -> list[str]:
+        tool = "org.apache.kafka.tools.consumer.ConsoleShareConsumer"
+        options = ("--topic", "mixed", "--group", "mixed", "--max-messages", str(count))
+        result = run_tool(tool, "--bootstrap-server", bootstrap, *options)
+        return [line for line in result.stdout.splitlines() if line in values]
 
     async def work() -> None:
-        await write(bootstrap, "mixed", sorted(values))
-        options = ("--topic", "mixed", "--group", "mixed", "--timeout-ms", "3000")
-        tool = "org.apache.kafka.tools.consumer.ConsoleShareConsumer"
-        in_java = asyncio.create_task(
-            asyncio.to_thread(run_tool, tool, "--bootstrap-server", bootstrap, *options)
-        )
+        await write(bootstrap, "mixed", values)
         async with ShareConsumer(
-            "mixed", group_id="mixed", bootstrap_servers=bootstrap, max_poll_records=1
+            "mixed",
+            group_id="mixed",
+            bootstrap_servers=bootstrap,
+            max_poll_records=50,
+            share_acquire_mode="record_limit",
         ) as consumer:
-            while not in_java.done():
-                seen.extend(
-                    [(record.value or b"").decode() for record in await consumer.poll(timeout_ms=100)]
-                )
-                await asyncio.sleep(0.02)  # so that the other consumer, which starts slowly, gets records too
+            in_python = [(record.value or b"").decode() for record in await consumer.poll()]
+            in_java = await asyncio.to_thread(read_in_java, 150)
             await consumer.commit()
-        seen.extend([line for line in in_java.result().stdout.splitlines() if line in values])
+
+        assert (in_python, in_java) == (values[:50], values[50:])
 
     asyncio.run(work())
-    assert sorted(seen) == sorted(values)
 
 
 def test_librdkafka_releases_accepts_and_rejects_records(bootstrap: str) -> None:
