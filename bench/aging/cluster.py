@@ -1,6 +1,7 @@
 """A controller and two brokers with generated logs. The application topics start on broker 1 only."""
 
 import os
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
@@ -63,6 +64,7 @@ class AgedCluster:
     nodes: Nodes
     admin: Admin
     directory: Path
+    apache: bool
 
     def broker(self, broker_id: int) -> OttlaNode:
         return self.nodes.each[broker_id - 1]
@@ -110,6 +112,17 @@ class AgedCluster:
 
         wait_until(lagging, equals={IMPORTED.topic}, timeout_s=PATIENCE_S, interval_s=0.1)
 
+    def wait_until_watched(self, broker_id: int) -> None:
+        """Wait until the controller would notice a crash of this broker. Apache Kafka's doesn't watch."""
+
+        def is_watched() -> bool:
+            log = self.nodes.controllers[0].output_since_start.decode()
+            since_start = log.rpartition(f"new incarnation of broker {broker_id}.")[2]
+            return bool(re.search(rf"Broker {broker_id} at epoch \d+ responds", since_start))
+
+        if not self.apache:
+            wait_until(is_watched)
+
     def wait_for_coordinators(self, broker_id: int) -> None:
         """Wait until a broker has loaded all groups and transactional ids."""
 
@@ -133,7 +146,7 @@ def aged_cluster(contender: Contender, size: int) -> Iterator[AgedCluster]:
     ):
         _start(nodes)
         with Admin(bootstrap_servers=nodes.bootstrap) as admin:
-            cluster = AgedCluster(nodes, admin, Path(directory))
+            cluster = AgedCluster(nodes, admin, Path(directory), contender.apache)
             _create_topics(cluster)
             for node in (*reversed(nodes.each), *nodes.controllers):
                 node.stop(PATIENCE_S)

@@ -43,6 +43,12 @@ def start(cluster: AgedCluster) -> None:
     cluster.wait_until_in_sync()
 
 
+def lead_on_watched_broker_2(cluster: AgedCluster) -> None:
+    """Broker 2 has only just restarted, so the controller may not have connected to it yet."""
+    lead_on_broker_2(cluster)
+    cluster.wait_until_watched(2)
+
+
 def kill_leader(cluster: AgedCluster) -> None:
     cluster.broker(2).kill()
     cluster.nodes.append(BILLS.topic, 100, acks=-1)

@@ -40,7 +40,7 @@ OPERATIONS = (
     Operation("preferred election", failures.elect, failures.lead_on_broker_2),
     Operation("clean shutdown", failures.shut_down, partial(failures.lead_on_broker_2, partition=READINGS)),
     Operation("clean start", failures.start),
-    Operation("killed leader", failures.kill_leader, failures.lead_on_broker_2),
+    Operation("killed leader", failures.kill_leader, failures.lead_on_watched_broker_2),
     Operation("crash recovery", failures.start),
     Operation("start with a missing index", failures.start, failures.remove_index),
     Operation("coordinator failover", failures.move_coordinators),
