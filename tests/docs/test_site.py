@@ -182,6 +182,17 @@ def test_a_checklist_is_rendered_with_checkboxes(site: Path) -> None:
     assert "[ ]" not in (site / "operations/production/index.html").read_text(encoding="utf-8")
 
 
+def test_no_numbered_step_is_merged_into_the_paragraph_before_it(site: Path) -> None:
+    """Unlike GitHub, the site needs a blank line after a step that has several paragraphs."""
+    merged = [
+        (str(file.relative_to(site)), step)
+        for file in site.rglob("*.html")
+        for paragraph in re.findall(r"<p>.*?</p>", file.read_text(encoding="utf-8"), re.DOTALL)
+        for step in re.findall(r"\n([1-9]\. .*)", paragraph)
+    ]
+    assert merged == []
+
+
 def test_each_page_appears_in_the_navigation_for_its_language() -> None:
     spanish = [f"es/{name}.md" for section in PROJECT["extra"]["spanish"] for name, _ in section["pages"]]
     pages = [str(page.relative_to(ROOT / "docs")) for page in ROOT.glob("docs/**/*.md")]
