@@ -11,8 +11,10 @@ from tests.connect.tasks.running import (
     Collector,
     Lines,
     Storage,
+    context,
     exactly_once,
     in_loop,
+    read,
     runner,
     running,
     until,
@@ -62,6 +64,31 @@ async def test_a_replay_reaches_only_the_sink_that_failed(kafka: Kafka, kafka_to
     assert (again.attempts, again.message, again.origin_offset) == (2, "Still no bed.", 0)
     assert other.flushed == await values(kafka, kafka_topic) == ["bed 1", "bed 2"]
     assert await committed(kafka, kafka_topic) == 2
+
+
+@in_loop
+async def test_a_postponed_replay_becomes_a_dead_letter_with_a_stable_class_name(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    class Postponing(Ward):
+        async def write(self, records: Sequence[SinkRecord]) -> None:
+            if self.errors:
+                raise self.errors.pop()
+            self.task.postpone(records[0], "The ward is missing.")
+
+    kafka.produce(kafka_topic, b"bed 1")
+    letters = kafka.topic()
+    sink = Postponing().raising(DataError("No bed."))
+    async with (
+        operating(kafka.bootstrap, letters) as operator,
+        running(runner(kafka.bootstrap, sink, settings(kafka_topic, letters, topics=kafka_topic))),
+    ):
+        await operator.until_open(1)
+        await operator.replay_all()
+        [again] = await operator.until_open(1)
+    assert again.message == "The ward is missing."
+    [*_, letter] = await read(kafka, letters)
+    assert context(letter)["exception.class.name"] == "ottla.connect.tasks.sink_writer.Postponed"
 
 
 @in_loop

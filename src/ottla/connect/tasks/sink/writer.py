@@ -38,6 +38,9 @@ _DELIBERATE_ERRORS: Final = (Retry, DataError, WriteRefused)
 class Postponed(DataError):
     """A record can't be written until another record has been written."""
 
+    # Dead letters store this name in `exception.class.name`, so it stays the same when the file moves.
+    __module__ = "ottla.connect.tasks.sink_writer"
+
 
 class SinkParts(NamedTuple):
     """The task components that a sink's writers depend on."""
