@@ -13,7 +13,7 @@ GAP, ACCEPT = Acknowledgement.GAP, Acknowledgement.ACCEPT
 
 
 def a_session() -> ShareSession:
-    session = ShareSession(ShareConsumerSettings(group_id="g"), "m", warn=lambda message: None)
+    session = ShareSession(ShareConsumerSettings(group_id="g"), "m")
     session.succeeded()
     return session
 

@@ -209,6 +209,11 @@ class RecordQueue:
         """
         return partition in self._starts()
 
+    def is_drained(self, partition: TopicPartition) -> bool:
+        """Return whether none of the partition's records are queued or unfinished."""
+        is_queued = any(first[:2] == partition for _, first in self._first_records())
+        return not is_queued and partition not in self._unfinished
+
     def returned(self) -> Positions:
         """Return each partition's position after the records that have been returned so far.
 

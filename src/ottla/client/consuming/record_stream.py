@@ -9,24 +9,15 @@ from typing import Final
 
 from ottla.client.consuming.record_queue import Positions, RecordQueue, partition_of
 from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.consumer.damage import DECODING_ERRORS, damage_error
 from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.record import RawRecord
 from ottla.metrics.collector import Collector
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.records.invalid_record import (
-    CorruptBatch,
-    InvalidRecord,
-    UnsupportedCompression,
-)
 
-_DECODING_ERRORS = (CorruptBatch, InvalidRecord, UnsupportedCompression)
-_REPAIR_ADVICE = (
-    "A broker's disk may have damaged it. If another replica is in sync, repair this one before you skip "
-    "records: stop its broker, check that another broker leads and serves the record, remove the "
-    "partition's directory, and start the broker. "
-)
+_SEEK_ADVICE: Final = "If needed, please seek past the record to continue consumption. "
 _READ_AHEAD: Final = 500
 """How many records to queue ahead when the application iterates over the consumer."""
 _UNFINISHED_PER_PARTITION_MAX: Final = 10_000
@@ -58,9 +49,9 @@ class RecordStream:
         """If set, this error is raised whenever the application asks for a record."""
         self._errors: deque[BaseException] = deque()
         """Pending errors. Each is raised once, before the next record."""
-        self._damage: ApiError | None = None
-        """The error for a corrupt batch, which is raised once, after the queued records have been
-        delivered."""
+        self._damaged: dict[FetchedPartition, ApiError] = {}
+        """The fetches that ended at a corrupt batch. Each error is raised once, after the partition's earlier
+        records have been handled. The batch is then fetched again, because it may have been repaired."""
         self.listener_task: asyncio.Task[None] | None = None
         """The asyncio task that runs the latest rebalance listener call."""
 
@@ -186,7 +177,7 @@ class RecordStream:
     def finish(self, records: Sequence[RawRecord], error: Exception | None = None) -> None:
         """Mark records from `take` as handled, even if they were dead-lettered because of `error`."""
         self.queue.finish(records)
-        if self._fetched:  # the partition may have dropped below its limit
+        if self._fetched or self._damaged:  # the partition may be below its limit now, or finished
             self._changed.set()
 
     # --- for the consumer ------------------------------------------------------------------------
@@ -287,12 +278,10 @@ class RecordStream:
         while True:
             self._raise_errors()
             if not self.is_paused:
-                if self._load(count):
+                queued = self._load(count)
+                self._raise_damage()
+                if queued:
                     return True
-                if self._damage is not None:
-                    damage = self._damage
-                    self._damage = None
-                    raise damage
 
             started_s = now_s()
             if deadline_s is not None and started_s >= deadline_s:
@@ -313,6 +302,16 @@ class RecordStream:
         if not self.is_paused and (failure := self._fetcher.failure) is not None:
             raise failure.with_traceback(None)
 
+    def _raise_damage(self) -> None:
+        for fetched, error in list(self._damaged.items()):
+            if not self._fetcher.is_current(fetched):
+                del self._damaged[fetched]
+            elif self.queue.is_drained(fetched.partition):
+                del self._damaged[fetched]
+                self._fetcher.mark_decoded(fetched)
+                self._on_progress()
+                raise error
+
     def _is_held_back(self, fetched: FetchedPartition) -> bool:
         is_full = (
             len(self.queue.unfinished(fetched.partition)) >= _UNFINISHED_PER_PARTITION_MAX
@@ -324,7 +323,7 @@ class RecordStream:
     def _load(self, count: int) -> int:
         """Queue fetched records until `count` is reached or none are ready. Returns the queue's length."""
         queued = len(self.queue)
-        while queued < count and self._damage is None:
+        while queued < count:
             fetched = next(filterfalse(self._is_held_back, self._fetched), None)
             if fetched is None:
                 break
@@ -334,22 +333,18 @@ class RecordStream:
 
             try:
                 records = fetched.next_records()
-            except _DECODING_ERRORS as damage:
-                self._damage = ApiError(
-                    ErrorCode.CORRUPT_MESSAGE,
-                    f"Received exception when fetching the next record from {fetched.partition}. "
-                    f"{_REPAIR_ADVICE if isinstance(damage, CorruptBatch) else ''}"
-                    "If needed, please seek past the record to continue consumption. "
-                    f"Offset {fetched.position}: {damage}",
-                )
-                break
+            except DECODING_ERRORS as cause:
+                place = f"Offset {fetched.position}"
+                self._damaged[fetched] = damage_error(fetched.partition, place, cause, advice=_SEEK_ADVICE)
+                self._fetched.remove(fetched)
+                continue
 
             self.queue.append(
                 fetched.partition, records, CommittedOffset(fetched.position, fetched.leader_epoch)
             )
             queued += len(records)
             self.loaded_records += len(records)
-            if not records or fetched.is_decoded:  # no records remain, or the last call failed
+            if fetched.is_decoded:
                 self._fetched.remove(fetched)
                 self._fetcher.mark_decoded(fetched)
                 self._on_progress()

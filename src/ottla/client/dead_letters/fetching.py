@@ -8,13 +8,13 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import Node, error_code, raise_error
 from ottla.client.core.cluster_view import TopicView
+from ottla.client.core.consumer.damage import DECODING_ERRORS, damage_error
 from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, LetterId
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.protocol.wire.messages.fetch_response import PartitionData
 
@@ -59,7 +59,8 @@ async def fetch(cluster: Cluster, partition: TopicPartition, offset: int, wait_m
         elif data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
             offset = (await find_offsets(cluster, {partition: EARLIEST})).complete()[partition].offset
         else:
-            raise_error(data.error_code)
+            if data.error_code != ErrorCode.CORRUPT_MESSAGE:  # decoding reports it, with the offset
+                raise_error(data.error_code)
             return _decode(partition, data, offset)
 
     raise ApiError(ErrorCode.LEADER_NOT_AVAILABLE, f"The partition {partition} is unavailable.")
@@ -108,7 +109,9 @@ async def _request(
     data: PartitionData | None = next(
         (data for topic in response.responses for data in topic.partitions), None
     )
-    return None if data is None or (data.error_code and error_code(data.error_code).retriable) else data
+    if data is None or data.error_code in (ErrorCode.NONE, ErrorCode.CORRUPT_MESSAGE):
+        return data
+    return None if error_code(data.error_code).retriable else data
 
 
 def _decode(partition: TopicPartition, data: PartitionData, offset: int) -> Fetched:
@@ -122,9 +125,8 @@ def _decode(partition: TopicPartition, data: PartitionData, offset: int) -> Fetc
         while size < _DECODED_BYTES_MAX and (more := batches.next_records()):
             records += more
             size += sum(map(size_of, more))
-    except (CorruptBatch, InvalidRecord, UnsupportedCompression) as error:
-        text = f"The records in {partition} at offset {batches.position} can't be read."
-        raise ApiError(ErrorCode.CORRUPT_MESSAGE, text) from error
+    except DECODING_ERRORS as error:
+        raise damage_error(partition, f"Offset {batches.position}", error) from error
 
     return Fetched(
         records=records,

@@ -38,6 +38,7 @@ from ottla.client.producer import Producer
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.error_details import log_failure
 from ottla.client.runtime.ports import current_ports
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.membership import Membership
 from ottla.streams.runtime.async_calls import Supervision, finish_calls
@@ -160,6 +161,8 @@ class TaskExecutor:
         """Buffered store changes. They are written just before the commit, so that `_discard` can drop
         them."""
         self._is_in_transaction = False
+        self._damage: ApiError | None = None
+        """The error for a corrupt batch in an input. It is raised once the earlier records are committed."""
         self._warned_subtopologies: set[int] = set()
         """The sub-topologies whose incomplete offset metadata has already caused a warning."""
 
@@ -193,6 +196,10 @@ class TaskExecutor:
         self._idle_checks.update([feeder.task for feeder in feeders], self._now_ms())
         self.order_checks.update(feeders)
 
+        if self._damage is not None:
+            if not (self._is_in_transaction or any(feeder.has_backlog for feeder in feeders)):
+                raise self._damage
+            return True
         if self._ends.has_news or self._replays or any(feeder.task.pipeline.is_halted for feeder in feeders):
             return True
         if any(feeder.has_backlog for feeder in feeders):
@@ -205,9 +212,15 @@ class TaskExecutor:
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
 
         began_s = self._polled_s = self._now_s()
-        records = await self._consumer.poll(
-            max_records=self._settings.max_poll_records, timeout_ms=min(timeout_ms, self._next_timer_ms())
-        )
+        try:
+            records = await self._consumer.poll(
+                max_records=self._settings.max_poll_records, timeout_ms=min(timeout_ms, self._next_timer_ms())
+            )
+        except ApiError as error:
+            if error.code is not ErrorCode.CORRUPT_MESSAGE:
+                raise
+            self._damage = error
+            return True
         self._metrics.measure("poll", self._now_s() - began_s)
 
         self._ends.after_poll(self._feeders)
@@ -338,9 +351,9 @@ class TaskExecutor:
             assert self._writing_tasks.isdisjoint(self._failed_tasks), "a discarded task commits no results"
 
     def _must_end(self) -> bool:
-        """Return whether a task has failed, or has reached its record limit for this transaction."""
+        """Return whether a task has failed or reached its record limit, or an input is damaged."""
         is_full = any(self._remaining_capacity(feeder) <= 0 for feeder in self._free_feeders())
-        return self._has_failure or is_full
+        return self._has_failure or is_full or self._damage is not None
 
     def _remaining_capacity(self, feeder: TaskFeeder) -> int:
         return self._retries.records_max(feeder.task.id) - feeder.uncommitted

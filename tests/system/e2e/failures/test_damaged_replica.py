@@ -64,7 +64,7 @@ def test_a_corrupt_replica_is_detected_by_crc_checks_and_repaired_by_deleting_it
         flip_a_bit(damaged)
         assert first_of_librdkafka(cluster.bootstrap, {}) == b"30"
         assert first_of_librdkafka(cluster.bootstrap, {"check.crcs": "true"}) == "_BAD_MSG"
-        with pytest.raises(ApiError, match=r"remove the partition's directory.* seek past"):
+        with pytest.raises(ApiError, match=r"`ottla status`.* seek past"):
             first_value(cluster.bootstrap)
 
         damaged.stop()

@@ -436,12 +436,20 @@ class ShareDeliveries:
         if self.failure is not None:
             raise self.failure
         self.raise_pending()
+        self._raise_damage()
 
         for node, partitions in self._membership.by_leader().items():
             if node not in self._fetching_nodes:
                 self._fetching_nodes.add(node)
                 self._background.start(self._fetch_when_free(node, partitions))
         await self._changed.wait()
+
+    def _raise_damage(self) -> None:
+        """Raise the error for a corrupt batch, once the partition's other records have been acknowledged."""
+        for session in self._sessions.values():
+            for partition in session.damage:
+                if not self._delivered.get(partition):
+                    raise session.damage.pop(partition)
 
     async def _fetch_when_free(self, node: int, partitions: set[TopicIdPartition]) -> None:
         try:
@@ -452,9 +460,7 @@ class ShareDeliveries:
             self._changed.set()
 
     async def _fetch_from(self, node: int, partitions: set[TopicIdPartition]) -> None:
-        session = self._sessions.setdefault(
-            node, ShareSession(self._settings, self._membership.member_id, _log.warning)
-        )
+        session = self._sessions.setdefault(node, ShareSession(self._settings, self._membership.member_id))
 
         try:
             while session.has_renewals:
@@ -489,7 +495,7 @@ class ShareDeliveries:
         return False
 
     async def _handle_fetched(self, session: ShareSession, responses: Sequence[Any]) -> None:
-        is_stale = False
+        is_stale = is_damaged = False
         rejected = dict[TopicIdPartition, ApiError]()
         lock = self._new_lock()
 
@@ -501,10 +507,13 @@ class ShareDeliveries:
                     code = error_code(data.acknowledge_error_code)
                     rejected[id_] = ApiError(code, data.acknowledge_error_message)
                 error = error_code(data.error_code)
+                partition = TopicPartition(name, data.partition_index)
                 if error is ErrorCode.NONE:
-                    records = session.acquired(TopicPartition(name, data.partition_index), id_, data)
-                    for record in records:
+                    for record in session.acquired(partition, id_, data):
                         self._receive(session, Delivery(record, session, id_, lock))
+                elif error is ErrorCode.CORRUPT_MESSAGE:
+                    session.note_reported_damage(partition, data.error_message)
+                    is_damaged = True
                 elif error.retriable:
                     is_stale = True
                 else:
@@ -514,6 +523,8 @@ class ShareDeliveries:
         self._finish_acknowledgements(session, rejected.get)
         if is_stale:
             await self._membership.refresh()
+        if is_damaged and not self._arrived:  # the broker would answer the next fetch at once, too
+            await self._cluster.back_off(1)
 
     def _receive(self, session: ShareSession, delivery: Delivery) -> None:
         """Queue a delivery.

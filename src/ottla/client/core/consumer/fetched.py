@@ -3,12 +3,15 @@
 from collections.abc import Iterator
 from typing import Final
 
+from ottla.client.core.consumer.damage import FOUND_BY_BROKER
 from ottla.client.core.consumer.decoding import decoded
 from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import BatchHeader, batches, validate
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.control import ControlType, control_type
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import record_bytes, records
 from ottla.protocol.wire.messages.fetch_response import PartitionData
 
@@ -49,7 +52,7 @@ class FetchedPartition:
     def next_records(self) -> list[RawRecord]:
         """Return the next few hundred records, or [] after the last one.
 
-        Raises CorruptBatch, InvalidRecord.
+        Raises one of the `DECODING_ERRORS`, also if the broker answered with CORRUPT_MESSAGE.
         """
         for header, part_records, _, is_last_batch in self._parts:
             end = part_records[-1].offset + 1 if part_records else header.last_offset + 1
@@ -127,6 +130,7 @@ class _Reader:
         self._buffer: Buffer = data.records or b""
         self._read_committed = read_committed
         self._check_crcs = check_crcs
+        self._ends_at_damage = data.error_code == ErrorCode.CORRUPT_MESSAGE
         aborted = data.aborted_transactions or []
         self._aborted = sorted(
             ((transaction.first_offset, transaction.producer_id) for transaction in aborted), reverse=True
@@ -144,6 +148,9 @@ class _Reader:
                 for found in decoded(data, header, partition, headers_max):
                     yield header, found, len(data), is_last
             yield header, [], 0, is_last
+
+        if self._ends_at_damage:
+            raise CorruptBatch(FOUND_BY_BROKER)
 
     def _is_hidden(self, at: int, header: BatchHeader) -> bool:
         """Return whether to skip the batch: a control batch or, with read_committed, an aborted one."""

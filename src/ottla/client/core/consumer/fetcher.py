@@ -421,7 +421,9 @@ class Fetcher:
 
         if position.offset != asked or position.unread is not None:
             return None
-        if code is not ErrorCode.NONE:
+        # Damage on the leader is reported when the records are decoded, so that it follows earlier records.
+        is_damaged = code is ErrorCode.CORRUPT_MESSAGE and position.nearest_replica is None
+        if code is not ErrorCode.NONE and not is_damaged:
             self._handle_error(partition, position, code, now_ms)
             return None
         if data.diverging_epoch is not None and data.diverging_epoch.end_offset >= 0:
@@ -430,7 +432,7 @@ class Fetcher:
 
         if data.preferred_read_replica != _NO_REPLICA:
             position.nearest_replica = data.preferred_read_replica
-        if not data.records or position.is_paused:
+        if not (data.records or is_damaged) or position.is_paused:
             return None
 
         position.unread = FetchedPartition(

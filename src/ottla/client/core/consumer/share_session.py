@@ -1,16 +1,18 @@
 """A share consumer's session with one node, covering its fetches and acknowledgements (KIP-932)."""
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from enum import IntEnum
 from itertools import chain, groupby
 
+from ottla.client.core.consumer.damage import DECODING_ERRORS, FOUND_BY_BROKER, damage_error
 from ottla.client.core.consumer.decoding import decoded
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
+from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicIdPartition, TopicPartition
 from ottla.protocol.records.batch import batches, validate
-from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import record_bytes
 from ottla.protocol.wire.messages import share_acknowledge_request, share_fetch_request
 from ottla.protocol.wire.messages.share_acknowledge_request import AcknowledgeTopic, ShareAcknowledgeRequest
@@ -21,6 +23,7 @@ _OPEN = 0
 _CLOSE = -1
 """The session epochs that open and close a session."""
 _EPOCH_MAX = 2**31 - 1
+_OFFSET_MAX = 2**63 - 1
 _ACQUIRE_MODES = {"batch_optimized": 0, "record_limit": 1}
 
 
@@ -53,11 +56,9 @@ Acknowledgements = Mapping[TopicIdPartition, Mapping[int, Acknowledgement]]
 class ShareSession:
     """Tracks the partitions that the node knows from earlier requests, and any unsent acknowledgements."""
 
-    def __init__(self, settings: ShareConsumerSettings, member_id: str, warn: Callable[[str], None]) -> None:
-        """`warn` is called with a message for each corrupt batch."""
+    def __init__(self, settings: ShareConsumerSettings, member_id: str) -> None:
         self._settings = settings
         self._member_id = member_id
-        self._warn = warn
         self._epoch = _OPEN
         self._partitions: set[TopicIdPartition] = set()
         self._acknowledgements: dict[TopicIdPartition, dict[int, Acknowledgement]] = {}
@@ -65,6 +66,10 @@ class ShareSession:
         """Unsent acknowledgements for offsets that hold no record. They are stored as ranges, because there
         can be billions of such offsets."""
         self._sent: Acknowledgements = {}
+        self._last_offsets: dict[TopicPartition, int] = {}
+        """The last offset that this session acquired in each partition."""
+        self.damage: dict[TopicPartition, ApiError] = {}
+        """The error for each partition's first corrupt batch. The caller removes and raises it."""
 
     @property
     def has_acknowledgements(self) -> bool:
@@ -181,33 +186,50 @@ class ShareSession:
         """Return the records that this consumer acquired, and acknowledge offsets that hold no record.
 
         Corrupt batches are neither returned nor acknowledged, so the broker redelivers them once their locks
-        expire. By then, the partition may have a new leader with an intact copy.
+        expire. By then, the partition may have a new leader with an intact copy. They are listed in `damage`.
         """
         spans = sorted(data.acquired_records, key=_first_offset)
         acquired_records = []
         taken: list[range] = []
+        next_offset = spans[0].first_offset if spans else 0
 
-        for at, header in batches(data.records):
-            if header.is_control:
-                continue
-            try:
-                validate(data.records, at, header)
-                records = [*chain(*decoded(record_bytes(data.records, at, header), header, partition))]
-            except (CorruptBatch, InvalidRecord, UnsupportedCompression) as error:
-                self._warn(f"{partition} has a corrupt batch at offset {header.base_offset}: {error}")
-                taken.append(range(header.base_offset, header.last_offset + 1))
-                continue
+        try:
+            for at, header in batches(data.records):
+                next_offset = header.last_offset + 1
+                if header.is_control:
+                    continue
+                try:
+                    validate(data.records, at, header)
+                    records = [*chain(*decoded(record_bytes(data.records, at, header), header, partition))]
+                except DECODING_ERRORS as error:
+                    self._note_damage(partition, f"Offset {header.base_offset}", error)
+                    taken.append(range(header.base_offset, next_offset))
+                    continue
 
-            for record in records:
-                position = bisect_right(spans, record.offset, key=_first_offset) - 1
-                if position >= 0 and record.offset <= spans[position].last_offset:
-                    count = spans[position].delivery_count
-                    acquired_records.append(record._replace(delivery_count=count, attempt=count))
-                    taken.append(range(record.offset, record.offset + 1))
+                for record in records:
+                    position = bisect_right(spans, record.offset, key=_first_offset) - 1
+                    if position >= 0 and record.offset <= spans[position].last_offset:
+                        count = spans[position].delivery_count
+                        acquired_records.append(record._replace(delivery_count=count, attempt=count))
+                        taken.append(range(record.offset, record.offset + 1))
+        except CorruptBatch as error:  # without an intact header, the later batches can't be found either
+            self._note_damage(partition, f"Offset {next_offset}", error)
+            taken.append(range(next_offset, _OFFSET_MAX))
 
+        if spans:
+            self._last_offsets[partition] = spans[-1].last_offset
         if gaps := _without([range(span.first_offset, span.last_offset + 1) for span in spans], taken):
             self._gaps[id_] = gaps
         return acquired_records
+
+    def note_reported_damage(self, partition: TopicPartition, message: str | None) -> None:
+        """Add the broker's CORRUPT_MESSAGE to `damage`. Only the broker knows which offset it was reading."""
+        last = self._last_offsets.get(partition)
+        place = "At the group's next offset" if last is None else f"After offset {last}"
+        self._note_damage(partition, place, CorruptBatch(message or FOUND_BY_BROKER))
+
+    def _note_damage(self, partition: TopicPartition, place: str, cause: Exception) -> None:
+        self.damage.setdefault(partition, damage_error(partition, place, cause))
 
     def pop_sent(self) -> Acknowledgements:
         """Remove and return the last request's acknowledgements, once it has succeeded or failed."""
