@@ -27,7 +27,7 @@ def receive(session: ShareSession, records: bytes, *spans: tuple[int, int, int])
     data = PartitionData(records=records, acquired_records=acquired)
     return [
         (record.offset, record.delivery_count)
-        for record in session.acquired(TopicPartition("t", 0), PARTITION, data)
+        for record, _ in session.acquired(TopicPartition("t", 0), PARTITION, data)
     ]
 
 

@@ -11,6 +11,7 @@ from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.handled_ranges import HandledRanges
+from ottla.client.core.producer.batch import record_size
 from ottla.client.topic import RecordDeserializer, UndecodableRecord
 from ottla.protocol.ids import TopicPartition
 
@@ -208,6 +209,11 @@ class RecordQueue:
         Records from before a seek or a revocation do not count.
         """
         return partition in self._starts()
+
+    def size_bytes(self) -> int:
+        """Return the total size of the queued records."""
+        records = (record for run in self.runs.copy() for record in run.copy())
+        return sum(record_size(record.key, record.value, record.headers) for record in records)
 
     def is_drained(self, partition: TopicPartition) -> bool:
         """Return whether none of the partition's records are queued or unfinished."""

@@ -10,7 +10,7 @@ from typing import Final
 from ottla.client.consuming.record_queue import Positions, RecordQueue, partition_of
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.damage import DECODING_ERRORS, damage_error
-from ottla.client.core.consumer.fetched import FetchedPartition
+from ottla.client.core.consumer.fetched import DECODED_BYTES_MAX, FetchedPartition
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.record import RawRecord
 from ottla.metrics.collector import Collector
@@ -42,6 +42,8 @@ class RecordStream:
         self.queue = RecordQueue()
         self.loaded_records = 0
         self._fetched: deque[FetchedPartition] = deque()
+        self._queued_bytes = 0
+        """An upper bound on the queue's size, which is measured only when this bound reaches the limit."""
 
         self.failure: BaseException | None = RuntimeError(
             "The consumer is not started. Use `async with Consumer(...) as consumer:`"
@@ -320,10 +322,15 @@ class RecordStream:
         is_postponed = self._postponed.get(fetched.partition) == fetched.position
         return (is_full or is_postponed) and self._fetcher.is_current(fetched)
 
+    def _has_room(self) -> bool:
+        if self._queued_bytes >= DECODED_BYTES_MAX:
+            self._queued_bytes = self.queue.size_bytes()
+        return self._queued_bytes < DECODED_BYTES_MAX
+
     def _load(self, count: int) -> int:
-        """Queue fetched records until `count` is reached or none are ready. Returns the queue's length."""
+        """Queue fetched records, up to `count` and the byte limit. Returns the queue's length."""
         queued = len(self.queue)
-        while queued < count:
+        while queued < count and self._has_room():
             fetched = next(filterfalse(self._is_held_back, self._fetched), None)
             if fetched is None:
                 break
@@ -343,6 +350,7 @@ class RecordStream:
                 fetched.partition, records, CommittedOffset(fetched.position, fetched.leader_epoch)
             )
             queued += len(records)
+            self._queued_bytes += fetched.returned_bytes
             self.loaded_records += len(records)
             if fetched.is_decoded:
                 self._fetched.remove(fetched)

@@ -46,6 +46,14 @@ class AcknowledgedOffsets(NamedTuple):
     """The error, if the acknowledgements failed. In that case the records may be redelivered."""
 
 
+class Interceptor(NamedTuple):
+    """Takes records as they arrive, so that the application doesn't see them."""
+
+    claims: Callable[[RawRecord], bool]
+    """Called with each record, possibly without its content."""
+    receive: Callable[[RawRecord], None]
+
+
 class ShareDeliveries:
     """Manages the undecoded records that the brokers have locked for this consumer.
 
@@ -89,11 +97,9 @@ class ShareDeliveries:
 
         self.on_acknowledged: Callable[[Sequence[AcknowledgedOffsets]], None] | None = None
         """Called after a broker accepts or rejects acknowledgements."""
-        self.intercept: Callable[[RawRecord], bool] | None = None
-        """Called with each record as it arrives. Returning True claims the record, so the application won't
-        see it."""
+        self.interceptor: Interceptor | None = None
         self.intercepted_count = 0
-        """The number of records that `intercept` has claimed but not yet finished."""
+        """The number of records that `interceptor` has claimed but not yet finished."""
         self._pending: Exception | None = None
         cluster.on_refused_credentials = self.raise_once
         self.failure: Exception | None = RuntimeError(
@@ -148,7 +154,11 @@ class ShareDeliveries:
             async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
                 while not self._arrived:
                     await self._fetch()
-        return [self._deliver() for _ in range(min(max_records, len(self._arrived)))]
+
+        records: list[RawRecord] = []
+        while self._arrived and len(records) < max_records and (not records or self._arrived[0].is_in_memory):
+            records.append(self._deliver())
+        return records
 
     def add_replay(self, record: RawRecord) -> "asyncio.Future[Acknowledgement]":
         """Queue a replayed dead letter, and return a future for its acknowledgement."""
@@ -509,8 +519,8 @@ class ShareDeliveries:
                 error = error_code(data.error_code)
                 partition = TopicPartition(name, data.partition_index)
                 if error is ErrorCode.NONE:
-                    for record in session.acquired(partition, id_, data):
-                        self._receive(session, Delivery(record, session, id_, lock))
+                    for record, batch in session.acquired(partition, id_, data):
+                        self._receive(session, Delivery(record, session, id_, lock, batch=batch))
                 elif error is ErrorCode.CORRUPT_MESSAGE:
                     session.note_reported_damage(partition, data.error_message)
                     is_damaged = True
@@ -542,14 +552,16 @@ class ShareDeliveries:
             # again. The broker would reject a second acknowledgement, along with all the others for the
             # partition.
             return
-        elif self.intercept is not None and self.intercept(delivery.record):
+        elif self.interceptor is not None and self.interceptor.claims(delivery.record):
             self._arrived.appendleft(delivery._replace(has_handler=True))
-            self._deliver()
+            self.interceptor.receive(self._deliver())
         else:
             self._arrived.append(delivery)
 
     def _deliver(self) -> RawRecord:
         delivery = self._arrived.popleft()
+        if delivery.batch is not None:
+            delivery = delivery._replace(record=delivery.batch.with_content(delivery.record), batch=None)
         self.delivered_records += 1
         self._delivered.setdefault(partition_of(delivery.record), {})[delivery.record.offset] = delivery
         return delivery.record

@@ -11,7 +11,7 @@ from typing import Final, Self
 
 from ottla.client.consuming.dead_letters import DeadLetters
 from ottla.client.consuming.record_queue import partition_of
-from ottla.client.consuming.shares.deliveries import ShareDeliveries
+from ottla.client.consuming.shares.deliveries import Interceptor, ShareDeliveries
 from ottla.client.consuming.shares.replays import ShareReplays
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import OUTAGE_BACKOFF, LastDelivery, SkippedByOperator
@@ -33,7 +33,7 @@ class LastDeliveries:
         self._background = Background(deliveries.fail)
 
     async def __aenter__(self) -> Self:
-        self._deliveries.intercept = self._intercept_if_last
+        self._deliveries.interceptor = Interceptor(self._replays.is_last_delivery, self._intercept)
         self._background.start(self._save_all())
         return self
 
@@ -43,15 +43,13 @@ class LastDeliveries:
                 async with asyncio.timeout(_CLOSING_S):
                     await self._records.join()
         finally:
-            self._deliveries.intercept = None
+            self._deliveries.interceptor = None
             self._deliveries.intercepted_count = 0
             await self._background.stop()
 
-    def _intercept_if_last(self, record: RawRecord) -> bool:
-        if is_last := self._replays.is_last_delivery(record):
-            self._records.put_nowait(record)
-            self._deliveries.intercepted_count += 1
-        return is_last
+    def _intercept(self, record: RawRecord) -> None:
+        self._records.put_nowait(record)
+        self._deliveries.intercepted_count += 1
 
     async def _save_all(self) -> None:
         while True:

@@ -8,6 +8,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.share_batch import ShareBatch
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
 from ottla.protocol.ids import TopicIdPartition
 
@@ -47,10 +48,16 @@ class Delivery(NamedTuple):
     has_handler: bool = False
     """Whether a `process` handler is working on the record. If so, the record stays with that handler when
     its lock is renewed."""
+    batch: ShareBatch | None = None
+    """The batch that holds the record's content, if the record was queued without it."""
 
     @property
     def place(self) -> Place:
         return self.partition, self.record.offset
+
+    @property
+    def is_in_memory(self) -> bool:
+        return self.batch is None or self.batch.is_in_memory
 
 
 class ShareQueue(deque[Delivery]):

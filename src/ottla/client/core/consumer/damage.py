@@ -19,5 +19,6 @@ def damage_error(partition: TopicPartition, place: str, cause: Exception, *, adv
     repair = _REPAIR if isinstance(cause, CorruptBatch) else ""
     return ApiError(
         ErrorCode.CORRUPT_MESSAGE,
-        f"Received exception when fetching the next record from {partition}. {repair}{advice}{place}: {cause}",
+        f"Received exception when fetching the next record from {partition}. {repair}{advice}"
+        f"{place}: {cause}",
     )

@@ -15,12 +15,15 @@ from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import record_bytes, records
 from ottla.protocol.wire.messages.fetch_response import PartitionData
 
+DECODED_BYTES_MAX: Final = 16 * 2**20
+"""How many bytes a consumer decodes ahead. The fetch size isn't a limit, because a few kilobytes can
+decompress to many megabytes."""
 _JOINED_RECORDS_MAX: Final = 200
 _JOINED_BYTES_MAX: Final = 64 * 1024
 
 _Part = tuple[BatchHeader, list[RawRecord], int, bool]
-"""A list of records, along with three details of the last batch that they came from: its header, its
-uncompressed size, and whether it is the last batch in the response."""
+"""A list of records, along with the header of the last batch that they came from, their batches' uncompressed
+size, and whether that batch is the last one in the response."""
 
 
 class FetchedPartition:
@@ -46,6 +49,8 @@ class FetchedPartition:
         self.leader_epoch = leader_epoch
         self.is_decoded = False
         """Whether every record has been returned."""
+        self.returned_bytes = 0
+        """An upper bound on the size of the records that `next_records` last returned."""
         reader = _Reader(data, read_committed=read_committed, check_crcs=check_crcs)
         self._parts = _join_small_batches(reader.parts(partition, headers_max))
 
@@ -54,7 +59,7 @@ class FetchedPartition:
 
         Raises one of the `DECODING_ERRORS`, also if the broker answered with CORRUPT_MESSAGE.
         """
-        for header, part_records, _, is_last_batch in self._parts:
+        for header, part_records, size, is_last_batch in self._parts:
             end = part_records[-1].offset + 1 if part_records else header.last_offset + 1
             if end <= self.position:
                 continue
@@ -63,6 +68,7 @@ class FetchedPartition:
             self.position = end
             self.leader_epoch = header.leader_epoch
             if part_records:
+                self.returned_bytes = size
                 self.is_decoded = is_last_batch and end > header.last_offset
                 return (
                     part_records
@@ -88,8 +94,8 @@ def _join_small_batches(parts: Iterator[_Part]) -> Iterator[_Part]:
     def flush() -> Iterator[_Part]:
         nonlocal joined, joined_bytes, newest, trailing
         if newest is not None:
-            header, _, size, is_last = newest
-            yield header, joined, size, is_last
+            header, _, _, is_last = newest
+            yield header, joined, joined_bytes, is_last
         if trailing is not None:
             yield trailing
         joined, joined_bytes, newest, trailing = [], 0, None, None

@@ -1,19 +1,19 @@
 """A share consumer's session with one node, covering its fetches and acknowledgements (KIP-932)."""
 
 from bisect import bisect_right
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from enum import IntEnum
-from itertools import chain, groupby
+from itertools import groupby
 
 from ottla.client.core.consumer.damage import DECODING_ERRORS, FOUND_BY_BROKER, damage_error
-from ottla.client.core.consumer.decoding import decoded
+from ottla.client.core.consumer.fetched import DECODED_BYTES_MAX
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.share_batch import ShareBatch, without_content
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicIdPartition, TopicPartition
-from ottla.protocol.records.batch import batches, validate
+from ottla.protocol.records.batch import batches
 from ottla.protocol.records.invalid_record import CorruptBatch
-from ottla.protocol.records.records import record_bytes
 from ottla.protocol.wire.messages import share_acknowledge_request, share_fetch_request
 from ottla.protocol.wire.messages.share_acknowledge_request import AcknowledgeTopic, ShareAcknowledgeRequest
 from ottla.protocol.wire.messages.share_fetch_request import FetchTopic, ForgottenTopic, ShareFetchRequest
@@ -66,6 +66,8 @@ class ShareSession:
         """Unsent acknowledgements for offsets that hold no record. They are stored as ranges, because there
         can be billions of such offsets."""
         self._sent: Acknowledgements = {}
+        self._decoded_bytes = 0
+        """The uncompressed size of the batches that the last fetch has returned so far."""
         self._last_offsets: dict[TopicPartition, int] = {}
         """The last offset that this session acquired in each partition."""
         self.damage: dict[TopicPartition, ApiError] = {}
@@ -99,6 +101,7 @@ class ShareSession:
         added = wanted - self._partitions
         removed = self._partitions - wanted
         self._partitions = set(wanted)
+        self._decoded_bytes = 0
 
         return ShareFetchRequest(
             group_id=self._settings.group_id,
@@ -182,8 +185,10 @@ class ShareSession:
 
     def acquired(
         self, partition: TopicPartition, id_: TopicIdPartition, data: PartitionData
-    ) -> list[RawRecord]:
+    ) -> list[tuple[RawRecord, ShareBatch | None]]:
         """Return the records that this consumer acquired, and acknowledge offsets that hold no record.
+
+        If a record is paired with a batch, its content must be restored from that batch.
 
         Corrupt batches are neither returned nor acknowledged, so the broker redelivers them once their locks
         expire. By then, the partition may have a new leader with an intact copy. They are listed in `damage`.
@@ -198,20 +203,21 @@ class ShareSession:
                 next_offset = header.last_offset + 1
                 if header.is_control:
                     continue
+                batch = ShareBatch(partition, data.records, at, header)
                 try:
-                    validate(data.records, at, header)
-                    records = [*chain(*decoded(record_bytes(data.records, at, header), header, partition))]
+                    records, size = batch.decode()
                 except DECODING_ERRORS as error:
                     self._note_damage(partition, f"Offset {header.base_offset}", error)
                     taken.append(range(header.base_offset, next_offset))
                     continue
 
-                for record in records:
-                    position = bisect_right(spans, record.offset, key=_first_offset) - 1
-                    if position >= 0 and record.offset <= spans[position].last_offset:
-                        count = spans[position].delivery_count
-                        acquired_records.append(record._replace(delivery_count=count, attempt=count))
-                        taken.append(range(record.offset, record.offset + 1))
+                is_deferred = header.compression and self._decoded_bytes >= DECODED_BYTES_MAX
+                self._decoded_bytes += size
+                for record in _within(spans, records):
+                    acquired_records.append(
+                        (without_content(record), batch) if is_deferred else (record, None)
+                    )
+                    taken.append(range(record.offset, record.offset + 1))
         except CorruptBatch as error:  # without an intact header, the later batches can't be found either
             self._note_damage(partition, f"Offset {next_offset}", error)
             taken.append(range(next_offset, _OFFSET_MAX))
@@ -257,6 +263,15 @@ class ShareSession:
 
 def _first_offset(span: AcquiredRecords) -> int:
     return span.first_offset
+
+
+def _within(spans: Sequence[AcquiredRecords], records: Iterable[RawRecord]) -> Iterator[RawRecord]:
+    """Yield the records that lie within the sorted `spans`, with their delivery counts."""
+    for record in records:
+        position = bisect_right(spans, record.offset, key=_first_offset) - 1
+        if position >= 0 and record.offset <= spans[position].last_offset:
+            count = spans[position].delivery_count
+            yield record._replace(delivery_count=count, attempt=count)
 
 
 def _without(ranges: Sequence[range], removed: Sequence[range]) -> list[range]:
