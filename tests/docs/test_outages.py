@@ -99,7 +99,7 @@ async def stop_consumer(node: SimulatedNode, outage: Outage, *, kind: Any) -> No
         consumer.stop()
 
     async with kind(ORDERS, bootstrap_servers=SERVERS, group_id="billing") as consumer:
-        processing = asyncio.create_task(consumer.process(handle))
+        processing = asyncio.create_task(consumer.process(handle, dead_letter_topic="failed"))
         await asyncio.sleep(15)  # a share group starts at the end of the topic
         await node.producer.enqueue(ORDERS, "X-ray", key="ana", on_delivery=lambda _: None)
         await processing

@@ -288,9 +288,11 @@ class ShareConsumer(Generic[Key, Value]):
             handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 five minutes.
             dead_letter_topic: Receives the records that fail after all retries. The original records are then
-                rejected.
+                rejected. It also saves records whose deliveries were used up by restarts, so it is required
+                unless the group has the brokers' dead-letter queue.
 
         Raises:
+            ValueError: There is no `dead_letter_topic`, and the group has no dead-letter queue.
             Exception: A failed record's last error, if there is no `dead_letter_topic`. The record is
                 released.
 

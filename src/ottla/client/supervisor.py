@@ -39,7 +39,7 @@ class Supervisor:
         ```python
         supervisor = Supervisor()
         supervisor.add(admissions, lambda: admissions.process(admit))
-        supervisor.add(scans, lambda: scans.process(examine, concurrency=4))
+        supervisor.add(scans, lambda: scans.process(examine, dead_letter_topic="scans.failed"))
         await supervisor.run()
         ```
     """

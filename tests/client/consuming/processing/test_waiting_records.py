@@ -155,7 +155,7 @@ def test_a_commit_in_a_share_handler_does_not_accept_waiting_records(ottla_serve
             consumer.stop()
 
         async with await a_worker(ottla_servers, topic, 1, 2) as consumer:
-            await consumer.process(handle, retry_delays_ms=TEN_MINUTES)
+            await consumer.process(handle, retry_delays_ms=TEN_MINUTES, dead_letter_topic=f"{topic}.failed")
             assert [record.offset for record in await consumer.poll()] == [0]
 
     run(work)

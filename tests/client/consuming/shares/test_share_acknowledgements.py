@@ -104,7 +104,7 @@ def test_a_handler_that_renews_its_record_receives_it_only_once(
 
         async with await a_worker(ottla_servers, topic, 1) as consumer:
             consumer.on_acknowledged = outcomes.extend
-            await consumer.process(handle, concurrency=concurrency, retry_delays_ms=())
+            await consumer.process(handle, concurrency=concurrency, dead_letter_topic=f"{topic}.failed")
             await consumer.commit()
         assert [(each.offsets, each.error) for each in outcomes] == [([0], None), ([0], None)]
 

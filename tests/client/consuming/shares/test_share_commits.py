@@ -33,7 +33,11 @@ def test_a_commit_in_a_handler_returns_on_a_quiet_topic(
         async with await a_worker(ottla_servers, topic, *range(count)) as consumer:
             consumer.on_acknowledged = outcomes.extend
             await consumer.process(
-                handle, concurrency=concurrency, retry_delays_ms=[], handler_timeout_ms=TIMEOUT_MS
+                handle,
+                concurrency=concurrency,
+                retry_delays_ms=[],
+                handler_timeout_ms=TIMEOUT_MS,
+                dead_letter_topic=f"{topic}.failed",
             )
         assert sorted(committed) == [*range(count)]
 
@@ -65,7 +69,7 @@ def test_continuous_commits_do_not_starve_fetching(ottla_servers: str, topic: st
             asyncio.timeout(TIMEOUT_MS / 1000),
             asyncio.TaskGroup() as tasks,
         ):
-            tasks.create_task(consumer.process(handle, concurrency=4))
+            tasks.create_task(consumer.process(handle, concurrency=4, dead_letter_topic=f"{topic}.failed"))
             for _ in range(3):
                 has_committed = asyncio.Event()
                 tasks.create_task(commit_continuously(has_committed))

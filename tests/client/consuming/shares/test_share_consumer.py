@@ -224,20 +224,6 @@ def test_process_accepts_handled_records_and_rejects_dead_letters(share_servers:
     run(work)
 
 
-def test_the_blocking_process_method_releases_the_failed_record_when_it_raises(
-    ottla_servers: str, topic: str
-) -> None:
-    def handle(record: ConsumerRecord[Any, int]) -> None:
-        if not record.value:
-            raise ZeroDivisionError
-
-    numbers = asyncio.run(prepare(ottla_servers, topic, 1, 0))
-    with blocking.ShareConsumer(numbers, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
-        with pytest.raises(ZeroDivisionError):
-            consumer.process(handle, retry_delays_ms=())
-        assert [(record.value, record.delivery_count) for record in consumer.poll()] == [(0, 2)]
-
-
 @pytest.mark.integration
 def test_process_sends_acknowledgements_while_a_later_record_is_slow(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
@@ -251,7 +237,7 @@ def test_process_sends_acknowledgements_while_a_later_record_is_slow(ottla_serve
 
         async with ShareConsumer(numbers, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
             consumer.on_acknowledged = outcomes.extend
-            await consumer.process(handle, retry_delays_ms=())
+            await consumer.process(handle, dead_letter_topic=f"{topic}.failed")
             assert outcomes[0] == (TopicPartition(topic, 0), [0], None)
 
     run(work)

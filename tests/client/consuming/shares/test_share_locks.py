@@ -72,7 +72,9 @@ def test_records_keep_their_locks_while_an_earlier_record_with_the_same_key_awai
             consumer.on_acknowledged = outcomes.extend
             for _ in range(2):
                 await producer.enqueue(topic, bytes(8), key=b"ana")
-            await consumer.process(handle, concurrency=2, retry_delays_ms=[LOCK_MS * 7 // 4])
+            await consumer.process(
+                handle, concurrency=2, retry_delays_ms=[LOCK_MS * 7 // 4], dead_letter_topic=f"{topic}.failed"
+            )
             await consumer.commit()
         assert handled == [(0, 1), (0, 1), (1, 1)]
         assert [(at, each.error) for each in outcomes for at in each.offsets] == [(0, None), (1, None)]

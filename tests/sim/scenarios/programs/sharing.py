@@ -113,4 +113,6 @@ class SharingProgram(Program):
     async def _process(self) -> None:
         with suppress(TimeoutError):
             async with asyncio.timeout(self._random.uniform(0.01, 0.05)):
-                await self._consumer.process(self._handle, concurrency=2, retry_delays_ms=())
+                await self._consumer.process(
+                    self._handle, concurrency=2, retry_delays_ms=(), dead_letter_topic="failed"
+                )

@@ -32,6 +32,11 @@ _LIMIT_SETTING: Final = "share.delivery.count.limit"
 _DEFAULT_LIMIT: Final = 5
 _CLOSING_S: Final = 5
 _WAITING_S: Final = 0.5
+_NO_QUEUE: Final = (
+    "Every restart uses up one delivery of each unfinished record, and the brokers drop a record after its "
+    'last delivery. To keep such records, pass dead_letter_topic="{group}.failed" to `process`, or set '
+    "{setting} on the group {group}."
+)
 
 
 class ShareReplays(ReplayTarget):
@@ -78,8 +83,23 @@ class ShareReplays(ReplayTarget):
         self._follow(topic)
 
     async def wait_until_loaded(self) -> None:
-        if self._own_topic is not None:
+        """Wait for the operators' requests. Raises ValueError if there is no dead-letter queue at all."""
+        if self._own_topic is None:
+            await self._require_broker_queue()
+        else:
             await self.requests.first_reads[self._own_topic].wait()
+
+    async def _require_broker_queue(self) -> None:
+        text = _NO_QUEUE.format(group=self._group_id, setting=_QUEUE_SETTING)
+        while True:
+            try:
+                if await self._load_group_settings():
+                    return
+                raise ValueError(text)
+            except KafkaError as error:
+                if not is_kafka_outage(error):
+                    raise ValueError(f"{text} The group's settings can't be read: {error}") from error
+            await self._cluster.back_off(1)
 
     async def follow(self, processor: Processor) -> None:
         self._processor = processor
@@ -94,14 +114,20 @@ class ShareReplays(ReplayTarget):
             self._background.start(follow_requests(self._cluster.settings, topic, self.reader, self))
 
     async def _follow_group_settings(self) -> None:
-        group = ConfigResource(ConfigResourceType.GROUP, self._group_id)
         while True:
             with suppress(KafkaError):  # most groups have no queue, so DescribeConfigs is optional
-                entries = (await describe_configs(self._cluster, [group]))[group]
-                values = {entry.name: entry.value for entry in entries}
-                self._delivery_count_limit = int(values.get(_LIMIT_SETTING) or _DEFAULT_LIMIT)
-                self._follow(values.get(_QUEUE_SETTING))
+                await self._load_group_settings()
             await asyncio.sleep(self._cluster.settings.metadata_max_age_ms / 1000)
+
+    async def _load_group_settings(self) -> bool:
+        """Apply the group's settings, and return whether it has a dead-letter queue. Raises KafkaError."""
+        group = ConfigResource(ConfigResourceType.GROUP, self._group_id)
+        entries = (await describe_configs(self._cluster, [group]))[group]
+        values = {entry.name: entry.value for entry in entries}
+
+        self._delivery_count_limit = int(values.get(_LIMIT_SETTING) or _DEFAULT_LIMIT)
+        self._follow(values.get(_QUEUE_SETTING))
+        return bool(values.get(_QUEUE_SETTING))
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
         """Return the partitions in `origins` whose replays this member handles.
