@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -39,9 +40,9 @@ def test_each_poll_at_the_damage_raises_an_error(kafka: Kafka) -> None:
 
 
 def test_process_commits_the_records_before_the_damage_and_writes_no_dead_letter(kafka: Kafka) -> None:
-    handled = []
+    handled: list[bytes] = []
 
-    async def handle(records: list[ConsumerRecord]) -> None:
+    async def handle(records: list[ConsumerRecord[Any, Any]]) -> None:
         handled.extend(record.value for record in records)
 
     async def work() -> None:
@@ -78,9 +79,9 @@ def test_a_share_consumer_raises_an_error_instead_of_retrying(kafka: Kafka) -> N
 
 @pytest.mark.parametrize("kafka", ["value"], indirect=True)
 def test_a_share_consumer_finishes_the_records_before_the_damage_and_then_fails(kafka: Kafka) -> None:
-    handled = []
+    handled: list[bytes] = []
 
-    async def handle(record: ConsumerRecord) -> None:
+    async def handle(record: ConsumerRecord[Any, Any]) -> None:
         await asyncio.sleep(0.05)  # still running when the next fetch returns
         handled.append(record.value)
 

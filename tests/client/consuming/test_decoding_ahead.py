@@ -27,7 +27,7 @@ async def write(servers: str, topic: str, count: int, size: int) -> None:
         await admin.alter_configs(group, {"share.auto.offset.reset": "earliest"}, [])
 
 
-async def polled(consumer: Any) -> AsyncIterator[ConsumerRecord]:
+async def polled(consumer: Any) -> AsyncIterator[ConsumerRecord[Any, Any]]:
     while True:
         for record in await consumer.poll():
             yield record

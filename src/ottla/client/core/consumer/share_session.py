@@ -194,7 +194,7 @@ class ShareSession:
         expire. By then, the partition may have a new leader with an intact copy. They are listed in `damage`.
         """
         spans = sorted(data.acquired_records, key=_first_offset)
-        acquired_records = []
+        acquired_records: list[tuple[RawRecord, ShareBatch | None]] = []
         taken: list[range] = []
         next_offset = spans[0].first_offset if spans else 0
 
