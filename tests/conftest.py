@@ -33,6 +33,7 @@ from tests.support import postgres
 from tests.support.environment import isolated
 from tests.support.oracle.apache_kafka import LATEST, jars
 from tests.support.paths import FRAMEWORKS, ROOT
+from tests.support.released import missing_release
 from tests.support.seeded import EFFORT
 
 pytest_plugins = ["tests.support.journal"]
@@ -44,6 +45,7 @@ _TESTS = ROOT / "tests"
 _INTEGRATION_FOLDERS = (_TESTS / "system", _TESTS / "docs", _TESTS / "cli/kafka")
 """In other folders, integration tests have the mark `integration` or `needs`."""
 _NODE_MODULES = _TESTS / "system/clients/node/node_modules"
+_OWN_CHECKS = {"docker": missing_docker, "kubernetes": missing_kubernetes, "release": missing_release}
 _LOADING = ExitStack()
 
 
@@ -126,7 +128,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
         "needs(*tools): run only if these tools are installed"
-        " (kafka, kafka-VERSION, peer-NAME,"
+        " (kafka, kafka-VERSION, peer-NAME, release,"
         " java, kcat, go, node, docker, kubernetes, frameworks, krb5kdc, prometheus, gssapi, rocksdict)",
     )
     config.addinivalue_line("markers", "integration: run by `make integration`, not by `make test`")
@@ -227,8 +229,8 @@ def _why_missing(need: str) -> str | None:
         return _why_missing("java") or _why_not_made(jars(version) / "complete")
     if need in postgres.FINDERS:
         return None if postgres.FINDERS[need]() else f"{need} is not installed"
-    if need in ("docker", "kubernetes"):
-        return missing_docker() if need == "docker" else missing_kubernetes()
+    if need in _OWN_CHECKS:
+        return _OWN_CHECKS[need]()
     if need in ("gssapi", "rocksdict"):
         return None if importlib.util.find_spec(need) else f"the Python package {need} is not installed"
     if need.startswith("peer-"):

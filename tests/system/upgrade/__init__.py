@@ -1,0 +1,5 @@
+"""Store one of everything with the last release, and open it with the current code."""
+
+import pytest
+
+pytest.register_assert_rewrite("tests.system.upgrade.site", "tests.system.upgrade.stored")

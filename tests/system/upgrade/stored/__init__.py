@@ -1,0 +1,13 @@
+"""One module for each kind of stored data. The tests find new modules by themselves.
+
+Each module defines a generator, which the upgrade interrupts:
+
+    def store_and_check(site: Site) -> Iterator[None]:
+        ...  # store something: all nodes, commands and programs run the last release
+        yield
+        ...  # check that nothing is lost or repeated: they now run the current code
+
+All kinds share one cluster, so choose your own names for topics and groups. To run one kind by itself:
+
+    make nightly ARGS='tests/system/upgrade -k "alone and streams"'
+"""
