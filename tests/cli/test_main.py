@@ -2,12 +2,14 @@
 
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from ottla import KAFKA_VERSION, __version__
 from ottla.cli.catalogue import OWN_MODULES
 from ottla.cli.main import run
 from tests.support.nodes.start_command import environment, properties
@@ -132,3 +134,28 @@ def test_the_launcher_imports_nothing_from_the_current_directory(tmp_path: Path)
     for name in ("http", "ottla"):
         (tmp_path / f"{name}.py").write_text("raise SystemExit(3)")
     assert subprocess.run([LAUNCHER, "--version"], cwd=tmp_path, capture_output=True).returncode == 0
+
+
+@pytest.mark.needs("git")
+def test_the_version_names_the_commit_only_in_a_checkout(tmp_path: Path) -> None:
+    shutil.copytree(ROOT / "bin", tmp_path / "ottla/bin")
+    (tmp_path / "ottla/src").symlink_to(ROOT / "src")
+
+    def commit_in(directory: Path) -> str:
+        git = ["git", "-C", str(directory), "-c", "user.name=Ottla", "-c", "user.email=ottla@example.org"]
+        subprocess.run([*git, "init", "--quiet"], check=True)
+        subprocess.run([*git, "commit", "--quiet", "--allow-empty", "--no-gpg-sign", "-m", "."], check=True)
+        return subprocess.check_output([*git, "rev-parse", "--short", "HEAD"], text=True).strip()
+
+    def version(**variables: str) -> str:
+        command = [sys.executable, "-m", "ottla", "--version"]
+        variables = environment(PYTHONPATH=str(tmp_path / "ottla/src"), **variables)
+        return subprocess.check_output(command, env=variables, cwd=tmp_path, text=True)
+
+    without_commit = f"{KAFKA_VERSION} (Ottla {__version__})\n"
+    commit_in(tmp_path)  # a user's project, which contains a copy of Ottla
+    assert version() == without_commit
+
+    commit = commit_in(tmp_path / "ottla")
+    assert version() == f"{KAFKA_VERSION} (Ottla {__version__}, commit {commit})\n"
+    assert version(PATH="") == without_commit

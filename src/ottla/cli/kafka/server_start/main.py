@@ -15,9 +15,9 @@ def run(arguments: list[str]) -> int:
         sys.stderr.write(USAGE)
         return 1
     if "--version" in arguments:
-        from ottla import KAFKA_VERSION, __version__
+        from ottla.cli.kafka.server_start.version import version_line
 
-        sys.stdout.write(f"{KAFKA_VERSION} (Ottla {__version__})\n")
+        sys.stdout.write(f"{version_line()}\n")
         return 0
 
     require_unix("A node")
