@@ -5,7 +5,6 @@ import re
 import pytest
 from tools.description import package_metadata, release_notes
 
-from ottla import __version__
 from tests.support.paths import ROOT
 
 _README = (ROOT / "README.md").read_text(encoding="utf-8")
@@ -15,7 +14,9 @@ _REPOSITORY = "https://example.org/team/ottla/blob/v1"
 
 def links(repository: str) -> list[str]:
     description = package_metadata(_README, repository)["readme"]["text"]
-    return re.findall(r"\]\((.*?)\)", description + release_notes(_CHANGELOG, __version__, repository))
+    versions = re.findall(r"^## (.*)", _CHANGELOG, re.MULTILINE)
+    notes = "".join(release_notes(_CHANGELOG, version, repository) for version in versions)
+    return re.findall(r"\]\((.*?)\)", description + notes)
 
 
 def test_each_link_points_to_a_file_in_the_tag() -> None:
