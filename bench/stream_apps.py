@@ -46,15 +46,19 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any
         case "count" | "cached" | "defaults":
             stream.group_by_key().count("counts").to(Topic(f"{name}-out", key=str, value=int))
         case "windows":
-            counts = stream.group_by_key().windowed_by(TimeWindows(minute)).count("counts")
+            counts = (
+                stream.group_by_key()
+                .windowed_by(TimeWindows(minute, grace=timedelta(0)), late="drop")
+                .count("counts")
+            )
             counts.to(Topic(f"{name}-out", key=windowed(str, minute), value=int))
         case "wards" | "wards-with-grace":
             minutes = TimeWindows(minute, grace=timedelta(seconds=10 if step == "wards" else 10**6))
-            counts = stream.group_by(str, key=str).windowed_by(minutes).count("counts")
+            counts = stream.group_by(str, key=str).windowed_by(minutes, late="drop").count("counts")
             counts.to(Topic(f"{name}-out", key=windowed(str, minute), value=int))
         case "means":
             wards = stream.group_by(lambda value: value.ward, key=str)
-            windows = wards.windowed_by(TimeWindows(minute), emit="close")
+            windows = wards.windowed_by(TimeWindows(minute, grace=timedelta(0)), emit="close", late="drop")
             means = windows.mean("means", lambda value: value.pulse)
             means.map_values(str).to(Topic(f"{name}-out", key=windowed(str, minute), value=str))
         case "join":

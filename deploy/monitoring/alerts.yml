@@ -388,20 +388,6 @@ groups:
             Streams application, check its log or `app.health`. The consumer resumes once you fix the cause.
             {{- end }}
 
-      - alert: OttlaLateRecordsLost
-        # A process can lose records before it is first scraped, so count the value of new series too.
-        expr: >-
-          sum by (job, application_id) (
-          increase(kafka_streams_stream_metrics_late_records_lost_total[1h]) > 0
-          or kafka_streams_stream_metrics_late_records_lost_total > 0
-          unless kafka_streams_stream_metrics_late_records_lost_total offset 55m)
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.application_id }} has dropped late records in the last hour."
-          description: >-
-            These records are missing from its windows or joins. Give the step a longer grace period, set
-            dead_letter_topic to keep late records, or pass late="drop" if they don't matter.
-
       - alert: OttlaDeadLettersOpen
         expr: max by (job, topic, consumer) (ottla_dead_letters_open) > 0
         for: 1m

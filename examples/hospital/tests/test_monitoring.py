@@ -27,7 +27,7 @@ def test_a_pulse_reading_is_attributed_to_the_patient_in_that_bed(ward: Topology
 
 
 def test_only_a_full_window_of_fast_pulses_triggers_an_alert(ward: TopologyTestDriver) -> None:
-    for second, pulse in [(0, 150), (5, 70), (10, 130), (15, 140), (20, 70)]:
+    for second, pulse in [(0, 150), (5, 70), (10, 130), (15, 140), (25, 70)]:
         ward.send(vitals, Vitals(pulse), key="A1", timestamp_ms=second * 1000)
     assert ward.read(events.alerts) == [("A1", Alert("A-1", "fast pulse", "Mean pulse of 135 for 10 s"))]
 
@@ -60,7 +60,7 @@ def test_a_patient_does_not_inherit_pulse_readings_from_the_previous_patient(
 ) -> None:
     ward.send(vitals, Vitals(190), key="A1", timestamp_ms=1_000)
     ward.send(events.admissions, Admitted("A-2", "P-2", "A1"), key="A1", timestamp_ms=2_000)
-    for second in (3, 10):
+    for second in (3, 15):
         ward.send(vitals, Vitals(70), key="A1", timestamp_ms=second * 1000)
     assert ward.read(events.alerts) == []
 
@@ -87,5 +87,11 @@ def test_a_mean_pulse_beyond_either_limit_triggers_an_alert(
 ) -> None:
     for pulse in pulses:
         ward.send(vitals, Vitals(pulse), key="A1", timestamp_ms=1_000)
-    ward.send(vitals, Vitals(70), key="A1", timestamp_ms=10_000)
+    ward.send(vitals, Vitals(70), key="A1", timestamp_ms=15_000)
     assert [alert.kind for _, alert in ward.read(events.alerts)] == kinds
+
+
+def test_a_reading_that_arrives_just_after_a_newer_one_still_counts(ward: TopologyTestDriver) -> None:
+    for second, pulse in [(5, 110), (11, 70), (9, 150), (20, 70)]:
+        ward.send(vitals, Vitals(pulse), key="A1", timestamp_ms=second * 1000)
+    assert ward.read(events.alerts) == [("A1", Alert("A-1", "fast pulse", "Mean pulse of 130 for 10 s"))]

@@ -131,12 +131,13 @@ class App:
 
         Example:
             ```
-            beds = app.table(Topic("beds", key=str, value=int), name="beds", history=timedelta(hours=1))
+            beds = app.table(Topic("beds", key=str, value=int), name="beds")
             ```
         """
         check_late_is_supported(late, can_be_late=history is not None, needs="a history")
         step, values = read_table(self.topology, topic, name, ttl=ttl, history=history, timestamp=timestamp)
-        add_late_step(late, step, step.name, name or topic.name)
+        if history is not None:
+            add_late_step(late, step, step.name, name or topic.name, "app.table")
         return Table(step, values)
 
     def global_table(self, topic: Topic[Key, Value], *, name: str | None = None) -> GlobalTable[Key, Value]:

@@ -95,15 +95,15 @@ def random_windows(seed: int, app: App) -> None:
     windows = random.choice(
         (
             TimeWindows(ms(100), grace=ms(50)),
-            TimeWindows(ms(100), advance=ms(40)),
+            TimeWindows(ms(100), advance=ms(40), grace=timedelta(0)),
             SlidingWindows(ms(60), grace=ms(50)),
             SessionWindows(ms(30), grace=ms(100)),
         )
     )
     grouped: Any = app.stream(LEFT).group_by_key()
-    table = grouped.windowed_by(windows, emit=random.choice(("update", "update", "close"))).reduce(
-        "all", both
-    )
+    table = grouped.windowed_by(
+        windows, emit=random.choice(("update", "update", "close")), late="drop"
+    ).reduce("all", both)
     if random.random() < 0.3:
         table = table.suppress("final")
     if random.random() < 0.3:

@@ -54,7 +54,7 @@ def test_the_comparison_catches_tasks_that_lose_their_stream_time() -> None:
 
 def test_a_restored_table_keeps_all_versions_written_in_one_transaction() -> None:
     app, beds = App("ward", state_store="memory"), Topic("beds", key=str, value=int)
-    table = app.stream(beds).to_table("history", history=timedelta(days=1))
+    table = app.stream(beds).to_table("history", history=timedelta(days=1), late="drop")
     with SimulatedTestDriver(app) as driver:
         for time_ms in range(50):
             driver.send(beds, time_ms, key="ana", timestamp_ms=time_ms)

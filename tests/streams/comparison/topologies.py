@@ -186,28 +186,28 @@ def cogroup_by_value(app: App) -> None:
 @topology
 def cogroup_hopping(app: App) -> None:
     windows = TimeWindows(ms(100), advance=ms(40), grace=ms(50))
-    windowed = cogrouped(app.stream(LEFT).group_by_key(), app).windowed_by(windows)
+    windowed = cogrouped(app.stream(LEFT).group_by_key(), app).windowed_by(windows, late="drop")
     write_windows(windowed.aggregate("all", str), OUT)
 
 
 @topology
 def cogroup_sliding(app: App) -> None:
     windows = SlidingWindows(ms(60), grace=ms(50))
-    windowed = cogrouped(app.stream(LEFT).group_by_key(), app).windowed_by(windows)
+    windowed = cogrouped(app.stream(LEFT).group_by_key(), app).windowed_by(windows, late="drop")
     write_windows(windowed.aggregate("all", str), OUT)
 
 
 @topology
 def cogroup_sessions(app: App) -> None:
     windows = SessionWindows(ms(80), grace=ms(100))
-    windowed = cogrouped(app.stream(LEFT).group_by_key(), app).windowed_by(windows)
+    windowed = cogrouped(app.stream(LEFT).group_by_key(), app).windowed_by(windows, late="drop")
     write_windows(windowed.aggregate("all", str, lambda one, other: f"({one}{other})"), OUT)
 
 
 @topology
 def cogroup_final_results(app: App) -> None:
     windows = TimeWindows(ms(100), grace=ms(50))
-    windowed = cogrouped(app.stream(LEFT).group_by_key(), app).windowed_by(windows)
+    windowed = cogrouped(app.stream(LEFT).group_by_key(), app).windowed_by(windows, late="drop")
     write_windows(windowed.aggregate("all", str).suppress("final"), OUT)
 
 
@@ -307,7 +307,7 @@ def stream_filtered_table_join(app: App) -> None:
 
 
 def versions(app: App, topic: Topic[Text, Text]) -> Table[Text, Text]:
-    return app.table(topic, name=f"{topic.name}-history", history=ms(300))
+    return app.table(topic, name=f"{topic.name}-history", history=ms(300), late="drop")
 
 
 @topology
@@ -317,7 +317,7 @@ def versions_of_table(app: App) -> None:
 
 @topology
 def versions_with_changelog(app: App) -> None:
-    app.stream(LEFT).to_table("latest", history=ms(300)).to(OUT)
+    app.stream(LEFT).to_table("latest", history=ms(300), late="drop").to(OUT)
 
 
 @topology
@@ -348,19 +348,19 @@ def versions_foreign_key_join(app: App) -> None:
 @topology
 def stream_versions_join(app: App) -> None:
     table = versions(app, RIGHT)
-    app.stream(LEFT).join(table, both).to(OUT)
+    app.stream(LEFT).join(table, both, late="drop").to(OUT)
 
 
 @topology
 def stream_filtered_versions_left_join(app: App) -> None:
     table = versions(app, RIGHT).filter(is_vowel).map_values(exclaim)
-    app.stream(LEFT).left_join(table, both).to(OUT)
+    app.stream(LEFT).left_join(table, both, late="drop").to(OUT)
 
 
 @topology
 def stream_versions_join_with_grace(app: App) -> None:
     table = versions(app, RIGHT)
-    app.stream(LEFT).join(table, both, name="late", grace=ms(100)).to(OUT)
+    app.stream(LEFT).join(table, both, name="late", grace=ms(100), late="drop").to(OUT)
 
 
 @topology
@@ -368,7 +368,7 @@ def stream_versions_left_join_with_grace(app: App) -> None:
     """Java fails if a key is null."""
     table = versions(app, RIGHT).map_values(exclaim)
     app.stream(LEFT).select_key(text, key=nullable(str)).left_join(
-        table, both, name="late", grace=ms(100)
+        table, both, name="late", grace=ms(100), late="drop"
     ).to(OUT)
 
 
@@ -426,49 +426,62 @@ def table_outer_join_grouped(app: App) -> None:
 @topology
 def tumbling(app: App) -> None:
     windows = TimeWindows(ms(100), grace=ms(50))
-    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows).count("counts"), COUNTS)
+    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows, late="drop").count("counts"), COUNTS)
 
 
 @topology
 def hopping(app: App) -> None:
     windows = TimeWindows(ms(100), advance=ms(40), grace=ms(50))
-    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows).reduce("sums", both), OUT)
+    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows, late="drop").reduce("sums", both), OUT)
 
 
 @topology
 def sliding(app: App) -> None:
-    windowed = app.stream(LEFT).group_by_key().windowed_by(SlidingWindows(ms(60), grace=ms(50)))
+    windowed = app.stream(LEFT).group_by_key().windowed_by(SlidingWindows(ms(60), grace=ms(50)), late="drop")
     write_windows(windowed.aggregate("all", str, lambda all_, value: all_ + text(value)), OUT)
 
 
 @topology
 def session(app: App) -> None:
-    windowed = app.stream(LEFT).group_by_key().windowed_by(SessionWindows(ms(30), grace=ms(50)))
+    windowed = app.stream(LEFT).group_by_key().windowed_by(SessionWindows(ms(30), grace=ms(50)), late="drop")
     write_windows(windowed.count("counts"), COUNTS)
 
 
 @topology
 def tumbling_on_close(app: App) -> None:
-    windowed = app.stream(LEFT).group_by_key().windowed_by(TimeWindows(ms(100)), emit="close")
+    windowed = (
+        app.stream(LEFT)
+        .group_by_key()
+        .windowed_by(TimeWindows(ms(100), grace=timedelta(0)), emit="close", late="drop")
+    )
     write_windows(windowed.count("counts"), COUNTS)
 
 
 @topology
 def hopping_on_close(app: App) -> None:
     windows = TimeWindows(ms(100), advance=ms(40), grace=ms(50))
-    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows, emit="close").reduce("all", both), OUT)
+    write_windows(
+        app.stream(LEFT).group_by_key().windowed_by(windows, emit="close", late="drop").reduce("all", both),
+        OUT,
+    )
 
 
 @topology
 def sliding_on_close(app: App) -> None:
     windows = SlidingWindows(ms(60), grace=ms(50))
-    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows, emit="close").count("counts"), COUNTS)
+    write_windows(
+        app.stream(LEFT).group_by_key().windowed_by(windows, emit="close", late="drop").count("counts"),
+        COUNTS,
+    )
 
 
 @topology
 def session_on_close(app: App) -> None:
     windows = SessionWindows(ms(30), grace=ms(50))
-    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows, emit="close").count("counts"), COUNTS)
+    write_windows(
+        app.stream(LEFT).group_by_key().windowed_by(windows, emit="close", late="drop").count("counts"),
+        COUNTS,
+    )
 
 
 @topology
@@ -477,7 +490,9 @@ def join_on_close(app: App) -> None:
 
     def counts(topic: Topic[Text, Text], grace: timedelta) -> Table[Windowed[Text], Any]:
         windowed = (
-            app.stream(topic).group_by_key().windowed_by(TimeWindows(ms(100), grace=grace), emit="close")
+            app.stream(topic)
+            .group_by_key()
+            .windowed_by(TimeWindows(ms(100), grace=grace), emit="close", late="drop")
         )
         return windowed.count(f"{topic.name}-counts")
 
@@ -486,13 +501,17 @@ def join_on_close(app: App) -> None:
 
 @topology
 def session_reduce(app: App) -> None:
-    windowed = app.stream(LEFT).group_by_key().windowed_by(SessionWindows(ms(150), grace=ms(400)))
+    windowed = (
+        app.stream(LEFT).group_by_key().windowed_by(SessionWindows(ms(150), grace=ms(400)), late="drop")
+    )
     write_windows(windowed.reduce("all", both), OUT)
 
 
 @topology
 def session_aggregate(app: App) -> None:
-    windowed = app.stream(LEFT).group_by_key().windowed_by(SessionWindows(ms(150), grace=ms(400)))
+    windowed = (
+        app.stream(LEFT).group_by_key().windowed_by(SessionWindows(ms(150), grace=ms(400)), late="drop")
+    )
     totals = windowed.aggregate(
         "all", str, lambda all_, value: all_ + text(value), lambda one, other: f"({one}{other})"
     )
@@ -503,7 +522,7 @@ def session_aggregate(app: App) -> None:
 def windows_grouped(app: App) -> None:
     """The old count of a window is removed from its group."""
     windows = TimeWindows(ms(100), grace=ms(50))
-    counts = app.stream(LEFT).group_by_key().windowed_by(windows).count("counts")
+    counts = app.stream(LEFT).group_by_key().windowed_by(windows, late="drop").count("counts")
     counts.group_by(str, key=str).count("windows").to(COUNTS)
 
 
@@ -511,7 +530,8 @@ def windows_grouped(app: App) -> None:
 def suppress(app: App) -> None:
     windows = TimeWindows(ms(100), grace=ms(50))
     write_windows(
-        app.stream(LEFT).group_by_key().windowed_by(windows).count("counts").suppress("final"), COUNTS
+        app.stream(LEFT).group_by_key().windowed_by(windows, late="drop").count("counts").suppress("final"),
+        COUNTS,
     )
 
 
@@ -519,7 +539,8 @@ def suppress(app: App) -> None:
 def suppress_sessions(app: App) -> None:
     windows = SessionWindows(ms(30), grace=ms(50))
     write_windows(
-        app.stream(LEFT).group_by_key().windowed_by(windows).count("counts").suppress("final"), COUNTS
+        app.stream(LEFT).group_by_key().windowed_by(windows, late="drop").count("counts").suppress("final"),
+        COUNTS,
     )
 
 
@@ -546,14 +567,14 @@ def suppress_until_time_limit_and_join(app: App) -> None:
 @topology
 def suppress_windows_until_time_limit(app: App) -> None:
     windows = TimeWindows(ms(100), grace=ms(50))
-    counts = app.stream(LEFT).group_by_key().windowed_by(windows).count("counts")
+    counts = app.stream(LEFT).group_by_key().windowed_by(windows, late="drop").count("counts")
     write_windows(counts.suppress("final", time_limit=ms(60)), COUNTS)
 
 
 @topology
 def windowed_output(app: App) -> None:
     windows = TimeWindows(ms(100), grace=ms(50))
-    counts = app.stream(LEFT).group_by_key().windowed_by(windows).count("counts")
+    counts = app.stream(LEFT).group_by_key().windowed_by(windows, late="drop").count("counts")
     counts.to(Topic("out", key=windowed(nullable(str), ms(100)), value=int))
 
 
@@ -688,52 +709,54 @@ def foreign_key_join_of_filtered_tables(app: App) -> None:
 @topology
 def stream_join_by_value(app: App) -> None:
     left, right = app.stream(LEFT).select_key(identity), app.stream(RIGHT)
-    left.join(right, both, within=ms(40), grace=ms(50), name="near").to(OUT)
+    left.join(right, both, within=ms(40), grace=ms(50), name="near", late="drop").to(OUT)
 
 
 @topology
 def extracted_timestamps(app: App) -> None:
     grouped = app.stream(LEFT, timestamp=lambda record: 2 * record.timestamp).group_by_key()
-    write_windows(grouped.windowed_by(TimeWindows(ms(100), grace=ms(50))).count("counts"), COUNTS)
+    write_windows(
+        grouped.windowed_by(TimeWindows(ms(100), grace=ms(50)), late="drop").count("counts"), COUNTS
+    )
 
 
 @topology
 def stream_join_with_itself(app: App) -> None:
     left = app.stream(LEFT)
-    left.join(left, both, within=ms(40), grace=ms(50), name="near").to(OUT)
+    left.join(left, both, within=ms(40), grace=ms(50), name="near", late="drop").to(OUT)
 
 
 @topology
 def stream_join(app: App) -> None:
     left, right = app.stream(LEFT), app.stream(RIGHT)
-    left.join(right, both, within=ms(40), grace=ms(50), name="near").to(OUT)
+    left.join(right, both, within=ms(40), grace=ms(50), name="near", late="drop").to(OUT)
 
 
 @topology
 def stream_left_join(app: App) -> None:
     left, right = app.stream(LEFT), app.stream(RIGHT)
-    left.left_join(right, both, within=ms(40), grace=ms(50), name="near").to(OUT)
+    left.left_join(right, both, within=ms(40), grace=ms(50), name="near", late="drop").to(OUT)
 
 
 @topology
 def stream_outer_join(app: App) -> None:
     left, right = app.stream(LEFT), app.stream(RIGHT)
-    left.outer_join(right, both, within=ms(40), grace=ms(50), name="near").to(OUT)
+    left.outer_join(right, both, within=ms(40), grace=ms(50), name="near", late="drop").to(OUT)
 
 
 @topology
 def stream_outer_join_with_more_time_before(app: App) -> None:
     left, right, windows = app.stream(LEFT), app.stream(RIGHT), JoinWindows(before=ms(150), after=ms(10))
-    left.outer_join(right, both, within=windows, grace=ms(50), name="near").to(OUT)
+    left.outer_join(right, both, within=windows, grace=ms(50), name="near", late="drop").to(OUT)
 
 
 @topology
 def stream_left_join_with_later_records(app: App) -> None:
     left, right, windows = app.stream(LEFT), app.stream(RIGHT), JoinWindows(before=ms(-20), after=ms(200))
-    left.left_join(right, both, within=windows, grace=ms(50), name="near").to(OUT)
+    left.left_join(right, both, within=windows, grace=ms(50), name="near", late="drop").to(OUT)
 
 
 @topology
 def stream_join_with_earlier_records(app: App) -> None:
     left, right, windows = app.stream(LEFT), app.stream(RIGHT), JoinWindows(before=ms(200), after=ms(-20))
-    left.join(right, both, within=windows, grace=ms(50), name="near").to(OUT)
+    left.join(right, both, within=windows, grace=ms(50), name="near", late="drop").to(OUT)

@@ -31,7 +31,7 @@ NAME: Any = "words"
             lambda app: app.stream(WORDS).group_by_key().count("c", ttl=5),
             "int is not a duration. Pass a timedelta",
         ),
-        (lambda app: app.stream(WORDS).group_by_key().windowed_by(MINUTE), "Pass TimeWindows"),
+        (lambda app: app.stream(WORDS).group_by_key().windowed_by(MINUTE, late="drop"), "Pass TimeWindows"),
         (lambda app: app.stream(WORDS).group_by_key().aggregate("c", 0, max), "0 is not a function"),
         (lambda app: app.stream(WORDS).filter(False), "False is not a function"),
         (lambda app: app.stream(WORDS).filter(lambda key, value: True), "Write it as `lambda value: "),
@@ -42,7 +42,12 @@ NAME: Any = "words"
         (lambda app: app.stream(WORDS).join(NUMBERS, max), "Create one with app.stream or app.table"),
         (lambda app: app.stream(WORDS).merge(app.table(NUMBERS)), "merge needs a stream"),
         (lambda app: app.stream(WORDS, NUMBERS), "words, numbers have different types"),
-        (lambda app: app.stream(WORDS).join(app.stream(NUMBERS), max, within=MINUTE), "need a `name`"),
+        (
+            lambda app: app.stream(WORDS).join(
+                app.stream(NUMBERS), max, within=MINUTE, grace=timedelta(0), late="drop"
+            ),
+            "need a `name`",
+        ),
         (lambda app: TopologyTestDriver(app).query(app.stream(WORDS)), "is not a table"),
         (lambda app: app.query(NAME), "'words' is not a table"),
         (lambda app: TopologyTestDriver(app).send(NAME, "a"), "'words' has no types"),
@@ -60,8 +65,10 @@ def test_an_argument_of_the_wrong_type_is_rejected(use: Callable[[Any], object],
         lambda app: TimeWindows(MINUTE, grace=-MINUTE),
         lambda app: SlidingWindows(MINUTE, grace=-MINUTE),
         lambda app: SessionWindows(MINUTE, grace=-MINUTE),
-        lambda app: app.stream(WORDS).join(app.table(NUMBERS, name="n"), max, grace=-MINUTE),
-        lambda app: app.stream(WORDS).join(app.stream(WORDS), max, within=MINUTE, name="j", grace=-MINUTE),
+        lambda app: app.stream(WORDS).join(app.table(NUMBERS, name="n"), max, grace=-MINUTE, late="drop"),
+        lambda app: app.stream(WORDS).join(
+            app.stream(WORDS), max, within=MINUTE, name="j", grace=-MINUTE, late="drop"
+        ),
     ],
 )
 def test_a_negative_grace_period_is_rejected(use: Callable[[Any], object]) -> None:
@@ -104,7 +111,12 @@ def test_the_error_for_a_mistyped_result_names_the_topic() -> None:
 
 def test_querying_a_windowed_table_with_a_plain_key_suggests_a_windowed_key() -> None:
     app = App("words")
-    counts = app.stream(WORDS).group_by_key().windowed_by(TimeWindows(MINUTE)).count("counts")
+    counts = (
+        app.stream(WORDS)
+        .group_by_key()
+        .windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop")
+        .count("counts")
+    )
     driver = TopologyTestDriver(app)
     driver.send(WORDS, "a", key="k")
     found: Any = driver.query(counts)

@@ -219,7 +219,12 @@ def test_a_group_only_subtracts_values_that_it_has_counted() -> None:
 def test_final_results_carry_no_old_value() -> None:
     """Grouping them only calls the function with values that a window had."""
     app, seen = App("silence"), list[int]()
-    counts = app.stream(TOTALS).group_by_key().windowed_by(TimeWindows(MINUTE)).count("counts")
+    counts = (
+        app.stream(TOTALS)
+        .group_by_key()
+        .windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop")
+        .count("counts")
+    )
 
     def parity(count: int) -> int:
         seen.append(count)
@@ -256,8 +261,12 @@ def test_changes_are_emitted_on_wall_clock_time_when_a_stream_goes_idle() -> Non
 
 def test_windows_close_on_wall_clock_time_when_a_stream_goes_idle() -> None:
     app = App("silence")
-    minutes = app.stream(TOTALS).group_by_key().windowed_by(TimeWindows(timedelta(minutes=1)))
-    counts = minutes.count("counts").suppress("final", idle=timedelta(seconds=30))
+    minutes = (
+        app.stream(TOTALS)
+        .group_by_key()
+        .windowed_by(TimeWindows(timedelta(minutes=1), grace=timedelta(0)), late="drop")
+    )
+    counts = minutes.count("counts").suppress("final", idle=timedelta(seconds=30), late="drop")
     counts.to_stream().map(lambda window, count: (window.key, count), key=str, value=int).to(TOTALS_OUT)
     driver = TopologyTestDriver(app)
     driver.send(TOTALS, 1, key="ana", timestamp_ms=50_000)

@@ -89,7 +89,9 @@ JOINS: dict[str, Callable[[App], Any]] = {
         app.stream(LEFT).with_key().join(app.global_table(RIGHT), concatenate, on=lambda key, _: key)
     ),
     "streams": lambda app: (
-        app.stream(LEFT).with_key().join(app.stream(RIGHT), concatenate, within=SECOND, name="join")
+        app.stream(LEFT)
+        .with_key()
+        .join(app.stream(RIGHT), concatenate, within=SECOND, name="join", grace=timedelta(0), late="drop")
     ),
     "tables": lambda app: app.table(LEFT).with_key().join(app.table(RIGHT), concatenate),
     "foreign key": lambda app: (
@@ -107,18 +109,24 @@ def test_join_functions_receive_the_key(join: str) -> None:
 def test_an_unmatched_record_is_joined_with_its_own_key_when_its_window_closes() -> None:
     app, within = App("app"), timedelta(milliseconds=10)
     joined = (
-        app.stream(LEFT).with_key().outer_join(app.stream(RIGHT), concatenate, within=within, name="join")
+        app.stream(LEFT)
+        .with_key()
+        .outer_join(
+            app.stream(RIGHT), concatenate, within=within, name="join", grace=timedelta(0), late="drop"
+        )
     )
     assert results(app, joined, "left k x", "right l y", "left m z") == ["kx-", "l-y"]
 
 
-@pytest.mark.parametrize("windows", [None, TimeWindows(SECOND), SlidingWindows(SECOND)])
+@pytest.mark.parametrize(
+    "windows", [None, TimeWindows(SECOND, grace=timedelta(0)), SlidingWindows(SECOND, grace=timedelta(0))]
+)
 def test_an_aggregator_receives_the_key_without_its_window(
     windows: TimeWindows | SlidingWindows | None,
 ) -> None:
     app = App("app")
     grouped = app.stream(LEFT).group_by_key()
-    keyed = grouped.with_key() if windows is None else grouped.windowed_by(windows).with_key()
+    keyed = grouped.with_key() if windows is None else grouped.windowed_by(windows, late="drop").with_key()
     totals = keyed.aggregate("totals", str, lambda key, total, value: total + key + value)
     assert results(app, totals, "left k x", "left l y", "left k z")[-1] == "kxkz"
 
@@ -131,7 +139,9 @@ def test_a_reducer_receives_the_key() -> None:
 
 def test_both_session_functions_receive_the_key() -> None:
     app = App("app")
-    sessions = app.stream(LEFT).group_by_key().windowed_by(SessionWindows(SECOND))
+    sessions = (
+        app.stream(LEFT).group_by_key().windowed_by(SessionWindows(SECOND, grace=timedelta(0)), late="drop")
+    )
     totals = sessions.with_key().aggregate("totals", str, concatenate, lambda key, a, b: f"({key}{a}{b})")
     assert results(app, totals, "left k x", "left k y") == ["k-x", "k(kk-x)y"]
 
@@ -140,7 +150,11 @@ def test_each_cogroup_function_receives_the_key_only_if_requested() -> None:
     app = App("app")
     left, right = app.stream(LEFT).group_by_key(), app.stream(RIGHT).group_by_key()
     first = left.cogroup(concatenate)
-    sessions = first.with_key().cogroup(right, concatenate).windowed_by(SessionWindows(SECOND))
+    sessions = (
+        first.with_key()
+        .cogroup(right, concatenate)
+        .windowed_by(SessionWindows(SECOND, grace=timedelta(0)), late="drop")
+    )
     totals = sessions.with_key().aggregate("totals", str, lambda key, a, b: f"({key}{a}{b})")
     assert results(app, totals, "left k x", "right k y", "left k z") == ["-x", "k(k-x)y", "(kk(k-x)y)z"]
 

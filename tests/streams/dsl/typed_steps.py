@@ -53,7 +53,9 @@ def joins_pass_the_key(
     by_ward = keyed.join(wards, lambda k, v, o: (k, o), on=lambda k, v: k.encode())
     assert_type(by_ward, Stream[str, tuple[str, float]])
     keyed.join(wards, lambda k, v, o: o, on=lambda k, v: k.decode())  # type: ignore[attr-defined]
-    near = keyed.outer_join(pulses, lambda k, v, o: (k, v), within=MINUTE, name="n")
+    near = keyed.outer_join(
+        pulses, lambda k, v, o: (k, v), within=MINUTE, name="n", grace=timedelta(0), late="drop"
+    )
     assert_type(near, Stream[str, tuple[str, int | None]])
 
 
@@ -77,9 +79,9 @@ def aggregations_pass_the_key(pulses: Stream[str, int]) -> None:
     totals = grouped.with_key().aggregate("a", no_text, lambda k, t, v: t + k * v, value=str)
     grouped.with_key().aggregate("a", no_text, lambda k, t, v: k.decode())  # type: ignore[attr-defined]
     assert_type(totals, Table[str, str])
-    windows = grouped.windowed_by(TimeWindows(MINUTE)).with_key()
+    windows = grouped.windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop").with_key()
     assert_type(windows.reduce("r", lambda k, t, v: t + len(assert_type(k, str))), Table[Windowed[str], int])
-    sessions = grouped.windowed_by(SessionWindows(MINUTE)).with_key()
+    sessions = grouped.windowed_by(SessionWindows(MINUTE, grace=timedelta(0)), late="drop").with_key()
     assert_type(sessions.max("m", lambda k, v: (k, v)), Table[Windowed[str], tuple[str, int]])
 
 
@@ -97,8 +99,8 @@ def late_records_have_the_types_of_their_stream(
     pulses: Stream[str, int], numbers: Topic[str, int], texts: Topic[str, str]
 ) -> None:
     grouped = pulses.group_by_key()
-    grouped.windowed_by(TimeWindows(MINUTE), late=lambda s: s.to(numbers))
-    grouped.windowed_by(TimeWindows(MINUTE), late=lambda s: s.to(texts))  # type: ignore[arg-type]
+    grouped.windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late=lambda s: s.to(numbers))
+    grouped.windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late=lambda s: s.to(texts))  # type: ignore[arg-type]
 
 
 def a_stream_is_also_one_of_more_general_types(pulses: Stream[str, int]) -> Stream[object, int | None]:

@@ -33,12 +33,14 @@ FIRST = TopicPartition(REPARTITION.name, 0)
 KEPT = {"log.retention.ms": "-1"}
 
 
-def counting(call: Callable[[int], int] = int, late: Any = None, **settings: Any) -> App:
+def counting(call: Callable[[int], int] = int, late: Any = "drop", **settings: Any) -> App:
     """Count all doses per minute. `SEEN` gets them in the order in which the counting task does."""
     app = App("ward", bootstrap_servers=SERVERS, state_store="memory", **settings)
     doses = app.stream(DOSES).map_values(call).select_key(lambda _: "icu", key=str)
     doses = doses.repartition("wards", partitions=1)
-    doses.group_by_key().windowed_by(TimeWindows(MINUTE), late=late).count("counts").to(COUNTS)
+    doses.group_by_key().windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late=late).count("counts").to(
+        COUNTS
+    )
     doses.to(SEEN)
     return app
 
@@ -57,20 +59,15 @@ async def counted(node: SimulatedNode) -> int:
     return sum(dict(await node.read(COUNTS)).values())
 
 
-def lost(process: SimProcess) -> float:
-    metrics = process.runner.metrics.values().items()
-    return sum(value for key, value in metrics if key.name == "late-records-lost-total")
-
-
 @pytest.mark.integration
-@pytest.mark.parametrize(("late", "reported"), [(None, 1), ("drop", 0)])
-def test_a_record_that_is_written_after_its_window_has_closed_is_late(late: Any, reported: int) -> None:
+def test_a_record_that_is_written_after_its_window_has_closed_is_late() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, partitions=2)
         await write(node, (0, 5))
-        process = await node.start(counting(late=late))
+        late = Topic("late", key=str, value=int)
+        await node.start(counting(late=lambda records: records.to(late)))
         await write(node, (1, 1))
-        assert (await counted(node), lost(process)) == (1, reported)
+        assert (await counted(node), await node.read(late)) == (1, [("icu", 1)])
 
     with_a_node(check, KEPT)
 
@@ -115,7 +112,9 @@ def test_a_held_task_names_the_blocking_record_but_only_its_owner_lists_it_as_wa
 def test_a_long_blocked_task_polls_as_rarely_as_an_idle_one(idle: timedelta | None) -> None:
     app = App("ward", bootstrap_servers=SERVERS, state_store="memory")
     doses = app.stream(DOSES).map_values(refuse_minute_2).group_by(ward_of)
-    doses.windowed_by(TimeWindows(MINUTE), emit="close", idle=idle).count("counts")
+    doses.windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), emit="close", idle=idle, late="drop").count(
+        "counts"
+    )
 
     async def check(node: SimulatedNode) -> None:
         def polls() -> float:
@@ -151,11 +150,17 @@ def totalling(idle: timedelta | None, output: Any = COUNTS) -> App:
     """Add up the final counts of the partitions. `SEEN` gets the doses through another ordered topic."""
     app = App("ward", bootstrap_servers=SERVERS, state_store="memory", stall_timeout_ms=2_000)
     doses = app.stream(DOSES)
-    counts = doses.group_by_key().windowed_by(TimeWindows(MINUTE / 6), emit="close", idle=idle).count("own")
+    counts = (
+        doses.group_by_key()
+        .windowed_by(TimeWindows(MINUTE / 6, grace=timedelta(0)), emit="close", idle=idle, late="drop")
+        .count("own")
+    )
     everywhere = counts.to_stream().group_by(lambda _: "all", key=str)
-    everywhere.windowed_by(TimeWindows(MINUTE)).sum("totals").to_stream().to(output)
+    everywhere.windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop").sum("totals").to_stream().to(
+        output
+    )
     merged = doses.repartition("wards", partitions=1)
-    merged.group_by_key().windowed_by(TimeWindows(MINUTE)).count("counts")
+    merged.group_by_key().windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop").count("counts")
     merged.to(SEEN)
     return app
 
@@ -204,13 +209,20 @@ def test_the_idle_timeout_does_not_close_a_window_while_an_earlier_step_holds_ba
     suppresses: bool,
 ) -> None:
     app = App("ward", bootstrap_servers=SERVERS, state_store="memory")
-    windows, idle = TimeWindows(MINUTE / 3), MINUTE / 30
-    counts = app.stream(DOSES).group_by_key().windowed_by(windows, emit="close", idle=idle).count("own")
+    windows, idle = TimeWindows(MINUTE / 3, grace=timedelta(0)), MINUTE / 30
+    counts = (
+        app.stream(DOSES)
+        .group_by_key()
+        .windowed_by(windows, emit="close", idle=idle, late="drop")
+        .count("own")
+    )
     everywhere = counts.to_stream().group_by(lambda _: "all", key=str)
     if suppresses:
-        everywhere.windowed_by(windows).sum("totals").suppress("final", idle=idle).to(COUNTS)
+        everywhere.windowed_by(windows, late="drop").sum("totals").suppress(
+            "final", idle=idle, late="drop"
+        ).to(COUNTS)
     else:
-        everywhere.windowed_by(windows, emit="close", idle=idle).sum("totals").to(COUNTS)
+        everywhere.windowed_by(windows, emit="close", idle=idle, late="drop").sum("totals").to(COUNTS)
 
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, COUNTS.name, partitions=2)
@@ -225,9 +237,15 @@ def test_the_idle_timeout_does_not_close_a_window_while_an_earlier_step_holds_ba
 
 def test_the_idle_timeout_also_waits_for_a_held_back_result_in_the_test_driver() -> None:
     app = App("ward")
-    halves = app.stream(DOSES).group_by_key().windowed_by(TimeWindows(MINUTE / 2), emit="close", idle=MINUTE)
+    halves = (
+        app.stream(DOSES)
+        .group_by_key()
+        .windowed_by(TimeWindows(MINUTE / 2, grace=timedelta(0)), emit="close", idle=MINUTE, late="drop")
+    )
     everywhere = halves.count("halves").to_stream().group_by(lambda _: "all", key=str)
-    everywhere.windowed_by(TimeWindows(MINUTE), emit="close", idle=MINUTE / 6).sum("totals").to(COUNTS)
+    everywhere.windowed_by(
+        TimeWindows(MINUTE, grace=timedelta(0)), emit="close", idle=MINUTE / 6, late="drop"
+    ).sum("totals").to(COUNTS)
     driver = TopologyTestDriver(app)
     for timestamp_ms in 29_000, 31_000:
         driver.send(DOSES, 1, key="ana", timestamp_ms=timestamp_ms)
@@ -325,7 +343,7 @@ def test_a_dead_letter_replayed_after_its_window_closes_is_treated_as_late() -> 
     async def check(node: SimulatedNode) -> None:
         await node.create(DOSES.name, partitions=2)
         await write(node, (0, 1), (0, 5))
-        await node.start(counting(fail_once, dead_letter_topic="failed", retry_delays_ms=[]))
+        await node.start(counting(fail_once, late=None, dead_letter_topic="failed", retry_delays_ms=[]))
         async with operating(SERVERS, "failed") as operator:
             await operator.until_open(1)
             await operator.replay_all()
@@ -347,7 +365,7 @@ def _foreign_key_join(app: App) -> None:
 
 def _join_with_its_own_repartition(app: App) -> None:
     doses = app.stream(DOSES)
-    doses.join(doses.select_key(ward_of), max, within=MINUTE, name="wards")
+    doses.join(doses.select_key(ward_of), max, within=MINUTE, name="wards", grace=timedelta(0), late="drop")
 
 
 @pytest.mark.parametrize("add_steps", [_plain_count, _foreign_key_join, _join_with_its_own_repartition])
@@ -371,7 +389,12 @@ def test_every_record_in_a_backlog_is_counted(bootstrap: str) -> None:
     name = f"ward-{uuid4().hex}"
     doses = Topic(name, key=str, value=int)
     app = App(name, bootstrap_servers=bootstrap)
-    counts = app.stream(doses).group_by(ward_of).windowed_by(TimeWindows(MINUTE)).count("counts")
+    counts = (
+        app.stream(doses)
+        .group_by(ward_of)
+        .windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop")
+        .count("counts")
+    )
     counts.to(results := Topic(f"{name}-out", key=windowed(str, MINUTE), value=int))
 
     async def work() -> None:

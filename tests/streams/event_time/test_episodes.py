@@ -68,7 +68,11 @@ class Episodes:
         else:
             wards = app.stream(WARDS).map(lambda *row: row, key=str, value=str).to_table("wards")
         by_ward = pulses.join(wards, lambda _, ward: ward, value=str).select_key(str, key=str)
-        days = by_ward.repartition(repartition).group_by_key().windowed_by(TimeWindows(timedelta(days=1)))
+        days = (
+            by_ward.repartition(repartition)
+            .group_by_key()
+            .windowed_by(TimeWindows(timedelta(days=1), grace=timedelta(0)))
+        )
         days.count("counts").to_stream().map(lambda day, n: (day.key, n), key=str, value=int).to(COUNTS)
         return app
 
@@ -113,7 +117,14 @@ class Episodes:
 
     async def _upgrade_and_roll_back(self) -> None:
         unfit = self._version()
-        unfit.stream(OTHER).join(unfit.stream(PULSES), max, within=timedelta(seconds=1), name="pairs")
+        unfit.stream(OTHER).join(
+            unfit.stream(PULSES),
+            max,
+            within=timedelta(seconds=1),
+            name="pairs",
+            grace=timedelta(0),
+            late="drop",
+        )
         if self._random.random() < 0.5:
             await self._node.create(OTHER.name, partitions=self._partitions + 1)
         await self._deploy(unfit)

@@ -15,18 +15,20 @@ PULSES, OUT = Topic("pulses", key=str, value=int), Topic("out", key=str, value=i
 FAST_MS = 50 * 60_000
 
 
-def counting(timestamp: Any = None, **settings: Any) -> App:
+def counting(timestamp: Any = None, late: Any = "drop", **settings: Any) -> App:
     """Return an application for records whose value is the time of their device."""
     app = App("ward", bootstrap_servers=SERVERS, **settings)
     minutes = (
-        app.stream(PULSES, timestamp=timestamp).group_by_key().windowed_by(TimeWindows(timedelta(minutes=1)))
+        app.stream(PULSES, timestamp=timestamp)
+        .group_by_key()
+        .windowed_by(TimeWindows(timedelta(minutes=1), grace=timedelta(0)), late=late)
     )
     minutes.count("counts").to_stream().map(lambda minute, n: (minute.key, n), key=str, value=int).to(OUT)
     return app
 
 
 def test_the_dead_letter_names_the_future_dated_record_and_the_remedy() -> None:
-    driver = TopologyTestDriver(counting(dead_letter_topic="failed", retry_delays_ms=[]))
+    driver = TopologyTestDriver(counting(late=None, dead_letter_topic="failed", retry_delays_ms=[]))
     for timestamp_ms in (0, FAST_MS, 0):
         driver.send(PULSES, timestamp_ms, key="ana", timestamp_ms=timestamp_ms)
     [letter] = driver.read_records(Topic("failed"))

@@ -35,7 +35,11 @@ def test_an_upstream_service_backlog_is_counted_only_if_a_recipe_is_applied(
         await node.create(RAW.name, PULSES.name, partitions=2)
         app = App("ward", bootstrap_servers=SERVERS)
         pulses = app.stream(RAW).map_values_async(service) if recipe == "step" else app.stream(PULSES)
-        counts = pulses.group_by(lambda _: "all", key=str).windowed_by(TimeWindows(SECOND)).count("counts")
+        counts = (
+            pulses.group_by(lambda _: "all", key=str)
+            .windowed_by(TimeWindows(SECOND, grace=timedelta(0)), late="drop")
+            .count("counts")
+        )
         counts.to_stream().map(lambda window, n: (repr(window), n), key=str, value=int).to(OUT)
         if recipe is None:
             await node.start(app)
@@ -66,7 +70,9 @@ def test_each_recipe_joins_a_record_older_than_its_row_the_same_way_live_and_in_
 
     async def check(node: SimulatedNode) -> None:
         app = App("ward", bootstrap_servers=SERVERS)
-        app.stream(PULSES).join(app.table(BEDS, name="beds", **recipe), max, value=int).to(OUT)
+        app.stream(PULSES).join(
+            app.table(BEDS, name="beds", late="drop", **recipe), max, value=int, late="drop"
+        ).to(OUT)
         await admit(node, "backlog")
         await node.start(app)
         await admit(node, "live")
@@ -101,7 +107,9 @@ def test_an_alarm_fires_within_two_idle_periods_after_the_grace_period_if_no_rec
         app = App("ward", bootstrap_servers=SERVERS)
         alarm = asyncio.Event()
         windows = TimeWindows(3 * SECOND, grace=2 * SECOND)
-        grouped = app.stream(PULSES).group_by_key().windowed_by(windows, emit="close", idle=2 * SECOND)
+        grouped = (
+            app.stream(PULSES).group_by_key().windowed_by(windows, emit="close", idle=2 * SECOND, late="drop")
+        )
         grouped.count("counts").to_stream().foreach(lambda _key, _count: alarm.set())
         await node.start(app)
         await node.producer.send(PULSES, 0, key="ana", timestamp_ms=0)

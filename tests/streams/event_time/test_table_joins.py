@@ -43,7 +43,7 @@ def test_a_record_is_dropped_with_only_a_warning_if_its_row_is_deleted_at_the_sa
         metrics = {
             name.name: value for name, value in (await node.start(app)).runner.metrics.values().items()
         }
-        assert (metrics["dropped-records-total"], metrics["late-records-lost-total"]) == (1, 0)
+        assert metrics["dropped-records-total"] == 1
 
     with_a_node(check)
     assert "no matching table row" in caplog.text

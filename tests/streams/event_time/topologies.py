@@ -21,7 +21,7 @@ DOSES, ORDERS, BEDS = (Topic(name, key=str, value=int) for name in ("doses", "or
 WARDS = 4
 IDLE = timedelta(seconds=10)
 _SECOND = timedelta(seconds=1)
-_WINDOWS = TimeWindows(_SECOND)
+_WINDOWS = TimeWindows(_SECOND, grace=timedelta(0))
 _HASHES = StateStore("hashes", key=str, value=int)
 
 Doses = Stream[str, int]
@@ -41,25 +41,43 @@ def _write(windows: Table[Any, int]) -> None:
 
 
 def tumbling_windows(_: App, doses: Doses) -> None:
-    _write(doses.group_by(ward_of).windowed_by(_WINDOWS).aggregate("hashes", int, _hash, value=int))
+    _write(
+        doses.group_by(ward_of).windowed_by(_WINDOWS, late="drop").aggregate("hashes", int, _hash, value=int)
+    )
 
 
 def session_windows(_: App, doses: Doses) -> None:
-    _write(doses.group_by(ward_of).windowed_by(SessionWindows(_SECOND / 5)).reduce("hashes", _hash))
+    _write(
+        doses.group_by(ward_of)
+        .windowed_by(SessionWindows(_SECOND / 5, grace=timedelta(0)), late="drop")
+        .reduce("hashes", _hash)
+    )
 
 
 def sliding_windows(_: App, doses: Doses) -> None:
-    _write(doses.group_by(ward_of).windowed_by(SlidingWindows(_SECOND / 5)).reduce("hashes", _hash))
+    _write(
+        doses.group_by(ward_of)
+        .windowed_by(SlidingWindows(_SECOND / 5, grace=timedelta(0)), late="drop")
+        .reduce("hashes", _hash)
+    )
 
 
 def suppress(_: App, doses: Doses) -> None:
-    _write(doses.group_by(ward_of).windowed_by(_WINDOWS).reduce("hashes", _hash).suppress("final"))
+    _write(
+        doses.group_by(ward_of).windowed_by(_WINDOWS, late="drop").reduce("hashes", _hash).suppress("final")
+    )
 
 
 def left_join(app: App, doses: Doses) -> None:
     orders = app.stream(ORDERS).select_key(ward_of)
     pairs = doses.select_key(ward_of).left_join(
-        orders, lambda dose, order: f"{dose}/{order}", within=_SECOND / 5, name="pairs", value=str
+        orders,
+        lambda dose, order: f"{dose}/{order}",
+        within=_SECOND / 5,
+        name="pairs",
+        value=str,
+        grace=timedelta(0),
+        late="drop",
     )
     pairs.map(lambda _, pair: (pair, 1), key=str, value=int).to(RESULTS)
 
@@ -73,7 +91,7 @@ def table_join(app: App, doses: Doses) -> None:
 
 def chain(_: App, doses: Doses) -> None:
     hashes = doses.group_by(ward_of).reduce("first", _hash).to_stream()
-    _write(hashes.group_by(ward_of).windowed_by(_WINDOWS).reduce("second", _hash))
+    _write(hashes.group_by(ward_of).windowed_by(_WINDOWS, late="drop").reduce("second", _hash))
 
 
 class _Reporter:
@@ -101,22 +119,30 @@ def _wards_that_go_quiet(doses: Doses) -> Doses:
 
 def _write_totals(seconds: Table[Any, int]) -> None:
     everywhere = seconds.to_stream().group_by(lambda _: "all", key=str)
-    _write(everywhere.windowed_by(TimeWindows(3 * _SECOND), emit="close", idle=IDLE / 5).sum("totals"))
+    _write(
+        everywhere.windowed_by(
+            TimeWindows(3 * _SECOND, grace=timedelta(0)), emit="close", idle=IDLE / 5, late="drop"
+        ).sum("totals")
+    )
 
 
 def totals_of_closed_windows(_: App, doses: Doses) -> None:
-    seconds = _wards_that_go_quiet(doses).group_by(ward_of).windowed_by(_WINDOWS, emit="close", idle=IDLE)
+    seconds = (
+        _wards_that_go_quiet(doses)
+        .group_by(ward_of)
+        .windowed_by(_WINDOWS, emit="close", idle=IDLE, late="drop")
+    )
     _write_totals(seconds.reduce("hashes", _hash))
 
 
 def totals_of_suppressed_windows(_: App, doses: Doses) -> None:
-    seconds = _wards_that_go_quiet(doses).group_by(ward_of).windowed_by(_WINDOWS)
-    _write_totals(seconds.reduce("hashes", _hash).suppress("final", idle=IDLE))
+    seconds = _wards_that_go_quiet(doses).group_by(ward_of).windowed_by(_WINDOWS, late="drop")
+    _write_totals(seconds.reduce("hashes", _hash).suppress("final", idle=IDLE, late="drop"))
 
 
 def totals_until_all_go_quiet(_: App, doses: Doses) -> None:
     wards = doses.filter(lambda number: number < 1_000).group_by(ward_of)
-    _write_totals(wards.windowed_by(_WINDOWS, emit="close", idle=IDLE).reduce("hashes", _hash))
+    _write_totals(wards.windowed_by(_WINDOWS, emit="close", idle=IDLE, late="drop").reduce("hashes", _hash))
 
 
 Build = Callable[[App, Doses], None]

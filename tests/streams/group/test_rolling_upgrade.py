@@ -67,7 +67,7 @@ UNFIT_STEPS: dict[str, Callable[[App], object]] = {
         app.stream(BEDS)
         .repartition("wide", partitions=401)
         .repartition("narrow", partitions=1)
-        .to_table("last", history=timedelta(days=1))
+        .to_table("last", history=timedelta(days=1), late="drop")
     ),
 }
 

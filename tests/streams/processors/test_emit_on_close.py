@@ -34,7 +34,12 @@ DAY_MS = 24 * 60 * 60 * 1000
 
 def counting(windows: Any, **options: Any) -> tuple[TopologyTestDriver, Table[Windowed[str], int]]:
     app = App("ward")
-    counts = app.stream(PULSES).group_by_key().windowed_by(windows, emit="close", **options).count("counts")
+    counts = (
+        app.stream(PULSES)
+        .group_by_key()
+        .windowed_by(windows, emit="close", late="drop", **options)
+        .count("counts")
+    )
     counts.to_stream().map(lambda window, count: (f"{window.key}@{window.start_ms}", count)).to(COUNTS)
     return TopologyTestDriver(app), counts
 
@@ -58,12 +63,19 @@ def test_a_window_emits_one_result_when_its_grace_period_ends() -> None:
 
 
 def test_a_query_sees_a_window_before_it_closes() -> None:
-    driver, counts = counting(TimeWindows(MINUTE))
+    driver, counts = counting(TimeWindows(MINUTE, grace=timedelta(0)))
     send(driver, 0, 1)
     assert dict(driver.query(counts)) == {Windowed("ana", 0, 60_000): 2}
 
 
-@pytest.mark.parametrize("windows", [TimeWindows(SECOND), SlidingWindows(SECOND), SessionWindows(SECOND)])
+@pytest.mark.parametrize(
+    "windows",
+    [
+        TimeWindows(SECOND, grace=timedelta(0)),
+        SlidingWindows(SECOND, grace=timedelta(0)),
+        SessionWindows(SECOND, grace=timedelta(0)),
+    ],
+)
 def test_a_much_later_record_closes_a_window_before_it_expires(windows: Any) -> None:
     driver, _ = counting(windows)
     send(driver, 0, 86_400_000)
@@ -79,9 +91,16 @@ def test_a_window_closes_on_wall_clock_time_when_its_stream_is_idle() -> None:
     assert driver.read(COUNTS) == [("ana@0", 1)]
 
 
-@pytest.mark.parametrize("windows", [TimeWindows(SECOND), SlidingWindows(SECOND), SessionWindows(SECOND)])
+@pytest.mark.parametrize(
+    "windows",
+    [
+        TimeWindows(SECOND, grace=timedelta(0)),
+        SlidingWindows(SECOND, grace=timedelta(0)),
+        SessionWindows(SECOND, grace=timedelta(0)),
+    ],
+)
 def test_late_records_do_not_keep_an_idle_window_open(windows: Any) -> None:
-    driver, _ = counting(windows, idle=SECOND, late="drop")
+    driver, _ = counting(windows, idle=SECOND)
     send(driver, DAY_MS)
     for timestamp_ms in range(5):
         send(driver, timestamp_ms)
@@ -90,7 +109,7 @@ def test_late_records_do_not_keep_an_idle_window_open(windows: Any) -> None:
 
 
 def test_a_window_closed_by_the_clock_accepts_no_more_records() -> None:
-    driver, _ = counting(TimeWindows(MINUTE), idle=SECOND)
+    driver, _ = counting(TimeWindows(MINUTE, grace=timedelta(0)), idle=SECOND)
     send(driver, 0)
     wait(driver, 61)
     send(driver, 1, 120_000)
@@ -98,7 +117,7 @@ def test_a_window_closed_by_the_clock_accepts_no_more_records() -> None:
 
 
 def test_a_session_closed_by_the_clock_is_not_merged_into_a_later_one() -> None:
-    driver, _ = counting(SessionWindows(10 * SECOND), idle=SECOND)
+    driver, _ = counting(SessionWindows(10 * SECOND, grace=timedelta(0)), idle=SECOND)
     send(driver, 0)
     wait(driver, 12)
     send(driver, 5_000, 120_000)
@@ -112,8 +131,8 @@ def joining(held_back_by: str, windows: Any, *, is_stored: bool = False, **setti
     def final_counts(topic: Topic[str, int]) -> Any:
         groups = app.stream(topic).group_by_key()
         if held_back_by == "emit":
-            return groups.windowed_by(windows, emit="close").count(topic.name)
-        return groups.windowed_by(windows).count(topic.name).suppress(f"final-{topic.name}")
+            return groups.windowed_by(windows, emit="close", late="drop").count(topic.name)
+        return groups.windowed_by(windows, late="drop").count(topic.name).suppress(f"final-{topic.name}")
 
     pulses, breaths = final_counts(PULSES), final_counts(BREATHS)
     if is_stored:
@@ -125,7 +144,7 @@ def joining(held_back_by: str, windows: Any, *, is_stored: bool = False, **setti
 
 @pytest.mark.parametrize("held_back_by", ["emit", "suppress"])
 def test_joined_tables_end_with_both_final_values_if_one_input_is_behind(held_back_by: str) -> None:
-    app = joining(held_back_by, TimeWindows(10 * SECOND))
+    app = joining(held_back_by, TimeWindows(10 * SECOND, grace=timedelta(0)))
     driver = TopologyTestDriver(app)
     driver.send(BREATHS, 12, key="ana", timestamp_ms=0)
     for second in range(1, 61):
@@ -142,7 +161,9 @@ def test_joined_tables_end_with_both_final_values_if_one_input_is_behind(held_ba
 
 
 @pytest.mark.parametrize("is_stored", [False, True])
-@pytest.mark.parametrize("windows", [TimeWindows(10 * SECOND), SessionWindows(SECOND)])
+@pytest.mark.parametrize(
+    "windows", [TimeWindows(10 * SECOND, grace=timedelta(0)), SessionWindows(SECOND, grace=timedelta(0))]
+)
 @pytest.mark.parametrize("held_back_by", ["emit", "suppress"])
 def test_joined_tables_end_with_both_final_values_if_one_input_is_days_behind(
     held_back_by: str, windows: Any, is_stored: bool
@@ -154,7 +175,9 @@ def test_joined_tables_end_with_both_final_values_if_one_input_is_days_behind(
     assert dict(driver.read(COUNTS)) == {str(day * DAY_MS): 101 for day in (0, 3, 6)}
 
 
-@pytest.mark.parametrize("windows", [TimeWindows(10 * SECOND), SessionWindows(SECOND)])
+@pytest.mark.parametrize(
+    "windows", [TimeWindows(10 * SECOND, grace=timedelta(0)), SessionWindows(SECOND, grace=timedelta(0))]
+)
 def test_a_window_is_removed_from_the_changelog_once_all_joined_tables_have_passed_it(windows: Any) -> None:
     driver = TopologyTestDriver(joining("emit", windows))
     for day in range(20):
@@ -167,15 +190,28 @@ def test_a_window_is_removed_from_the_changelog_once_all_joined_tables_have_pass
 
 def test_querying_a_joined_table_is_fast_even_if_its_windows_are_far_apart() -> None:
     app = App("ward")
-    counts = app.stream(PULSES).group_by_key().windowed_by(TimeWindows(SECOND)).count("counts")
-    counts.join(app.stream(BREATHS).group_by_key().windowed_by(TimeWindows(SECOND)).count("other"), max)
+    counts = (
+        app.stream(PULSES)
+        .group_by_key()
+        .windowed_by(TimeWindows(SECOND, grace=timedelta(0)), late="drop")
+        .count("counts")
+    )
+    counts.join(
+        app.stream(BREATHS)
+        .group_by_key()
+        .windowed_by(TimeWindows(SECOND, grace=timedelta(0)), late="drop")
+        .count("other"),
+        max,
+    )
     driver = TopologyTestDriver(app)
     send(driver, 0, 10**18)
     assert len(driver.query(counts)) == 2
 
 
 def test_a_restored_table_keeps_windows_that_a_joined_table_has_not_reached() -> None:
-    app = joining("emit", TimeWindows(10 * SECOND), bootstrap_servers=SERVERS, state_store="memory")
+    app = joining(
+        "emit", TimeWindows(10 * SECOND, grace=timedelta(0)), bootstrap_servers=SERVERS, state_store="memory"
+    )
 
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name, BREATHS.name, COUNTS.name)
@@ -206,7 +242,9 @@ def test_a_standby_replica_drops_expired_windows_from_its_index() -> None:
 )
 def test_invalid_arguments_are_rejected(options: dict[str, Any], message: str) -> None:
     with pytest.raises(ValueError, match=message):
-        App("ward").stream(PULSES).group_by_key().windowed_by(TimeWindows(MINUTE), **options)
+        App("ward").stream(PULSES).group_by_key().windowed_by(
+            TimeWindows(MINUTE, grace=timedelta(0)), late="drop", **options
+        )
 
 
 @pytest.mark.integration
@@ -232,7 +270,7 @@ class Monitor:
         counts = (
             app.stream(self._topic)
             .group_by_key()
-            .windowed_by(windows, emit="close", idle=idle)
+            .windowed_by(windows, emit="close", idle=idle, late="drop")
             .count("counts")
         )
         counts.to_stream().foreach(lambda window, _: self.closed.append(window.key))
@@ -279,7 +317,9 @@ def test_the_clock_closes_windows_even_if_all_records_in_a_partition_have_expire
             await admin.delete_records({TopicPartition(pulses.name, 1): 1})
         app = App(pulses.name, bootstrap_servers=ottla_servers)
         groups = app.stream(pulses).group_by(str, key=str)
-        counts = groups.windowed_by(TimeWindows(SECOND / 10), emit="close", idle=SECOND / 10).count("counts")
+        counts = groups.windowed_by(
+            TimeWindows(SECOND / 10, grace=timedelta(0)), emit="close", idle=SECOND / 10, late="drop"
+        ).count("counts")
         counts.to_stream().foreach(lambda _, count: closed.append(count))
         async with app:
             await wait_until_async(lambda: closed, equals=[1], timeout_s=20)

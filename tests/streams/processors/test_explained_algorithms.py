@@ -10,7 +10,9 @@ MILLISECOND = timedelta(milliseconds=1)
 def test_four_records_produce_seven_sliding_windows() -> None:
     app, letters = App("app"), Topic("letters", key=str, value=str)
     windows = (
-        app.stream(letters).group_by_key().windowed_by(SlidingWindows(10 * MILLISECOND, 99 * MILLISECOND))
+        app.stream(letters)
+        .group_by_key()
+        .windowed_by(SlidingWindows(10 * MILLISECOND, 99 * MILLISECOND), late="drop")
     )
     table = windows.reduce("windows", str.__add__)
     driver = TopologyTestDriver(app)

@@ -36,7 +36,7 @@ SECOND = timedelta(seconds=1)
 RESULTS = {"sum": 190, "mean": 190 / 3, "min": 50, "max": 80, "summarize": Summary(3, 190, 190 / 3, 50, 80)}
 WINDOWS = {
     None: "ana",
-    TimeWindows(10 * SECOND): Windowed("ana", 10_000, 20_000),
+    TimeWindows(10 * SECOND, grace=timedelta(0)): Windowed("ana", 10_000, 20_000),
     SlidingWindows(4 * SECOND, grace=9 * SECOND): Windowed("ana", 10_000, 14_000),
     SessionWindows(2 * SECOND, grace=9 * SECOND): Windowed("ana", 10_000, 14_000),
 }
@@ -48,7 +48,9 @@ WINDOWS = {
 def test_every_kind_of_group_supports_every_aggregation(kind: str, windows: Any) -> None:
     app = App("app")
     grouped = app.stream(PULSES).group_by_key()
-    table = getattr(grouped if windows is None else grouped.windowed_by(windows), kind)("results")
+    table = getattr(grouped if windows is None else grouped.windowed_by(windows, late="drop"), kind)(
+        "results"
+    )
     driver = TopologyTestDriver(app)
     for pulse, timestamp_ms in ((60, 10_000), (80, 14_000), (50, 12_000)):
         driver.send(PULSES, pulse, key="ana", timestamp_ms=timestamp_ms)
@@ -102,7 +104,12 @@ def test_sum_min_and_max_preserve_the_value_type() -> None:
 
 def test_null_values_are_ignored() -> None:
     app, pulses = App("app"), Topic("pulses", key=str, value=nullable(int))
-    means = app.stream(pulses).group_by_key().windowed_by(TimeWindows(SECOND)).mean("means")
+    means = (
+        app.stream(pulses)
+        .group_by_key()
+        .windowed_by(TimeWindows(SECOND, grace=timedelta(0)), late="drop")
+        .mean("means")
+    )
     driver = TopologyTestDriver(app)
     for pulse in (None, 60, None):
         driver.send(pulses, pulse, key="ana")

@@ -51,6 +51,12 @@ def test_a_buffer_emits_its_oldest_changes_until_the_rest_fit_in_max_bytes() -> 
     ],
 )
 def test_an_invalid_bound_is_rejected(options: dict[str, Any], message: str) -> None:
-    counts = App("app").stream(NUMBERS).group_by_key().windowed_by(TimeWindows(HOUR)).count("counts")
+    counts = (
+        App("app")
+        .stream(NUMBERS)
+        .group_by_key()
+        .windowed_by(TimeWindows(HOUR, grace=timedelta(0)), late="drop")
+        .count("counts")
+    )
     with pytest.raises(ValueError, match=message):
         counts.suppress("final", **options)

@@ -26,7 +26,11 @@ MILLISECOND = timedelta(milliseconds=1)
 MINUTE = timedelta(minutes=1)
 HOUR = timedelta(hours=1)
 MINUTE_MS = 60_000
-EACH_KIND = [TimeWindows(MINUTE), SlidingWindows(MINUTE), SessionWindows(MINUTE)]
+EACH_KIND = [
+    TimeWindows(MINUTE, grace=timedelta(0)),
+    SlidingWindows(MINUTE, grace=timedelta(0)),
+    SessionWindows(MINUTE, grace=timedelta(0)),
+]
 
 
 def sums(app: App, windows: Any, kind: str, retention: timedelta | None) -> Any:
@@ -51,7 +55,9 @@ def test_a_query_returns_the_means_within_the_retention_period(
 ) -> None:
     app = App("ward")
     groups = app.stream(PULSES).group_by_key()
-    means = groups.windowed_by(TimeWindows(5 * MINUTE), retention=retention).mean("means")
+    means = groups.windowed_by(
+        TimeWindows(5 * MINUTE, grace=timedelta(0)), retention=retention, late="drop"
+    ).mean("means")
 
     driver = TopologyTestDriver(app)
     for minute in range(180):
@@ -93,7 +99,7 @@ def test_a_retention_below_the_default_is_rejected(windows: Any, minutes: int, k
 def test_a_plain_number_is_rejected_as_a_retention_period() -> None:
     retention: Any = 3600
     with pytest.raises(TypeError, match="Pass a timedelta"):
-        sums(App("ward"), TimeWindows(MINUTE), "update", retention)
+        sums(App("ward"), TimeWindows(MINUTE, grace=timedelta(0)), "update", retention)
 
 
 def emitted(windows: Any, kind: str, retention: timedelta | None, seed: int) -> list[Any]:
@@ -120,7 +126,7 @@ def emitted(windows: Any, kind: str, retention: timedelta | None, seed: int) -> 
 @pytest.mark.parametrize(
     "windows",
     [
-        TimeWindows(2 * MILLISECOND),
+        TimeWindows(2 * MILLISECOND, grace=timedelta(0)),
         TimeWindows(4 * MILLISECOND, advance=MILLISECOND, grace=MILLISECOND),
         SlidingWindows(2 * MILLISECOND, grace=MILLISECOND),
         SessionWindows(2 * MILLISECOND, grace=MILLISECOND),
@@ -133,7 +139,7 @@ def test_retention_does_not_change_the_emitted_results(windows: Any, kind: str, 
 
 def test_a_lagging_cogroup_stream_does_not_overwrite_a_retained_window() -> None:
     app = App("ward")
-    table = sums(app, TimeWindows(MINUTE), "cogroup", HOUR)
+    table = sums(app, TimeWindows(MINUTE, grace=timedelta(0)), "cogroup", HOUR)
 
     driver = TopologyTestDriver(app)
     driver.send(PULSES, 72, key="ana", timestamp_ms=0)
@@ -144,7 +150,8 @@ def test_a_lagging_cogroup_stream_does_not_overwrite_a_retained_window() -> None
 
 
 @pytest.mark.parametrize(
-    ("windows", "first_retention"), [*((windows, HOUR) for windows in EACH_KIND), (TimeWindows(MINUTE), None)]
+    ("windows", "first_retention"),
+    [*((windows, HOUR) for windows in EACH_KIND), (TimeWindows(MINUTE, grace=timedelta(0)), None)],
 )
 def test_a_restart_restores_closed_windows_without_emitting_them_again(
     windows: Any, first_retention: timedelta | None

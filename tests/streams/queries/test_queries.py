@@ -36,7 +36,11 @@ class Monitor:
         server = None if port is None else f"localhost:{port}"
         app = App(self._id, bootstrap_servers=self._bootstrap, application_server=server, **settings)
         beats = app.stream(self.beats).group_by_key()
-        return app, beats.count("totals"), beats.windowed_by(TimeWindows(MINUTE)).count("minutes")
+        return (
+            app,
+            beats.count("totals"),
+            beats.windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop").count("minutes"),
+        )
 
     async def send(self) -> None:
         async with Admin(bootstrap_servers=self._bootstrap) as admin:

@@ -37,7 +37,14 @@ def test_a_join_after_an_async_step_uses_the_value_valid_at_the_record_timestamp
         if beds == "table":
             orders.join(app.table(BEDS), lambda _, bed: bed).to(RESULTS)
         else:
-            orders.join(app.stream(BEDS), lambda _, bed: bed, within=SECOND / 10, name="near").to(RESULTS)
+            orders.join(
+                app.stream(BEDS),
+                lambda _, bed: bed,
+                within=SECOND / 10,
+                name="near",
+                grace=timedelta(0),
+                late="drop",
+            ).to(RESULTS)
         ward.run(app)
         assert await ward.read(20, within_s=10) == EACH_BED
 
@@ -120,11 +127,13 @@ def test_records_that_arrive_while_a_step_blocks_are_joined_in_timestamp_order()
 
 def count_windows(orders: Stream[str, int], held_back_by: str = "emit") -> None:
     """Count all orders in windows of one second, which also close after 0.2 seconds without records."""
-    groups, windows, idle = orders.group_by_key(), TimeWindows(SECOND), SECOND / 5
+    groups, windows, idle = orders.group_by_key(), TimeWindows(SECOND, grace=timedelta(0)), SECOND / 5
     if held_back_by == "emit":
-        counts = groups.windowed_by(windows, emit="close", idle=idle).count("counts")
+        counts = groups.windowed_by(windows, emit="close", idle=idle, late="drop").count("counts")
     else:
-        counts = groups.windowed_by(windows).count("counts").suppress("final", idle=idle)
+        counts = (
+            groups.windowed_by(windows, late="drop").count("counts").suppress("final", idle=idle, late="drop")
+        )
     counts.to_stream().map(lambda window, count: (window.key, count)).to(RESULTS)
 
 

@@ -57,7 +57,11 @@ class RateLimit:
 
 
 def closed(app: App) -> Stream[str, int]:
-    windows = app.stream(PULSES).group_by_key().windowed_by(TimeWindows(SECOND), emit="close")
+    windows = (
+        app.stream(PULSES)
+        .group_by_key()
+        .windowed_by(TimeWindows(SECOND, grace=timedelta(0)), emit="close", late="drop")
+    )
     return windows.sum("sums").to_stream().map(lambda window, sum_: (window.key, sum_), key=str, value=int)
 
 
@@ -68,7 +72,9 @@ def suppressed(app: App) -> Stream[str, int]:
 def unmatched(app: App) -> Stream[str, int]:
     pulses = app.stream(PULSES)
     nothing = pulses.filter(lambda _: False)
-    return pulses.left_join(nothing, lambda left, _: left, within=SECOND, name="both")
+    return pulses.left_join(
+        nothing, lambda left, _: left, within=SECOND, name="both", grace=timedelta(0), late="drop"
+    )
 
 
 def cached(app: App) -> Stream[str, int]:

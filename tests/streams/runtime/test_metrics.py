@@ -54,7 +54,9 @@ def test_late_keyless_and_failed_records_count_as_dropped_but_still_report_their
             App(id_, bootstrap_servers=ottla_servers, error_handler=log_and_continue, retry_delays_ms=[]),
             Topic(id_, value=int),
         )
-        app.stream(beats).group_by_key().windowed_by(TimeWindows(timedelta(seconds=1))).count("beats")
+        app.stream(beats).group_by_key().windowed_by(
+            TimeWindows(timedelta(seconds=1), grace=timedelta(0)), late="drop"
+        ).count("beats")
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             for key, age_ms in ((b"ana", 0), (b"ana", 600_000), (None, 0)):
                 await producer.send(beats, 1, key=key, partition=0, timestamp_ms=now_ms - age_ms)

@@ -69,14 +69,19 @@ def test_a_full_cache_forwards_keys_before_the_commit() -> None:
 def test_a_session_that_is_merged_before_the_commit_is_never_forwarded() -> None:
     app = cached_app()
     out = Topic("out", key=windowed(str), value=nullable(int))
-    app.stream(PULSES).group_by_key().windowed_by(SessionWindows(timedelta(minutes=1))).count("all").to(out)
+    app.stream(PULSES).group_by_key().windowed_by(
+        SessionWindows(timedelta(minutes=1), grace=timedelta(0)), late="drop"
+    ).count("all").to(out)
     assert [(window.key, count) for window, count in results_of(app, out)[0]] == [("ben", 1), ("ana", 3)]
 
 
 def test_a_session_is_counted_once_when_a_second_record_has_the_same_timestamp() -> None:
     app = App("ward")
     sessions = (
-        app.stream(PULSES).group_by_key().windowed_by(SessionWindows(timedelta(minutes=1))).count("all")
+        app.stream(PULSES)
+        .group_by_key()
+        .windowed_by(SessionWindows(timedelta(minutes=1), grace=timedelta(0)), late="drop")
+        .count("all")
     )
     groups = sessions.group_by(lambda _: "sessions", key=str).count("groups")
     driver = TopologyTestDriver(app)
@@ -89,7 +94,7 @@ def test_merged_sessions_leave_their_groups_even_if_the_reducer_mutates_its_argu
     app = App("ward")
     lists = Topic("lists", key=str, value=list[int])
     gap = timedelta(milliseconds=10)
-    windows = app.stream(lists).group_by_key().windowed_by(SessionWindows(gap, grace=100 * gap))
+    windows = app.stream(lists).group_by_key().windowed_by(SessionWindows(gap, grace=100 * gap), late="drop")
     groups = windows.reduce("all", operator.iadd).group_by(len, key=int).count("groups")
     driver = TopologyTestDriver(app)
     for timestamp_ms in (0, 0, 20, 10):

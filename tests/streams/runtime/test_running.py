@@ -190,8 +190,8 @@ def test_windowed_results_stay_in_the_same_partition_as_their_key(bootstrap: str
         beats = Topic(f"{id_}-in", key=str, value=int)
         counts = Topic(f"{id_}-out", key=windowed(str, timedelta(minutes=1)), value=int)
         app = App(id_, bootstrap_servers=bootstrap)
-        minutes = TimeWindows(timedelta(minutes=1))
-        app.stream(beats).group_by_key().windowed_by(minutes).count("beats").to(counts)
+        minutes = TimeWindows(timedelta(minutes=1), grace=timedelta(0))
+        app.stream(beats).group_by_key().windowed_by(minutes, late="drop").count("beats").to(counts)
         async with Admin(bootstrap_servers=bootstrap) as admin:
             await admin.create_topic(beats.name, 3)
             await admin.create_topic(counts.name, 3)
@@ -219,8 +219,8 @@ def test_a_windowed_output_topic_is_created_with_the_first_result(bootstrap: str
         beats = Topic(f"{id_}-in", key=str, value=int)
         counts = Topic(f"{id_}-out", key=windowed(str, timedelta(minutes=1)), value=int)
         app = App(id_, bootstrap_servers=bootstrap)
-        minutes = TimeWindows(timedelta(minutes=1))
-        app.stream(beats).group_by_key().windowed_by(minutes).count("beats").to(counts)
+        minutes = TimeWindows(timedelta(minutes=1), grace=timedelta(0))
+        app.stream(beats).group_by_key().windowed_by(minutes, late="drop").count("beats").to(counts)
         async with Admin(bootstrap_servers=bootstrap) as admin:
             await admin.create_topic(beats.name)
         async with app, Producer(bootstrap_servers=bootstrap) as producer:

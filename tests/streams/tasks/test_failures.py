@@ -129,7 +129,9 @@ def test_a_handler_must_be_a_callable_that_returns_continue_or_fail() -> None:
 
 def test_a_skipped_record_does_not_close_windows() -> None:
     app = app_with_dead_letters()
-    windows = app.stream(NUMBERS).group_by_key().windowed_by(TimeWindows(timedelta(seconds=1)))
+    windows = (
+        app.stream(NUMBERS).group_by_key().windowed_by(TimeWindows(timedelta(seconds=1), grace=timedelta(0)))
+    )
     sums = windows.reduce("sums", int.__add__)
     sums.map_values(text_of)
     driver = TopologyTestDriver(app)

@@ -32,12 +32,16 @@ def suppressed(app: App) -> Stream[str, int]:
 
 
 def closed(app: App) -> Stream[str, int]:
-    windows = app.stream(NUMBERS).group_by_key().windowed_by(TimeWindows(SECOND), emit="close")
+    windows = (
+        app.stream(NUMBERS).group_by_key().windowed_by(TimeWindows(SECOND, grace=timedelta(0)), emit="close")
+    )
     return windows.reduce("sums", int.__add__).to_stream().map(lambda window, total: (window.key, total))
 
 
 def unmatched(app: App) -> Stream[str, int]:
-    return app.stream(NUMBERS).left_join(app.stream(OTHERS), lambda left, _: left, within=SECOND, name="both")
+    return app.stream(NUMBERS).left_join(
+        app.stream(OTHERS), lambda left, _: left, within=SECOND, name="both", grace=timedelta(0)
+    )
 
 
 def after_grace(app: App) -> Stream[str, int]:
@@ -78,11 +82,15 @@ def test_a_held_back_result_that_cannot_be_decoded_is_never_skipped(step: str) -
         case "suppress":
             numbers.to_table("latest").suppress("slow", time_limit=SECOND)
         case "close":
-            numbers.group_by_key().windowed_by(TimeWindows(SECOND), emit="close").reduce("highest", max)
+            numbers.group_by_key().windowed_by(TimeWindows(SECOND, grace=timedelta(0)), emit="close").reduce(
+                "highest", max
+            )
         case "ttl":
             numbers.to_table("latest", ttl=SECOND)
         case "left_join":
-            numbers.left_join(app.stream(OTHERS), lambda *_: 1, within=SECOND, name="both")
+            numbers.left_join(
+                app.stream(OTHERS), lambda *_: 1, within=SECOND, name="both", grace=timedelta(0)
+            )
         case "grace":
             table = app.table(OTHERS, name="others", history=10 * SECOND)
             numbers.left_join(table, lambda *_: 1, name="both", grace=SECOND)

@@ -40,7 +40,7 @@ def test_a_record_without_a_valid_timestamp_is_undecodable(time: object) -> None
 
 def test_a_restored_table_keeps_the_extracted_timestamps() -> None:
     app = App("app", state_store="memory")
-    table = app.table(TIMES, name="latest", history=timedelta(hours=1), timestamp=value_as_time)
+    table = app.table(TIMES, name="latest", history=timedelta(hours=1), timestamp=value_as_time, late="drop")
     times = range(80, 0, -10)
     with SimulatedTestDriver(app) as driver:
         for time in times:

@@ -112,7 +112,9 @@ def test_timers_follow_the_test_clock() -> None:
 def test_an_idle_window_after_a_repartition_closes_on_the_test_clock() -> None:
     app, minute = App("ward"), timedelta(minutes=1)
     groups = app.stream(PULSES).group_by(str, key=str)
-    counts = groups.windowed_by(TimeWindows(minute), emit="close", idle=minute).count("beats")
+    counts = groups.windowed_by(
+        TimeWindows(minute, grace=timedelta(0)), emit="close", idle=minute, late="drop"
+    ).count("beats")
     counts.to_stream().map(lambda window, count: (window.key, count)).to(RESULTS)
     with SimulatedTestDriver(app) as driver:
         driver.send(PULSES, 70, key="ana")

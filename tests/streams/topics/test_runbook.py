@@ -136,7 +136,9 @@ def test_reprocessing_from_a_timestamp_preserves_tables_only_after_a_reset(
         table = app.table(beds, name="beds")
         grouped = app.stream(pulses).group_by_key()
         lifetime = grouped.count("beats")
-        windows = grouped.windowed_by(TimeWindows(timedelta(days=1))).count("days")
+        windows = grouped.windowed_by(TimeWindows(timedelta(days=1), grace=timedelta(0)), late="drop").count(
+            "days"
+        )
         async with app:
             await wait_until_async(partial(dict, app.query(lifetime)), equals={"ana": count})
             await wait_until_async(partial(dict, app.query(table)), equals=rows)

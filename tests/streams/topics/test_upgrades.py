@@ -28,17 +28,23 @@ def create(steps: Steps) -> App:
 
 
 def joined_windows(app: App) -> None:
-    groups = app.stream(PULSES).group_by_key().windowed_by(TimeWindows(2 * MINUTE))
+    groups = (
+        app.stream(PULSES)
+        .group_by_key()
+        .windowed_by(TimeWindows(2 * MINUTE, grace=timedelta(0)), late="drop")
+    )
     groups.count("beats").join(groups.count("other"), max)
 
 
 def windows(emit: Any = "update", **options: timedelta) -> Steps:
-    chosen = TimeWindows(2 * MINUTE, **options)
-    return lambda app: app.stream(PULSES).group_by_key().windowed_by(chosen, emit=emit).count("beats")
+    chosen = TimeWindows(2 * MINUTE, **{"grace": timedelta(0), **options})
+    return lambda app: (
+        app.stream(PULSES).group_by_key().windowed_by(chosen, emit=emit, late="drop").count("beats")
+    )
 
 
 def table(history: timedelta | None = None) -> Steps:
-    return lambda app: app.table(PULSES, name="beats", history=history)
+    return lambda app: app.table(PULSES, name="beats", history=history, late="drop")
 
 
 def grouped(name: str) -> Steps:

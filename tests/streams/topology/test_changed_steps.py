@@ -161,9 +161,9 @@ def test_a_removed_step_cannot_be_added_back_with_an_incompatible_format(bootstr
                 await words.send("hello")
                 await words.results(number)
         changed, _ = words.app()
-        changed.stream(words.lines).group_by_key().windowed_by(TimeWindows(timedelta(minutes=1))).count(
-            "lines"
-        )
+        changed.stream(words.lines).group_by_key().windowed_by(
+            TimeWindows(timedelta(minutes=1), grace=timedelta(0)), late="drop"
+        ).count("lines")
         with pytest.raises(TopologyError, match="The step lines is incompatible with its stored state"):
             await changed.__aenter__()
 
@@ -179,7 +179,7 @@ def test_closed_windows_stay_closed_if_their_step_moves_behind_a_repartition(
     def create(*, repartitions: bool) -> App:
         app = App("ward", bootstrap_servers=SERVERS)
         stream = app.stream(pulses).repartition("spread") if repartitions else app.stream(pulses)
-        counts = stream.group_by_key().windowed_by(windows, emit="close").count("beats")
+        counts = stream.group_by_key().windowed_by(windows, emit="close", late="drop").count("beats")
         counts.to_stream().map(lambda window, count: (window.key, count), key=str, value=int).to(totals)
         return app
 
@@ -208,7 +208,7 @@ def test_a_table_keeps_its_versions_if_its_history_changes(ottla_servers: str, t
                 await producer.send(beds, bed, key="ana", timestamp_ms=bed * 36_000_000)
         for days in (1, 7):
             app = App(words.id, bootstrap_servers=ottla_servers, state_dir=str(tmp_path))
-            table = app.table(beds, name="beds", history=timedelta(days=days))
+            table = app.table(beds, name="beds", history=timedelta(days=days), late="drop")
             async with app:
                 await wait_until_async(partial(dict, app.query(table)), equals={"ana": 2})
                 assert [each.value for each in await app.get_versions(table, "ana")] == [1, 2]

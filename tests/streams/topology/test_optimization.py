@@ -25,7 +25,14 @@ def by_value(optimization: Optimization) -> App:
     app = App("app", topology_optimization=optimization)
     stream = app.stream(LEFT).select_key(text)
     stream.group_by_key().count("counts").map_values(text).to(RIGHT)
-    stream.join(stream, both, within=JoinWindows(before=timedelta(hours=1)), name="near").to(OUT)
+    stream.join(
+        stream,
+        both,
+        within=JoinWindows(before=timedelta(hours=1)),
+        name="near",
+        grace=timedelta(0),
+        late="drop",
+    ).to(OUT)
     return app
 
 

@@ -59,7 +59,9 @@ def test_each_format_passes_through_repartition_topics_stores_and_sinks(format_:
     source, sink = Topic("in", value=serde), Topic("out", key=windowed(serde, SECOND), value=serde)
     app = App("app")
     by_value = app.stream(source).group_by(lambda value: value, key=serde)
-    by_value.windowed_by(TimeWindows(SECOND)).reduce("first", lambda first, _: first).to(sink)
+    by_value.windowed_by(TimeWindows(SECOND, grace=timedelta(0)), late="drop").reduce(
+        "first", lambda first, _: first
+    ).to(sink)
     driver = TopologyTestDriver(app)
     driver.send(source, value)
     driver.send(source, value)

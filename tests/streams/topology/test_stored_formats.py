@@ -22,7 +22,7 @@ def formats(app: App) -> dict[str, str]:
 def format_of(windows: Any) -> str:
     """Return the format of a count in these windows."""
     app = App("ward")
-    app.stream(PULSES).group_by_key().windowed_by(windows).count("beats")
+    app.stream(PULSES).group_by_key().windowed_by(windows, late="drop").count("beats")
     return formats(app)["beats"]
 
 
@@ -30,11 +30,19 @@ def test_format_names_never_change() -> None:
     """Otherwise applications could not continue with a later version of Ottla."""
     app = App("ward")
     pulses, wards = app.stream(PULSES), app.table(WARDS, name="wards")
-    pulses.left_join(pulses, lambda pulse, _: pulse, within=MINUTE, name="joined")
+    pulses.left_join(
+        pulses, lambda pulse, _: pulse, within=MINUTE, name="joined", grace=timedelta(0), late="drop"
+    )
     pulses.group_by_key().count("beats")
-    pulses.group_by_key().windowed_by(SlidingWindows(MINUTE)).count("sliding")
-    pulses.group_by_key().windowed_by(SessionWindows(MINUTE)).count("sessions")
-    pulses.group_by_key().windowed_by(TimeWindows(MINUTE)).count("minutes").suppress("final")
+    pulses.group_by_key().windowed_by(SlidingWindows(MINUTE, grace=timedelta(0)), late="drop").count(
+        "sliding"
+    )
+    pulses.group_by_key().windowed_by(SessionWindows(MINUTE, grace=timedelta(0)), late="drop").count(
+        "sessions"
+    )
+    pulses.group_by_key().windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop").count(
+        "minutes"
+    ).suppress("final")
     wards.join(app.table(PATIENTS), lambda *_: "", on=str, name="by-key", value=str)
     assert formats(app) == {
         "beats": "KeyValueStore of text, integer",
@@ -53,9 +61,14 @@ def test_format_names_never_change() -> None:
 
 
 def test_each_window_kind_and_size_has_its_own_format() -> None:
-    kinds = [TimeWindows(MINUTE), TimeWindows(HOUR), SlidingWindows(MINUTE), SessionWindows(MINUTE)]
+    kinds = [
+        TimeWindows(MINUTE, grace=timedelta(0)),
+        TimeWindows(HOUR, grace=timedelta(0)),
+        SlidingWindows(MINUTE, grace=timedelta(0)),
+        SessionWindows(MINUTE, grace=timedelta(0)),
+    ]
     assert len(set(map(format_of, kinds))) == len(kinds)
 
 
 def test_a_longer_grace_period_does_not_change_the_format() -> None:
-    assert format_of(TimeWindows(MINUTE, grace=HOUR)) == format_of(TimeWindows(MINUTE))
+    assert format_of(TimeWindows(MINUTE, grace=HOUR)) == format_of(TimeWindows(MINUTE, grace=timedelta(0)))

@@ -532,7 +532,11 @@ def test_a_new_field_in_stored_values_needs_a_default(ottla_servers: str) -> Non
                 error_handler=log_and_continue,
                 retry_delays_ms=[],
             )
-            windows = app.stream(pulses).group_by_key().windowed_by(TimeWindows(MINUTE))
+            windows = (
+                app.stream(pulses)
+                .group_by_key()
+                .windowed_by(TimeWindows(MINUTE, grace=timedelta(0)), late="drop")
+            )
             return app, windows.aggregate("seen", lambda: initial, lambda old, _: old, value=type(initial))
 
         async def run_until_stored(initial: Any) -> None:

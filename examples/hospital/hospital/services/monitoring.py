@@ -16,6 +16,8 @@ from ottla.streams import App, Context, StateStore, TimeWindows, Topic
 SLOW_PER_MINUTE: Final = 40
 FAST_PER_MINUTE: Final = 120
 WINDOW: Final = timedelta(seconds=10)
+GRACE: Final = timedelta(seconds=5)
+"""How long a window waits for delayed readings. Later ones become dead letters."""
 SILENCE: Final = timedelta(seconds=15)
 CHECK_INTERVAL: Final = timedelta(seconds=3)
 
@@ -119,9 +121,8 @@ pulses.to(events.pulses)
 pulses.process(NoPulse, pulseless).to(events.alerts)
 
 beating = pulses.filter(lambda pulse: pulse.per_minute > 0)
-means = (
-    beating.group_by_key().windowed_by(TimeWindows(WINDOW), emit="close").aggregate("means", Mean, Mean.add)
-)
+windows = beating.group_by_key().windowed_by(TimeWindows(WINDOW, grace=GRACE), emit="close")
+means = windows.aggregate("means", Mean, Mean.add)
 abnormal = means.to_stream().filter(Mean.is_abnormal)
 abnormal.map(lambda window, mean: (window.key, mean.alert()), key=str, value=Alert).to(events.alerts)
 

@@ -61,8 +61,10 @@ class _Cogroups(KeyAccess, Generic[K, Total]):
             extra_retention_ms=self._extra_retention_ms,
         )
 
-        for (records, _), step in zip(self._parts, merged.topology.nodes[merged.name].parents, strict=True):
-            add_late_step(self._late, records, step, name)
+        if self._windows is not None:
+            steps = merged.topology.nodes[merged.name].parents
+            for (records, _), step in zip(self._parts, steps, strict=True):
+                add_late_step(self._late, records, step, name, "windowed_by")
         return dsl.Table(merged, values)
 
 
@@ -147,7 +149,7 @@ class WindowedCogroupedStream(_FixedCogroups[Windowed[K], Total], Generic[K, Tot
 
     Example:
         ```
-        daily = cogrouped.windowed_by(TimeWindows(timedelta(days=1))).aggregate("daily", Chart)
+        daily = cogrouped.windowed_by(TimeWindows(DAY, grace=HOUR)).aggregate("daily", Chart)
         ```
     """
 
@@ -159,7 +161,7 @@ class SessionCogroupedStream(_Cogroups[Windowed[K], Total], Generic[K, Total, *K
 
     Example:
         ```
-        sessions = cogrouped.windowed_by(SessionWindows(timedelta(days=1)))
+        sessions = cogrouped.windowed_by(SessionWindows(DAY, grace=HOUR))
         stays = sessions.aggregate("stays", Chart, Chart.merge)
         ```
     """

@@ -122,10 +122,10 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
                 see each change.
             idle: After this long without records, time advances with the wall clock, so that windows close
                 even if no more records arrive. Requires `emit="close"`.
-            late: What happens to a record whose windows have all closed. By default, it goes to the
-                dead-letter topic; if none is set, the record is dropped and raises an alert. "drop" drops the
-                record without an alert, and "dead_letter" requires a dead-letter topic. A function is called
-                once per aggregation with a `Stream` of the late records, and adds steps to that stream.
+            late: What happens to a record whose windows have all closed. Required, unless the application
+                has a dead-letter topic. "dead_letter", the default, sends the record there, and "drop" drops
+                it. A function is called once per aggregation with a `Stream` of the late records, and adds
+                steps to that stream.
             retention: How long a window remains available to queries after it starts, or a session after it
                 ends. Retention is measured in stream time, not wall-clock time, and doesn't keep windows open
                 for longer. The default is also the minimum: `size + grace`, `2 * difference + grace` or
@@ -153,7 +153,7 @@ class WindowedStream(_FixedGroups[Windowed[K], V, *Key], Generic[K, V, *Key]):
 
     Example:
         ```
-        means = by_patient.windowed_by(TimeWindows(timedelta(minutes=1)), emit="close").mean("means")
+        means = by_patient.windowed_by(TimeWindows(MINUTE, grace=MINUTE), emit="close").mean("means")
         ```
     """
 
@@ -170,7 +170,7 @@ class SessionStream(Groups[Windowed[K], V, *Key], Generic[K, V, *Key]):
 
     Example:
         ```
-        visits = by_patient.windowed_by(SessionWindows(timedelta(minutes=30))).count("visits")
+        visits = by_patient.windowed_by(SessionWindows(30 * MINUTE, grace=MINUTE)).count("visits")
         ```
     """
 

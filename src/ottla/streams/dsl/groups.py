@@ -92,7 +92,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
 
         Example:
             ```
-            means = pulses.group_by_key().windowed_by(TimeWindows(timedelta(minutes=1))).mean("means")
+            means = pulses.group_by_key().windowed_by(TimeWindows(MINUTE, grace=MINUTE)).mean("means")
             ```
         """
         means = self._aggregate(
@@ -208,5 +208,6 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
         step, values = aggregations.aggregate(
             self.step, windows, emit, name, kind, aggregation, value, ttl, extra_retention_ms=extra_ms
         )
-        add_late_step(late, self.step, step.name, name)
+        if windows is not None:
+            add_late_step(late, self.step, step.name, name, "windowed_by")
         return dsl.Table(step, values)

@@ -18,17 +18,18 @@ Late: TypeAlias = "Literal['drop', 'dead_letter'] | Callable[[dsl.Stream[K, V]],
 """How to handle late records: drop them, write them to the dead-letter topic, or pass them to further steps
 as a stream.
 
-With None, they go to the dead-letter topic if the application has one, and are otherwise reported as lost.
+With None, they go to the dead-letter topic, which the application must then have.
 """
 
 
-def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> None:
-    """Configure how a step handles late records.
+def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str, argument_of: str) -> None:
+    """Configure how a step handles late records. Raises TopologyError if the user has made no choice.
 
     Args:
         records: The step's input, which determines the formats of the late records.
         step: The step's name in the topology.
         name: The step's name as the user knows it.
+        argument_of: The call that takes `late`, for the error message.
     """
     topology = records.topology
     if callable(late):
@@ -39,13 +40,17 @@ def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> 
 
     if late is not None:
         check_choice("late", late, ("drop", "dead_letter"))
-    if late == "dead_letter" and not topology.has_dead_letter_topic:
+    if late == "drop":
+        return
+
+    if not topology.has_dead_letter_topic:
+        settings = f'dead_letter_topic="{topology.application_id}-dead-letters", retry_delays_ms=[]'
         raise TopologyError(
-            f"{name} ({call_site()}) has late='dead_letter', but the application has no dead-letter topic. "
-            "Set dead_letter_topic and retry_delays_ms."
+            f"{name} ({call_site()}) can get late records, and has no place for them. To keep them, add "
+            f"late=lambda records: records.to(topic) to {argument_of}, or add {settings} to the App. To "
+            f'lose them, add late="drop" to {argument_of}.'
         )
-    if late != "drop":
-        topology.reports_late[step] = name
+    topology.reports_late[step] = name
 
 
 def check_late_is_supported(late: Late[Any, Any], *, can_be_late: bool, needs: str) -> None:

@@ -129,7 +129,8 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         """
         check_late_is_supported(late, can_be_late=history is not None, needs="a history")
         step, values = table_steps.stream_to_table(self.step, name, ttl, history)
-        add_late_step(late, step, step.name, name)
+        if history is not None:
+            add_late_step(late, step, step.name, name, "to_table")
         return dsl.Table(step, values)
 
     def process(

@@ -14,7 +14,7 @@ from ottla.streams.dsl.late_records import Late, add_late_step, check_late_is_su
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, Other, V
 from ottla.streams.processors import joining
-from ottla.streams.state.window_definitions import JoinWindows
+from ottla.streams.state.window_definitions import JoinWindows, require_grace
 from ottla.streams.topology.types import Type, format_of
 from ottla.streams.topology.user_function import UserFunction
 
@@ -27,7 +27,7 @@ class _Options(NamedTuple):
     on: Any
     within: timedelta | JoinWindows | None
     name: str | None
-    grace: timedelta
+    grace: timedelta | None
     value: Any
     late: Late[Any, Any]
     keeps_left: bool = False
@@ -69,7 +69,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         *,
         within: timedelta | JoinWindows,
         name: str,
-        grace: timedelta = _NO_TIME,
+        grace: timedelta,
         value: Type[NewValue] | None = None,
         late: Late[K, V | Other] = None,
     ) -> dsl.Stream[K, NewValue]: ...
@@ -82,7 +82,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         on: Any = None,
         within: timedelta | JoinWindows | None = None,
         name: str | None = None,
-        grace: timedelta = _NO_TIME,
+        grace: timedelta | None = None,
         value: Any = None,
         late: Late[Any, Any] = None,
     ) -> dsl.Stream[Any, Any]:
@@ -102,7 +102,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
             name: Used to name the join's stores and topics. A join with a table only needs a name for
                 `grace`, or if the stream was re-keyed.
             grace: With a table, how long each record waits for late values. With a stream, how late records
-                may arrive.
+                may arrive, which you must choose.
             value: The type or serde of the results. Default: the annotated return type of `function`.
             late: What happens to records whose matches may have expired, as in `GroupedStream.windowed_by`.
                 In a stream-stream join, a `late` function is called once per stream. The step still joins a
@@ -111,7 +111,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         Example:
             ```
             located = orders.join(beds, lambda order, bed: Delivery(order, bed))
-            given = orders.join(doses, Treatment, within=timedelta(hours=1), name="given")
+            given = orders.join(doses, Treatment, within=HOUR, grace=MINUTE, name="given")
             ```
         """
         return self._join(other, function, _Options(on, within, name, grace, value, late))
@@ -146,7 +146,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         *,
         within: timedelta | JoinWindows,
         name: str,
-        grace: timedelta = _NO_TIME,
+        grace: timedelta,
         value: Type[NewValue] | None = None,
         late: Late[K, V | Other] = None,
     ) -> dsl.Stream[K, NewValue]: ...
@@ -159,7 +159,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         on: Any = None,
         within: timedelta | JoinWindows | None = None,
         name: str | None = None,
-        grace: timedelta = _NO_TIME,
+        grace: timedelta | None = None,
         value: Any = None,
         late: Late[Any, Any] = None,
     ) -> dsl.Stream[Any, Any]:
@@ -173,7 +173,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         *,
         within: timedelta | JoinWindows,
         name: str,
-        grace: timedelta = _NO_TIME,
+        grace: timedelta | None = None,
         value: Type[NewValue] | None = None,
         late: Late[K, V | Other] = None,
     ) -> dsl.Stream[K, NewValue]:
@@ -222,10 +222,11 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
             table.values,
             joiner,
             options.name,
-            options.grace,
+            _NO_TIME if options.grace is None else options.grace,
             is_left=options.keeps_left,
         )
-        add_late_step(options.late, self.step, step.name, step.name)
+        if table.values.is_versioned:
+            add_late_step(options.late, self.step, step.name, step.name, "the join")
         return step
 
     def _join_stream(self, other: Step, joiner: UserFunction, options: _Options) -> Step:
@@ -241,12 +242,12 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
             joiner,
             name,
             within if isinstance(within, JoinWindows) else JoinWindows(within, within),
-            options.grace,
+            require_grace(options.grace, f"The join {name}"),
             keeps_left=options.keeps_left,
             keeps_right=options.keeps_right,
         )
 
         sides = merged.topology.nodes[merged.name].parents
         for records, side in zip((self.step, other), sides, strict=True):
-            add_late_step(options.late, records, side, name)
+            add_late_step(options.late, records, side, name, "the join")
         return merged

@@ -146,7 +146,8 @@ class Table(TableJoins[K, V, *Key]):
         check_late_is_supported(late, can_be_late=can_be_late, needs="idle, and no time_limit")
         buffer = suppressing.BufferConfig(max_records, max_bytes, when_full)
         step, values = table_steps.suppress(self.step, self.values, name, time_limit, idle, buffer)
-        add_late_step(late, step, step.name, name)
+        if can_be_late:
+            add_late_step(late, step, step.name, name, "suppress")
         return Table(step, values)
 
     def group_by(

@@ -29,7 +29,6 @@ _UPDATER: Final = "stream-state-updater-metrics"
 _TASK: Final = "stream-task-metrics"
 _NODE: Final = "stream-processor-node-metrics"
 _TOPIC: Final = "stream-topic-metrics"
-_LATE_RECORDS_LOST: Final = MetricName("late-records-lost", "stream-metrics")
 _SAMPLES_MAX: Final = 16
 """The number of records per batch that are sampled for end-to-end latency.
 
@@ -50,11 +49,10 @@ class StreamsMetrics:
         self._process_sensors = Sensors(self._now_s())
         for operation in ("process", "poll", "commit", "punctuate"):
             self._process_sensors.totals[MetricName(operation, _THREAD)] = 0
-        self._process_sensors.totals[_LATE_RECORDS_LOST] = 0
 
         self._by_task = defaultdict[str, Sensors](lambda: Sensors(self._now_s()))
-        self._counted_drops: dict[StreamTask, tuple[int, int]] = {}
-        """For each running task, the `dropped_records` and `lost_records` that have already been counted."""
+        self._counted_drops: dict[StreamTask, int] = {}
+        """For each running task, the `dropped_records` that have already been counted."""
         self._stores = {topology.changelog(name): name for name in topology.stores}
         self._sources = {
             topology.topic(topic): source.name
@@ -90,7 +88,7 @@ class StreamsMetrics:
         self._count("task-created", len(created))
         self._count("task-closed", sum(task not in tasks for task in self._counted_drops))
 
-        self._counted_drops = {task: self._counted_drops.get(task, (0, 0)) for task in tasks}
+        self._counted_drops = {task: self._counted_drops.get(task, 0) for task in tasks}
         for task in created:
             self._count_drops(task)
             for timers in (task.clock.wall_timers, task.clock.stream_timers):
@@ -173,12 +171,9 @@ class StreamsMetrics:
         self._count_drops(task)
 
     def _count_drops(self, task: StreamTask) -> None:
-        dropped, lost = self._counted_drops[task]
-        self._counted_drops[task] = task.runner.dropped_records, task.runner.lost_records
-        self._by_task[task.id].totals[MetricName("dropped-records", _TASK, task.id)] += (
-            task.runner.dropped_records - dropped
-        )
-        self._process_sensors.totals[_LATE_RECORDS_LOST] += task.runner.lost_records - lost
+        new = task.runner.dropped_records - self._counted_drops[task]
+        self._counted_drops[task] += new
+        self._by_task[task.id].totals[MetricName("dropped-records", _TASK, task.id)] += new
 
     def _count(self, operation: str, count: int) -> None:
         self._process_sensors.totals[MetricName(operation, _THREAD)] += count

@@ -4,33 +4,35 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property
-from typing import Final
+from typing import Any, Final
 
 _NONE: Final = timedelta(0)
+_REQUIRED: Final[Any] = ...
+"""The default for `grace`, so that `require_grace` can explain the argument if it is missing."""
 
 
 @dataclass(frozen=True)
 class TimeWindows:
     """Fixed-size windows that start every `advance`: tumbling, or hopping if `advance` is less than `size`.
 
-    Records that arrive up to `grace` after the end of their window are still counted.
+    Records that arrive up to `grace` after the end of their window are still counted. `grace` is required.
 
     Java: `TimeWindows`.
 
     Example:
         ```
-        TimeWindows(timedelta(minutes=5))  # from 10:00 to before 10:05, from 10:05 to before 10:10, …
-        TimeWindows(timedelta(minutes=5), advance=timedelta(minutes=1))  # from 10:00, from 10:01, …
+        TimeWindows(5 * MINUTE, grace=MINUTE)  # from 10:00 to before 10:05, from 10:05 to before 10:10, …
+        TimeWindows(5 * MINUTE, advance=MINUTE, grace=MINUTE)  # from 10:00, from 10:01, …
         ```
     """
 
     size: timedelta
     advance: timedelta | None = None
-    grace: timedelta = _NONE
+    grace: timedelta = _REQUIRED
 
     def __post_init__(self) -> None:
         check_positive(self.size, "size")
-        grace_milliseconds(self.grace)
+        require_grace(self.grace, type(self).__name__)
         if self.advance is not None:
             check_positive(self.advance, "advance")
             if self.advance > self.size:
@@ -68,7 +70,7 @@ class SlidingWindows:
     """A window for each distinct set of records that are at most `difference` apart.
 
     A window includes both its start and its end. Records that arrive up to `grace` after the window ends are
-    still counted.
+    still counted. `grace` is required.
 
     The cost per record is proportional to the number of records with the same key in a window. With 300
     records in a window, we measured 9 ms per record on a busy machine. If keys have many records, use hopping
@@ -79,20 +81,20 @@ class SlidingWindows:
     Example:
         ```
         # A patient has few falls, so sliding windows are cheap.
-        falls_per_day = falls.windowed_by(SlidingWindows(timedelta(days=1))).count("falls")
+        falls_per_day = falls.windowed_by(SlidingWindows(DAY, grace=HOUR)).count("falls")
 
         # A patient has 300 pulses in five minutes, so use hopping windows.
-        hopping = TimeWindows(timedelta(minutes=5), advance=timedelta(minutes=1))
+        hopping = TimeWindows(5 * MINUTE, advance=MINUTE, grace=MINUTE)
         peaks = pulses.windowed_by(hopping).max("peaks")
         ```
     """
 
     difference: timedelta
-    grace: timedelta = _NONE
+    grace: timedelta = _REQUIRED
 
     def __post_init__(self) -> None:
         check_positive(self.difference, "difference")
-        grace_milliseconds(self.grace)
+        require_grace(self.grace, type(self).__name__)
 
     @property
     def closing_delay_ms(self) -> int:
@@ -107,22 +109,23 @@ class SlidingWindows:
 class SessionWindows:
     """Windows that end when a key has no records for longer than `gap`.
 
-    Records that arrive up to `grace` later can still extend a session, or merge two sessions.
+    Records that arrive up to `grace` later can still extend a session, or merge two sessions. `grace` is
+    required.
 
     Java: `SessionWindows`.
 
     Example:
         ```
-        visits = by_patient.windowed_by(SessionWindows(timedelta(minutes=30))).count("visits")
+        visits = by_patient.windowed_by(SessionWindows(30 * MINUTE, grace=MINUTE)).count("visits")
         ```
     """
 
     gap: timedelta
-    grace: timedelta = _NONE
+    grace: timedelta = _REQUIRED
 
     def __post_init__(self) -> None:
         check_positive(self.gap, "gap")
-        grace_milliseconds(self.grace)
+        require_grace(self.grace, type(self).__name__)
 
     @property
     def closing_delay_ms(self) -> int:
@@ -146,7 +149,7 @@ class JoinWindows:
 
     Example:
         ```
-        given = orders.join(doses, Treatment, within=JoinWindows(after=timedelta(hours=1)), name="given")
+        given = orders.join(doses, Treatment, within=JoinWindows(after=HOUR), grace=MINUTE, name="given")
         ```
     """
 
@@ -173,6 +176,21 @@ def grace_milliseconds(grace: timedelta) -> int:
     if grace_ms < 0:
         raise ValueError(f"grace is {grace}, but must not be negative.")
     return grace_ms
+
+
+def require_grace(grace: timedelta | None, needed_by: str) -> timedelta:
+    """Return the grace period. Raises TypeError if it is missing, and ValueError if it is negative.
+
+    No default suits everyone: a short one loses delayed records, and a long one delays final results.
+    """
+    if grace is None or grace is _REQUIRED:
+        raise TypeError(
+            f"{needed_by} needs a grace period, which is how long a window waits for delayed records. Add "
+            "grace=timedelta(seconds=30), or whatever covers your producers' delays and clock differences. "
+            "With grace=timedelta(0), a window closes as soon as any record is past its end."
+        )
+    grace_milliseconds(grace)
+    return grace
 
 
 def check_positive(duration: timedelta, name: str) -> None:
@@ -211,5 +229,5 @@ def check_are_windows(windows: object) -> None:
     if not isinstance(windows, Windows):
         raise TypeError(
             f"{windows!r} is not a window definition. Pass TimeWindows, SlidingWindows or SessionWindows, "
-            "such as TimeWindows(timedelta(minutes=5))."
+            "such as TimeWindows(timedelta(minutes=5), grace=timedelta(seconds=30))."
         )

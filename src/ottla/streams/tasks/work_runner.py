@@ -41,7 +41,6 @@ class WorkRunner:
     ) -> None:
         self._task_id = f"{subtopology.id}_{current.partition}"
         self._is_global = subtopology.is_global
-        self._has_dead_letter_topic = topology.has_dead_letter_topic
         self._table_topics = topology.decoded_tables(subtopology).keys()
         self._current = current
         self._effects = effects
@@ -52,8 +51,6 @@ class WorkRunner:
         """The last error that the task raised, along with the work that caused it."""
         self.dropped_records = 0
         """How many records were late, lacked a key or value, or were skipped after an error."""
-        self.lost_records = 0
-        """How many records were late for a step that neither handles them nor sets `late="drop"`."""
         self.late_cause = ""
         """The most recent `TaskClock.explain_late` result that hasn't been logged yet."""
         self._last_late: dict[str, Work] = {}
@@ -128,10 +125,8 @@ class WorkRunner:
         return ReplayObstacle.PARTLY_PROCESSED if self._pipeline.keeps_early_effects and has_begun else None
 
     def report_late(self, step: str, cause: str) -> None:
-        """Dead-letter the current work, or count it as lost. Its other results are kept."""
-        if self.skipper is None or not self._has_dead_letter_topic:
-            self.lost_records += 1
-            return
+        """Dead-letter the current work. Its other results are kept."""
+        assert self.skipper is not None, "a step without `late` requires a dead-letter topic"
 
         work = self._current.work
         if self._last_late.get(step) is work:

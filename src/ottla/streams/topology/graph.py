@@ -282,8 +282,7 @@ class Topology:
     subscribing_steps: set[str] = field(default_factory=set)
     """The steps that send subscriptions for foreign-key joins."""
     reports_late: dict[str, str] = field(default_factory=dict)
-    """The steps whose late records are dead-lettered or counted as lost, each mapped to its user-facing
-    name."""
+    """The steps whose late records are dead-lettered, each mapped to its user-facing name."""
     waits_for_inputs: bool = True
     """Whether a task waits for inputs that may have older records. False with `max_task_idle_ms=-1`."""
     is_running: bool = False

@@ -91,7 +91,12 @@ def test_the_changelog_restores_the_same_state() -> None:
 
 
 def test_windowed_tables_do_not_support_a_time_to_live() -> None:
-    minutes = App("ward").stream(PULSES).group_by_key().windowed_by(TimeWindows(HOUR))
+    minutes = (
+        App("ward")
+        .stream(PULSES)
+        .group_by_key()
+        .windowed_by(TimeWindows(HOUR, grace=timedelta(0)), late="drop")
+    )
     with pytest.raises(TopologyError, match="Remove ttl"):
         minutes.count("beats", ttl=HOUR)
 

@@ -31,8 +31,8 @@ LABELS = Topic("labels", key=str, value=str)
 
 def test_a_record_is_joined_with_the_value_valid_at_its_timestamp() -> None:
     app = App("ward")
-    wards = app.table(WARDS, name="wards", history=HOUR)
-    app.stream(PULSES).join(wards, "{} {}".format, value=str).to(LABELS)
+    wards = app.table(WARDS, name="wards", history=HOUR, late="drop")
+    app.stream(PULSES).join(wards, "{} {}".format, value=str, late="drop").to(LABELS)
     driver = TopologyTestDriver(app)
     driver.send(WARDS, "north", key="ana", timestamp_ms=10)
     driver.send(WARDS, "east", key="ana", timestamp_ms=30)
@@ -43,7 +43,7 @@ def test_a_record_is_joined_with_the_value_valid_at_its_timestamp() -> None:
 
 def test_a_table_can_be_queried_as_of_an_earlier_time() -> None:
     app = App("ward")
-    wards = app.table(WARDS, name="wards", history=HOUR)
+    wards = app.table(WARDS, name="wards", history=HOUR, late="drop")
     driver = TopologyTestDriver(app)
     for patient, ward, timestamp in (("ana", "north", 10), ("ben", "east", 20), ("ana", None, 30)):
         driver.send(WARDS, ward, key=patient, timestamp_ms=timestamp)
@@ -54,7 +54,7 @@ def test_a_table_can_be_queried_as_of_an_earlier_time() -> None:
 
 def test_a_repeated_deletion_keeps_the_earlier_values() -> None:
     app = App("ward")
-    wards = app.table(WARDS, name="wards", history=HOUR)
+    wards = app.table(WARDS, name="wards", history=HOUR, late="drop")
     driver = TopologyTestDriver(app)
     for ward, timestamp in (("north", 10), (None, 30), (None, 30)):
         driver.send(WARDS, ward, key="ana", timestamp_ms=timestamp)
@@ -64,8 +64,8 @@ def test_a_repeated_deletion_keeps_the_earlier_values() -> None:
 def test_a_join_with_a_grace_period_waits_for_late_table_values() -> None:
     """Each keeps its own headers."""
     app = App("ward")
-    wards = app.table(WARDS, name="wards", history=HOUR)
-    app.stream(PULSES).join(wards, "{} {}".format, value=str, name="late", grace=HOUR).to(LABELS)
+    wards = app.table(WARDS, name="wards", history=HOUR, late="drop")
+    app.stream(PULSES).join(wards, "{} {}".format, value=str, name="late", grace=HOUR, late="drop").to(LABELS)
     driver = TopologyTestDriver(app)
     driver.send(PULSES, 72, key="ana", timestamp_ms=10, headers=[("device", b"A")])
     driver.send(WARDS, "north", key="ana", timestamp_ms=5)
@@ -79,7 +79,7 @@ def test_a_join_grace_period_requires_a_versioned_table() -> None:
     app = App("ward")
     wards = app.table(WARDS, name="wards")
     with pytest.raises(TopologyError, match="its table needs a history of at least 1:00:00"):
-        app.stream(PULSES).join(wards, "{} {}".format, value=str, name="late", grace=HOUR)
+        app.stream(PULSES).join(wards, "{} {}".format, value=str, name="late", grace=HOUR, late="drop")
 
 
 @given(
@@ -126,7 +126,7 @@ def test_an_unversioned_table_cannot_be_queried_as_of_an_earlier_time() -> None:
 
 def test_a_versioned_table_cannot_be_suppressed() -> None:
     with pytest.raises(TopologyError, match="needs a table without a history"):
-        App("ward").table(WARDS, name="wards", history=HOUR).suppress("latest", time_limit=HOUR)
+        App("ward").table(WARDS, name="wards", history=HOUR, late="drop").suppress("latest", time_limit=HOUR)
 
 
 def test_earlier_values_can_be_queried_from_any_process(bootstrap: str) -> None:
@@ -141,7 +141,7 @@ def test_earlier_values_can_be_queried_from_any_process(bootstrap: str) -> None:
 
         def create(server: str | None) -> tuple[App, Table[str, str]]:
             app = App(id_, bootstrap_servers=bootstrap, application_server=server)
-            return app, app.stream(topic).to_table("latest", history=HOUR)
+            return app, app.stream(topic).to_table("latest", history=HOUR, late="drop")
 
         app, wards = create(f"localhost:{port}")
         async with app:

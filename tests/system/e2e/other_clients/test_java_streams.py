@@ -157,10 +157,12 @@ def test_an_application_moves_from_java_to_python_and_back_with_its_windows(
     async def run_in_python(number: int) -> None:
         app, minute = App("beats", bootstrap_servers=node.bootstrap), timedelta(minutes=1)
         lines = app.stream(Topic("lines", key=str, value=str)).group_by_key()
-        counts = lines.windowed_by(TimeWindows(minute)).count("per-minute")
+        counts = lines.windowed_by(TimeWindows(minute, grace=timedelta(0)), late="drop").count("per-minute")
         counts.to_stream().map(as_text).to(Topic("counts", key=str, value=str))
         pulses = app.stream(Topic("pulses", key=str, value=str)).group_by_key()
-        final = pulses.windowed_by(TimeWindows(minute, grace=1.5 * minute), emit="close").count("final")
+        final = pulses.windowed_by(TimeWindows(minute, grace=1.5 * minute), emit="close", late="drop").count(
+            "final"
+        )
         final.to_stream().map(as_text).to(Topic("final-counts", key=str, value=str))
         async with app:
             send(90_000 + number * 60_000)

@@ -18,7 +18,7 @@ function copyOf(template) {
 /** Return the bed's current alert. A "no pulse" alert takes priority over all others. */
 function alertOf(bed) {
   const last = bed.pulses.at(-1);
-  const isRecent = (at_ms) => state.now_ms - at_ms < 22000; // long enough for the next window to close
+  const isRecent = (at_ms) => state.now_ms - at_ms < 27000; // long enough for the next window to close
   const isCurrent = {
     "no pulse": (at_ms) => isRecent(at_ms) || last?.per_minute === 0,
     "slow pulse": isRecent,
