@@ -45,10 +45,11 @@ class Segments:
     def reload(self) -> None:
         """Read the latest time from storage. Also called after changes are rolled back."""
         latest = self._storage.get(_LATEST)
-        self._latest_ms = -1 if latest is None else int.from_bytes(latest)
+        self.latest_ms = -1 if latest is None else int.from_bytes(latest)
+        """The latest time of any entry, or -1."""
         self.first_live_ms = self.first_needed_ms
         """Entries before this time have expired."""
-        self.first_active_ms = self._latest_ms - self._active_ms + 1
+        self.first_active_ms = self.latest_ms - self._active_ms + 1
         """Entries before this time are inactive or have expired. The value may be negative."""
         self._deleted_before = self._prefix(0)
         """Every entry before this storage key has been deleted."""
@@ -57,16 +58,16 @@ class Segments:
     @property
     def first_needed_ms(self) -> int:
         """Entries before this time are outside the retention period."""
-        return max(0, self._latest_ms - self._retention_ms + 1)
+        return max(0, self.latest_ms - self._retention_ms + 1)
 
     def get(self, time_ms: int, key: bytes) -> bytes | None:
         return self._storage.get(self._prefix(time_ms) + key) if time_ms >= self.first_live_ms else None
 
     def put(self, time_ms: int, key: bytes, value: bytes | None) -> None:
         """Set a value, or delete it with None."""
-        if time_ms > self._latest_ms:
+        if time_ms > self.latest_ms:
             before = self.first_live_ms
-            self._latest_ms = time_ms
+            self.latest_ms = time_ms
             self._storage.put(_LATEST, time_ms.to_bytes(8))
             self.first_live_ms = max(0, time_ms - self._retention_ms + 1)
             self.first_active_ms = time_ms - self._active_ms + 1
@@ -87,7 +88,7 @@ class Segments:
     ) -> Iterator[tuple[bytes, bytes]]:
         """Iterate over the keys in [`start`, `end`) for each segment in the time range, oldest first."""
         first = max(from_ms, self.first_live_ms)
-        last = min(to_ms, self._latest_ms)
+        last = min(to_ms, self.latest_ms)
         for time_ms in self._starts(first - first % self._segment_ms, last):
             prefix = self._prefix(time_ms)
             after = self._prefix(time_ms + self._segment_ms) if end is None else prefix + end
@@ -140,8 +141,8 @@ class JoinedSegments(Segments):
 
     def put(self, time_ms: int, key: bytes, value: bytes | None) -> None:
         """Set or delete a value. Time is advanced first, so that `Segments.put` doesn't expire anything."""
-        if time_ms > self._latest_ms:
-            self._latest_ms = time_ms
+        if time_ms > self.latest_ms:
+            self.latest_ms = time_ms
             self._storage.put(_LATEST, time_ms.to_bytes(8))
         super().put(time_ms, key, value)
 

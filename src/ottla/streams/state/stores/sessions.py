@@ -73,7 +73,8 @@ class SessionStore(SegmentedStore, Generic[K, V]):
         """
         prefix = self._key.serialize(key) or b""
         start = prefix + _SUFFIX.pack(max(ends_from_ms, 0), 0)
-        end = prefix + _SUFFIX.pack(TIME_MAX, TIME_MAX)
+        # With TIME_MAX as the last end time, the range for "p1" would also cover "p10" to "p19".
+        end = prefix + _SUFFIX.pack(self.segments.latest_ms, TIME_MAX)
         for key_bytes, value in self.segments.range(ends_from_ms, TIME_MAX, start, end):
             _, start_ms, end_ms = split_session_key(key_bytes)
             if len(key_bytes) == len(start) and start_ms <= starts_to_ms and self.segments.is_live(end_ms):

@@ -110,7 +110,8 @@ class WindowStore(SegmentedStore, Generic[K, V]):
         """Iterate over the windows of `key` that start in this time range, each with its start time."""
         prefix = self._key.serialize(key) or b""
         start = prefix + _SUFFIX.pack(max(from_ms, 0), 0)
-        end = prefix + _SUFFIX.pack(to_ms + 1, 0)
+        # With a `to_ms` near TIME_MAX, the range for "p1" would also cover "p10" to "p19".
+        end = prefix + _SUFFIX.pack(min(to_ms, self.segments.latest_ms) + 1, 0)
         for key_bytes, value in self.segments.range(from_ms, to_ms, start, end):
             start_ms = _start(key_bytes)
             if len(key_bytes) == len(start) and self.segments.is_live(start_ms):  # skip longer keys
