@@ -118,7 +118,7 @@ class Site:
         """Return the committed records in a topic's first partition. `settings` are for the consumer."""
         partition = TopicPartition(topic, 0)
         records: list[ConsumerRecord[Any, Any]] = []
-        settings = {"bootstrap_servers": self.bootstrap, "fetch_max_wait_ms": 10} | settings
+        settings = {"bootstrap_servers": self.bootstrap, "fetch_max_wait_ms": 10, **settings}
         with Consumer([], **settings) as consumer:
             consumer.assign([partition])
             end = consumer.end_offsets([partition])[partition]
