@@ -20,16 +20,18 @@ def ward(tmp_path: Path) -> SimpleNamespace:
     return SimpleNamespace(**runpy.run_path(str(path)))
 
 
-def test_a_pulse_is_kept_while_an_open_transaction_hides_its_patient(ward: SimpleNamespace) -> None:
+def test_a_pulse_waits_while_an_open_transaction_hides_its_patient(ward: SimpleNamespace) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create("patients", "pulses")
-        await node.start(ward.app)
+        process = await node.start(ward.app)
         async with Producer(bootstrap_servers=SERVERS, transactional_id="a") as other, other.transaction():
             await other.send(ward.patients, ward.Patient("Luis", 14), key="luis", timestamp_ms=1)
             await node.producer.send(ward.patients, ward.Patient("Ana", 12), key="ana", timestamp_ms=1)
             await node.send(ward.pulses, ana=ward.Pulse(72, 2))
             await node.settle()
-        assert await node.read(ward.unmatched) == [("ana", ward.Vital(None, None, 72))]
+        assert await node.read(ward.unmatched) == []
+        (task,) = process.runner.tasks
+        assert dict(task.stores["current"].items()) == {"ana": ward.Vital("Ana", 12, 72)}
 
     with_a_node(check)
 

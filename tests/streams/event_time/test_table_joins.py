@@ -93,8 +93,8 @@ def test_a_table_that_keeps_growing_does_not_starve_its_stream() -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("open_s", "bed"), [(0.5, 8), (2, 7)])
-def test_a_record_waits_up_to_a_second_for_the_commit_marker_of_a_row(open_s: float, bed: int) -> None:
+@pytest.mark.parametrize("open_s", [0.5, 5])
+def test_a_record_waits_for_the_commit_marker_of_a_row(open_s: float) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(ORDERS.name, BEDS.name)
         await node.send(BEDS, ana=7)
@@ -105,7 +105,48 @@ def test_a_record_waits_up_to_a_second_for_the_commit_marker_of_a_row(open_s: fl
             await beds.send(BEDS, 8, key="ana")
             await node.send(ORDERS, ana=1)
             await asyncio.sleep(open_s)
-        assert await node.read(RESULTS) == [("ana", bed)]
+        assert await node.read(RESULTS) == [("ana", 8)]
+
+    with_a_node(check)
+
+
+@pytest.mark.integration
+def test_health_names_the_transaction_that_holds_a_join_while_other_partitions_continue() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(ORDERS.name, BEDS.name, partitions=2)
+        app = App("ward", bootstrap_servers=SERVERS, stall_timeout_ms=2_000)
+        app.stream(ORDERS).join(app.table(BEDS), max, value=int).to(RESULTS)
+        process = await node.start(app)
+        async with Producer(bootstrap_servers=SERVERS, transactional_id="admissions") as other:
+            other.begin_transaction()
+            await other.send(BEDS, 9, key="eva", partition=0)
+            for partition, patient in enumerate(["ana", "luis"]):
+                await node.producer.send(BEDS, 7, key=patient, partition=partition)
+                await node.producer.send(ORDERS, 1, key=patient, partition=partition)
+            assert await node.read(RESULTS) == [("luis", 7)]
+            assert process.runner.health.status == "waiting"
+            assert "the open transaction of 'admissions'" in process.runner.health.reason
+            await other.abort_transaction()
+
+        assert await node.read(RESULTS) == [("luis", 7), ("ana", 7)]
+        assert process.runner.health.is_ready
+
+    with_a_node(check)
+
+
+@pytest.mark.integration
+def test_a_join_does_not_wait_forever_for_rows_that_its_own_application_writes() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(ORDERS.name, BEDS.name)
+        app = App("ward", bootstrap_servers=SERVERS)
+        joined = app.stream(ORDERS).left_join(app.table(BEDS), lambda order, _: order, value=int)
+        joined.to(BEDS)
+        joined.to(RESULTS)
+        await node.start(app)
+        for number in range(50):
+            await node.producer.send(ORDERS, number, key="ana")
+            await asyncio.sleep(0.02)
+        assert len(await node.read(RESULTS)) == 50
 
     with_a_node(check)
 

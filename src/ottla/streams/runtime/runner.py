@@ -625,6 +625,7 @@ class Runner:
             auto_offset_reset="none",  # see `offset_ranges.py`
             isolation_level="read_committed",
             allow_auto_create_topics=False,
+            stall_timeout_ms=self._settings.stall_timeout_ms,
         )
 
 

@@ -40,7 +40,6 @@ class TableEnds:
         self._cluster = cluster
         self._background = background
         self._known_end = known_end
-        self._now_s = asyncio.get_running_loop().time
 
     def add_waits(self, waiting: WaitingRecords) -> None:
         """Add a wait for each of a new task's tables. `order_checks.py` handles ordered topics instead."""
@@ -58,7 +57,7 @@ class TableEnds:
         by_leader: defaultdict[int, dict[TopicPartition, TableWait]] = defaultdict(dict)
         for feeder in feeders:
             for table, wait in feeder.waiting.table_waits.items():
-                wait.advance(self._now_s())
+                wait.advance()
                 if wait.needs_lookup:
                     wait.start_lookup(self._known_end)
                     by_leader[self._cluster.view.leader(table)][table] = wait
@@ -82,4 +81,4 @@ class TableEnds:
                 await asyncio.sleep(_RETRY_S)
 
         for table, wait in waits.items():
-            wait.set_end(ends[table].offset, self._now_s())
+            wait.set_end(ends[table].offset)

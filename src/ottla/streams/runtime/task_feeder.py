@@ -90,7 +90,7 @@ class TaskFeeder:
         if ready or not self.waiting:
             self._fed_s = self._now_s()
         self.held_s = self._now_s() - self._fed_s
-        self._report_first(is_held=not ready and self.waiting.needs_check)
+        self._report_first(is_held=not ready and self.waiting.is_held)
 
         remaining = iter(ready)
         try:
@@ -104,7 +104,7 @@ class TaskFeeder:
         """Report the next record to the progress tracker.
 
         A record that is waiting for an upstream task isn't reported, because the upstream task reports its
-        own record.
+        own record. Neither is one that is waiting for a table, because the consumer reports what blocks it.
         """
         if self._supervision is None or self.waiting.first is None:
             return

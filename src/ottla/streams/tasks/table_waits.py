@@ -11,7 +11,8 @@ Invariants:
   the covered ones.
 - The target is the high watermark. The last stable offset could exclude a row from the record's own
   transaction, if the table's commit marker is written later than the stream's.
-- Waiting for the target has a deadline, so a transaction that stays open can't stop the join.
+- Waiting for the target has no deadline. An open transaction hides all later rows, so the join waits until
+  it ends, and the consumer's health names it.
 
 For example, the stream ends at offset 50, and the lookup finds that the table ends at 200. Once the table is
 fetched up to 200, the records below 50 are released, even if the table has grown to 300 by then.
@@ -21,24 +22,14 @@ could then starve its stream indefinitely.
 """
 
 from collections.abc import Callable, Mapping
-from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.lanes import Lanes
 
-_WAIT_MAX_S: Final = 1
-"""How long to wait for the table to be read up to its end offset. This is long enough for a committed
-transaction's markers to arrive, but is bounded so that an open transaction can't stop the join."""
-
-
-class _Target(NamedTuple):
-    end: int
-    deadline_s: float
-
 
 class TableWait:
-    """Tracks the end-offset lookups for one table partition. Times are monotonic seconds."""
+    """Tracks the end-offset lookups for one table partition."""
 
     def __init__(self, table: Lanes, streams: Mapping[TopicPartition, Lanes]) -> None:
         """`streams` holds the inputs that are joined with the table."""
@@ -48,7 +39,8 @@ class TableWait:
         """For each topic, the offset below which records are covered."""
         self._covering: dict[str, int] = {}
         """The offsets that the current lookup will cover, by topic. Empty between lookups."""
-        self._target: _Target | None = None
+        self._target: int | None = None
+        """The table's end offset, once the current lookup has returned."""
 
     @property
     def has_uncovered(self) -> bool:
@@ -72,14 +64,14 @@ class TableWait:
             stream.topic: max(lanes.read_to, known_end(stream)) for stream, lanes in self._streams.items()
         }
 
-    def set_end(self, end: int, now_s: float) -> None:
+    def set_end(self, end: int) -> None:
         """Record the lookup's result, which is the table's high watermark."""
-        self._target = _Target(end, now_s + _WAIT_MAX_S)
-        self.advance(now_s)
+        self._target = end
+        self.advance()
 
-    def advance(self, now_s: float) -> None:
+    def advance(self) -> None:
         """Mark the current lookup's records as covered, if their wait is over."""
-        if self._target and (self._table.read_to >= self._target.end or now_s >= self._target.deadline_s):
+        if self._target is not None and self._table.read_to >= self._target:
             self._covered = self._covering
             self._covering = {}
             self._target = None

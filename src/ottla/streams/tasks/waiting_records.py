@@ -39,6 +39,13 @@ class WaitingRecords:
     def needs_check(self) -> bool:
         return self.uncovered_ms is not None
 
+    @property
+    def is_held(self) -> bool:
+        """Whether the oldest record is waiting for an upstream task, or for a table's rows."""
+        first = self.first
+        awaits_rows = first is not None and any(wait.holds(first) for wait in self.table_waits.values())
+        return self.needs_check or awaits_rows
+
     def __bool__(self) -> bool:
         return any(lanes.count for lanes in self.lanes.values())
 
