@@ -15,3 +15,17 @@ SHORT_EXPIRY: Final = {
 WEEK_S: Final = 70
 DEPLOY_S: Final = 5
 """For this time a group has no member. The brokers look for expired offsets meanwhile."""
+EAGER_CLEANING: Final = {
+    "log.initial.task.delay.ms": "0",
+    "log.retention.check.interval.ms": "1000",
+    "log.cleaner.backoff.ms": "1000",
+    "log.cleaner.dedupe.buffer.size": "1048577",
+    "log.cleaner.min.cleanable.ratio": "0.01",
+    "log.roll.ms": "3600000",
+    "log.retention.ms": "-1",
+    "offsets.retention.minutes": "1000000",
+}
+"""Broker settings that expire and compact changelogs soon after `SimWorld.skipped_s` has grown.
+
+Offsets and input records are kept.
+"""

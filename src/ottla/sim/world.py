@@ -30,6 +30,8 @@ class SimWorld:
         self.entropy = SimEntropy(self.random)
         self.machines: dict[str, SimMachine] = {}
         """The machines, keyed by host name."""
+        self.skipped_s = 0.0
+        """Wall-clock time that has passed without being simulated. Increase it to let days pass at once."""
         self.uncaught_errors: list[str] = []
         """Uncaught exceptions. Each of these indicates a bug."""
         self.blocking_calls: list[str] = []
@@ -43,7 +45,7 @@ class SimWorld:
 
     def wall_s(self) -> float:
         """Return the true wall-clock time, in seconds since 1970."""
-        return _EPOCH_S + self.loop.time()
+        return _EPOCH_S + self.skipped_s + self.loop.time()
 
     def run(self, work: Coroutine[Any, Any, None]) -> str:
         """Run `work` to completion in virtual time, and return the hash of all events.

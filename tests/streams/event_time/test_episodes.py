@@ -134,6 +134,10 @@ class Episodes:
         self._process.is_paused = True
         await self._node.settle()
         await self._node.send(Topic("ward-spread-repartition", key=str, value=str), left="behind")
+        must(not await self._deploy(self._version()), COUNTED, "a record is left in the repartition topic")
+        self._process.is_paused = False
+        self._expected["left"] += 1
+        await self._check_counts("the refused rollback")
         must(await self._deploy(self._version()), KEEPS_RUNNING, "the rollback is refused")
 
     async def _deploy(self, app: App) -> bool:

@@ -78,7 +78,9 @@ def test_the_store_and_its_changelog_retain_every_kind_of_window(windows: Any, k
         driver.send(PULSES, minute, key="ana", timestamp_ms=minute * MINUTE_MS)
 
     assert sorted(dict(driver.query(table)).values()) == [135, 160, 185]
-    assert changelog_configs(app.topology.stores["sums"])["retention.ms"] == str(25 * 60 * MINUTE_MS)
+    assert changelog_configs(app.topology.stores["sums"])["retention.ms"] == str(
+        (7 * 24 + 1) * 60 * MINUTE_MS
+    )
 
 
 @pytest.mark.parametrize("kind", ["update", "close", "cogroup"])

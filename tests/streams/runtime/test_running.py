@@ -102,9 +102,7 @@ def test_a_restarted_application_keeps_its_state(bootstrap: str) -> None:
     run(work)
 
 
-def test_an_application_warns_if_its_offsets_have_expired(
-    bootstrap: str, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_an_application_without_its_offsets_stops_and_names_commands_that_work(bootstrap: str) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
         await words.create_input(partitions=1)
@@ -112,11 +110,19 @@ def test_an_application_warns_if_its_offsets_have_expired(
         for _ in range(2):
             async with words.app()[0]:
                 await words.results(1)
-        assert "no committed offsets" not in caplog.text
         async with Admin(bootstrap_servers=bootstrap) as admin:
             await admin.delete_group(words.id)
-        async with words.app()[0]:
-            assert "has state, but no committed offsets" in caplog.text
+        with pytest.raises(TopologyError, match="has state, but no committed offsets") as raised:
+            async with words.app()[0]:
+                pass
+
+        for command in str(raised.value).splitlines()[-2:]:
+            tool = await asyncio.create_subprocess_shell(f"{command} --yes")
+            assert await tool.wait() == 0
+        app, counts = words.app()
+        async with app:
+            await words.send("hello")
+            await wait_until_async(lambda: dict(app.query(counts)), equals={"hello": 2})
 
     run(work)
 

@@ -129,7 +129,7 @@ def test_unreadable_table_or_aggregation_state_needs_a_reset(unreadable: str, ad
 @pytest.mark.parametrize(
     ("old", "new", "config", "expected"),
     [
-        (windows(), windows(grace=9 * DAY - 2 * MINUTE), "retention.ms", "864000000"),
+        (windows(), windows(grace=9 * DAY - 2 * MINUTE), "retention.ms", "1382400000"),
         (table(DAY), table(9 * DAY), "min.compaction.lag.ms", "864000000"),
         (windows(), joined_windows, "retention.ms", "-1"),
     ],
@@ -148,18 +148,29 @@ def test_changelog_retention_grows_with_the_step_retention(
     with_a_node(check)
 
 
-def test_records_left_in_a_removed_repartition_cause_a_warning_and_survive_for_a_rollback(
-    caplog: pytest.LogCaptureFixture,
-) -> None:
+def test_records_left_in_a_removed_repartition_stop_the_new_version_and_survive_for_a_rollback() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await run_version(node, spread_and_count)
         await node.send(Topic("ward-spread-repartition", key=str, value=int), ana=72)
-        await (await node.start(create(count))).stop()
-        assert "ward-spread-repartition has unprocessed records" in caplog.text
+        with pytest.raises(TopologyError, match="ward-spread-repartition has unprocessed records"):
+            await node.start(create(count))
+        node.processes.clear()
         await run_version(node, spread_and_count)
         await run_version(node, count)
         assert (await node.read(OUT))[-1] == ("ana", 4)
+
+    with_a_node(check)
+
+
+def test_deleting_a_removed_repartition_lets_the_new_version_start() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await run_version(node, spread_and_count)
+        await node.send(Topic("ward-spread-repartition", key=str, value=int), ana=72)
+        await node.delete("ward-spread-repartition")
+        await run_version(node, count)
+        assert (await node.read(OUT))[-1] == ("ana", 2)
 
     with_a_node(check)
 

@@ -17,7 +17,7 @@ acls:
   monitoring:
     - {allow: read, topic: [admissions, vitals]}
     - {allow: write, topic: [pulses, alerts]}
-    - {allow: [read, write, create, describe_configs], topic: monitoring-*}
+    - {allow: [read, write, create, describe_configs, alter_configs], topic: monitoring-*}
     - {allow: [read, describe_configs], group: monitoring}
     - {allow: write, transactional_id: monitoring-*}
   laboratory:

@@ -121,7 +121,7 @@ pulses.to(events.pulses)
 pulses.process(NoPulse, pulseless).to(events.alerts)
 
 beating = pulses.filter(lambda pulse: pulse.per_minute > 0)
-windows = beating.group_by_key().windowed_by(TimeWindows(WINDOW, grace=GRACE), emit="close")
+windows = beating.group_by_key().windowed_by(TimeWindows(WINDOW, grace=GRACE), emit="close", idle=WINDOW)
 means = windows.aggregate("means", Mean, Mean.add)
 abnormal = means.to_stream().filter(Mean.is_abnormal)
 abnormal.map(lambda window, mean: (window.key, mean.alert()), key=str, value=Alert).to(events.alerts)

@@ -50,6 +50,7 @@ class _SimState(MemoryState):
     def _copy(self, source: MemoryState, target: MemoryState) -> None:
         target.clear(source.changelog_ids)
         target.offsets.update(source.offsets)
+        target.committed_ms = source.committed_ms
         for store in self._stores:
             for key, value in source.storage(store).range():
                 target.storage(store).put(key, value)

@@ -9,8 +9,8 @@ from ottla.protocol.wire.messages.streams_group_heartbeat_request import Coparti
 from ottla.streams.topology.graph import Sink, Store, Subtopology, Topology
 
 _REPARTITION: Final = {"cleanup.policy": "delete", "segment.bytes": "52428800", "retention.ms": "-1"}
-_ADDITIONAL_RETENTION_MS: Final = 24 * 60 * 60 * 1000
-"""How much longer a changelog retains windows than its store does, as in Kafka Streams."""
+_ADDITIONAL_LAG_MS: Final = 24 * 60 * 60 * 1000
+"""How much longer a changelog retains versions than its store does, as in Kafka Streams."""
 
 
 class TopicSettings(Protocol):
@@ -83,12 +83,11 @@ def _joined_topics(topology: Topology, subtopology: Subtopology) -> Iterator[set
 def changelog_configs(store: Store) -> Mapping[str, str]:
     """Return the topic configuration for a store's changelog."""
     if store.history_ms is not None:
-        lag_ms = store.history_ms + _ADDITIONAL_RETENTION_MS
+        lag_ms = store.history_ms + _ADDITIONAL_LAG_MS
         return {"cleanup.policy": "compact", "min.compaction.lag.ms": str(lag_ms)}
     if store.changelog_retention_ms is None:
         return {"cleanup.policy": "compact"}
-    retention_ms = store.changelog_retention_ms + _ADDITIONAL_RETENTION_MS
-    return {"cleanup.policy": "compact,delete", "retention.ms": str(retention_ms)}
+    return {"cleanup.policy": "compact,delete", "retention.ms": str(store.changelog_retention_ms)}
 
 
 def _topic(name: str, configs: Mapping[str, str], settings: TopicSettings, partitions: int = 0) -> TopicInfo:

@@ -12,6 +12,7 @@ from ottla.streams.state.stores.closing import ClosingSessionStore, ClosingWindo
 from ottla.streams.state.window_definitions import TimeWindows, Windows, check_positive, milliseconds
 from ottla.streams.topology.graph import ProcessorContext, RecordHandler
 from ottla.streams.topology.stored_formats import closing_delay_name
+from ottla.streams.topology.stored_types import ExpiredState
 
 EmitOn = Literal["update", "close"]
 
@@ -82,6 +83,10 @@ class FinalEmitter(Emitter):
         self._idle = IdleTimer(
             context, idle_ms, self._latest, self._on_idle, lambda: self._store.index.first_end_ms
         )
+
+        has_open_windows = self._latest.ms >= max(0, self._closed.ms)
+        if has_open_windows and self._store.segments.may_lack_entries(self._latest.ms):
+            raise ExpiredState(name)  # their results are due even if no further record needs them
 
         context.saved_time(closing_delay_name(name)).ms = self._delay_ms
         # After a restore, the index also contains windows whose results have already been emitted.

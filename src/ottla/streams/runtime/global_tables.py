@@ -15,6 +15,7 @@ from ottla.streams.runtime.retries import RegistryWait, retry_during_outages
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.task_manager import StateFactory
 from ottla.streams.tasks.task import StreamTask
+from ottla.streams.topics.missed_tombstones import may_miss_tombstones
 from ottla.streams.topics.offset_ranges import (
     POSITION_LOST,
     OffsetRange,
@@ -138,12 +139,25 @@ class GlobalTables:
                 self._topic_ids[partition.topic] = topic_id
                 _delete_all_keys(task)
 
+        if not self.stores:  # later, joins would use the table while it is being reloaded
+            self._clear_outdated()
+
         consumer.assign(partitions)
         for partition, (topic_id, start, _) in self._offset_ranges.items():
             offsets = self._by_topic[partition.topic].offsets
             warn_if_incomplete(partition, offsets.get(partition, 0), start)
             offsets[partition] = max(offsets.get(partition, 0), start)
             seek_in_topic(consumer, partition, offsets[partition], topic_id)
+
+    def _clear_outdated(self) -> None:
+        """Empty the tables that may have missed tombstones, unless their topics no longer have all rows."""
+        for topic, task in self._by_topic.items():
+            ranges = {key: found for key, found in self._offset_ranges.items() if key.topic == topic}
+            is_behind = any(task.offsets.get(partition, 0) < found.end for partition, found in ranges.items())
+            is_complete = all(found.start == 0 for found in ranges.values())
+            if is_behind and is_complete and may_miss_tombstones(task.state):
+                _log.info("Reloading the global table for %s, because it is more than a day old.", topic)
+                _delete_all_keys(task)
 
     async def _wait_for_partitions(self, cluster: Cluster) -> list[TopicPartition]:
         """Wait until all topics exist, and return their partitions.

@@ -28,6 +28,9 @@ from ottla.streams.state.backends.task_state import TaskState
 from ottla.streams.state.stores.key_value import log_nothing
 from ottla.streams.tasks.sources import restore_if_decodable
 from ottla.streams.tasks.waiting_records import partition_of
+from ottla.streams.topics.expired_changelogs import find_expired_time
+from ottla.streams.topics.missed_tombstones import may_miss_tombstones
+from ottla.streams.topics.missing_offsets import report_missing_offsets
 from ottla.streams.topics.offset_ranges import (
     POSITION_LOST,
     OffsetRange,
@@ -37,17 +40,15 @@ from ottla.streams.topics.offset_ranges import (
 )
 from ottla.streams.topics.partition_counts import find_absent_inputs
 from ottla.streams.topics.start_offsets import StartOffsets, TaskStart
-from ottla.streams.topology.graph import Subtopology, Topology
+from ottla.streams.topology.graph import Store, Subtopology, Topology
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata
-from ottla.streams.topology.reset_advice import RESET_WARNING
 from ottla.streams.topology.stored_formats import check_formats
 
 _POLL_MS: Final = 20
 _LIMITS_INTERVAL_S: Final = 1.0
-_NO_OFFSETS: Final = (
-    "Task %s has state, but no committed offsets. It will reprocess all its input records and add them to "
-    "this state. If the offsets of %s expired, or its input was deleted, stop all its processes and run "
-    f"`reset`. {RESET_WARNING}"
+_OUTDATED: Final = (
+    "The state of task %s is more than a day behind its changelogs, so it will be restored again. Otherwise, "
+    "it could keep keys whose tombstones have been removed."
 )
 _STALE: Final = (
     "The state of task %s doesn't match its changelogs, so it will be restored again. This happens if a "
@@ -84,8 +85,10 @@ class StateCopy:
 
         Changelogs without an entry are read to their end.
         """
-        self.has_records = False
-        """Whether any changelog had records. Input topics that serve as changelogs do not count."""
+        self.metadata = OffsetMetadata()
+        """The metadata that the task's owner last committed."""
+        self.holds_deleted_rows = False
+        """Whether a table's topic has lost its oldest records, so that restoring again would lose rows."""
         self.becomes_active = False
         """Whether the task will start in this process once its state has been restored."""
         self.offsets_to_restore = 0
@@ -116,19 +119,33 @@ class StateCopy:
             return None
         return Replica(self.stores[changelog], self.id.partition, {changelog: offset})
 
+    @property
+    def has_own_entries(self) -> bool:
+        """Whether any store has entries, apart from the stores that are copies of an input topic."""
+        own = (name for name in self._store_names if self.topology.stores[name].source_topic is None)
+        return any(self.state.storage(name).last_key() is not None for name in own)
+
+    @property
+    def is_too_old(self) -> bool:
+        """Whether the state must be restored again if it is behind its changelogs."""
+        return may_miss_tombstones(self.state) and not self.holds_deleted_rows
+
+    def definition(self, changelog: TopicPartition) -> Store:
+        """Return the definition of the store that is restored from a changelog."""
+        names = (name for name in self._store_names if self.topology.changelog(name) == changelog.topic)
+        return self.topology.stores[next(names)]
+
     def keeps_all_keys(self, changelog: TopicPartition) -> bool:
         """Return whether a changelog must not lose records.
 
         This is false for window changelogs, whose records expire.
         """
-        names = (name for name in self._store_names if self.topology.changelog(name) == changelog.topic)
-        return self.topology.stores[next(names)].changelog_retention_ms is None
+        return self.definition(changelog).changelog_retention_ms is None
 
     def clear(self, changelog_ids: str) -> None:
         """Delete the state, so that it can be restored from the topics with these ids."""
         self.state.clear(changelog_ids)
         self.stores = self._create_stores()
-        self.has_records = False
         self.first_ends = None
 
     def _create_stores(self) -> dict[TopicPartition, Any]:
@@ -150,6 +167,8 @@ class Restorer:
         start_offsets: StartOffsets,
         metrics: StreamsMetrics,
         listener: Callable[[RestoreProgress], object] | None = None,
+        *,
+        is_exactly_once: bool = True,
     ) -> None:
         """`consumer` reads committed records, and has neither a group nor an `auto_offset_reset`.
 
@@ -161,6 +180,7 @@ class Restorer:
         self._consumer = consumer
         self._start_offsets = start_offsets
         self._listener = listener
+        self._is_exactly_once = is_exactly_once
         self.copies: dict[TaskId, StateCopy] = {}
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
         """The copies whose changelogs are currently being read."""
@@ -200,12 +220,14 @@ class Restorer:
         self._update_progress()
 
     def pop_restored(self) -> list[StateCopy]:
-        """Remove and return the copies whose tasks can start."""
+        """Remove and return the copies whose tasks can start. Raises TopologyError."""
         complete = [copy for copy in self.copies.values() if copy.start and self._is_restored(copy)]
         for copy in complete:
             self._report_progress(copy)
-            if copy.has_records and copy.start and not copy.start.is_continued:
-                _log.warning(_NO_OFFSETS, copy.id, copy.topology.application_id)
+            if copy.start and not copy.start.is_continued and copy.has_own_entries:
+                report_missing_offsets(
+                    copy.topology, copy.id, copy.start, self._cluster.address, stops=self._is_exactly_once
+                )
         return [self.remove(copy.id) for copy in complete]
 
     async def run(self) -> None:
@@ -253,7 +275,11 @@ class Restorer:
             partition: min(offset_range.end, copy.limits.get(partition, offset_range.end))
             for partition, offset_range in offset_ranges.items()
         }
+        copy.holds_deleted_rows = any(
+            found.start > 0 and copy.keeps_all_keys(partition) for partition, found in offset_ranges.items()
+        )
         self._clear_if_stale(copy, offset_ranges, limits)
+        await self._mark_expired_windows(copy, offset_ranges)
         copy.first_ends = copy.first_ends or limits
         self._assign(copy, offset_ranges, limits)
 
@@ -272,8 +298,8 @@ class Restorer:
     ) -> None:
         """Delete the state if it can't be trusted.
 
-        The state can't be trusted if it comes from deleted topics or from another cluster, or if it is ahead
-        of its changelog or limit.
+        The state can't be trusted if it comes from deleted topics or from another cluster, if it is ahead
+        of its changelog or limit, or if it is behind them and too old.
         """
         ids = changelog_ids(self._cluster.view, (found.topic_id for found in offset_ranges.values()))
         is_ahead = any(
@@ -287,6 +313,29 @@ class Restorer:
                 _log.warning(_STALE, copy.id)
             copy.clear(ids)
             self._unassign(copy)  # the consumer may still be at the old offsets
+        elif copy.is_too_old and any(self._is_behind(copy, *limit) for limit in limits.items()):
+            self._clear_outdated(copy)
+
+    def _is_behind(self, copy: StateCopy, changelog: TopicPartition, end: int) -> bool:
+        """Return whether a changelog has more than the commit marker of the state's last transaction."""
+        offset = copy.state.offsets.get(changelog, 0)
+        ends_in_marker = self._is_exactly_once and offset > 0 and changelog not in copy.inputs
+        return offset + ends_in_marker < end
+
+    def _clear_outdated(self, copy: StateCopy) -> None:
+        _log.warning(_OUTDATED, copy.id)
+        copy.clear(copy.state.changelog_ids)
+        self._unassign(copy)
+
+    async def _mark_expired_windows(
+        self, copy: StateCopy, offset_ranges: Mapping[TopicPartition, OffsetRange]
+    ) -> None:
+        """Record in each window store which of its entries may have expired before they could be restored."""
+        for changelog, (_, start, _) in offset_ranges.items():
+            if not copy.keeps_all_keys(changelog) and self._is_behind(copy, changelog, start):
+                store = copy.definition(changelog)
+                expired_ms = await find_expired_time(self._cluster, changelog, store, copy.metadata)
+                copy.stores[changelog].segments.set_missing_to(expired_ms)
 
     def _assign(
         self,
@@ -302,7 +351,6 @@ class Restorer:
         for partition in new:
             restored_offset = copy.state.offsets.get(partition, 0)
             (topic_id, start, _) = offset_ranges[partition]
-            copy.has_records |= restored_offset > 0 and partition not in copy.inputs
             if copy.keeps_all_keys(partition):
                 warn_if_incomplete(partition, restored_offset, min(start, limits[partition]))
             seek_in_topic(self._consumer, partition, max(start, restored_offset), topic_id)
@@ -333,6 +381,12 @@ class Restorer:
                 self._report_progress(copy)
             await self._update_limits([copy for copy in self.copies.values() if not copy.becomes_active])
             self._consumer.resume(self._consumer.paused())
+
+            # The brokers have just responded, so a copy without lag is up to date, even if it is quiet.
+            for copy in dict.fromkeys(self._by_changelog.values()):
+                has_lag = any(self._consumer.current_lag(changelog) != 0 for changelog in copy.stores)
+                if not has_lag and not may_miss_tombstones(copy.state):
+                    copy.state.commit({})
 
     async def _update_limits(self, copies: Sequence[StateCopy]) -> None:
         """Update the copies' limits to the offsets that the tasks' owners have committed."""
@@ -371,6 +425,10 @@ class Restorer:
         """Return the next offset to read, after any transaction markers."""
         return self._consumer.position(changelog) or 0
 
+    def _read_to(self, copy: StateCopy, changelog: TopicPartition) -> int:
+        """Like `_position`, but never beyond the limit, which the consumer passes when it skips markers."""
+        return min(self._position(changelog), copy.limits.get(changelog, maxsize))
+
     def _is_restored(self, copy: StateCopy) -> bool:
         """Return whether all records have been applied.
 
@@ -391,6 +449,14 @@ class Restorer:
                 self._look_up(copy)
             return
 
+        # A standby doesn't look up its offsets again after it has been suspended or disconnected.
+        for copy in dict.fromkeys(self._by_changelog.values()):
+            if copy.is_too_old and any(
+                self._is_behind(copy, changelog, self._read_to(copy, changelog)) for changelog in copy.stores
+            ):
+                self._clear_outdated(copy)
+                self._look_up(copy)
+
         by_changelog = defaultdict[TopicPartition, list[RawRecord]](list)
         for partition, records in groupby(polled, partition_of):
             by_changelog[TopicPartition(*partition)] += records
@@ -401,20 +467,13 @@ class Restorer:
                 )
 
         for copy in dict.fromkeys(self._by_changelog.values()):
-            # The consumer skips transaction markers, so its position can be beyond the limit.
-            offsets = {
-                topic_partition: min(
-                    self._position(topic_partition), copy.limits.get(topic_partition, maxsize)
-                )
-                for topic_partition in copy.stores
+            advanced = {
+                changelog: offset
+                for changelog in copy.stores
+                if (offset := self._read_to(copy, changelog)) > copy.state.offsets.get(changelog, -1)
             }
-            copy.state.commit(
-                {
-                    topic_partition: offset
-                    for topic_partition, offset in offsets.items()
-                    if offset > copy.state.offsets.get(topic_partition, -1)
-                }
-            )
+            if advanced:  # a commit also counts as evidence that the state is recent
+                copy.state.commit(advanced)
 
         self._update_progress()
 
@@ -446,7 +505,6 @@ class Restorer:
             self._consumer.pause([changelog])  # `_follow_committed_offsets` resumes it
             self._consumer.seek(changelog, records[count].offset)
 
-        copy.has_records |= count > 0 and changelog not in copy.inputs
         self._metrics.count_restored(copy.id, count, becomes_active=copy.becomes_active)
 
     def _on_error(self, error: Exception) -> None:
@@ -460,6 +518,7 @@ def _set_limits(copy: StateCopy, committed: Mapping[TopicPartition, int], metada
     Raises TopologyError if the store formats in `metadata` are incompatible with the topology.
     """
     check_formats(copy.topology, metadata)  # another version of the application may have committed since
+    copy.metadata = metadata
     copy.limits = {
         partition: committed.get(partition, 0) for partition in copy.inputs if partition in copy.stores
     }

@@ -80,10 +80,10 @@ from ottla.streams.topics.start_offsets import StartOffsets
 from ottla.streams.topics.table_aggregations import check_table_aggregations
 from ottla.streams.topics.takeover import check_takeover, check_tasks
 from ottla.streams.topics.upgrades import (
+    check_is_processed,
     check_tables_are_complete,
     extend_changelogs,
     removed_repartitions,
-    warn_if_unprocessed,
 )
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import decode_metadata
@@ -207,8 +207,8 @@ class Runner:
         self._removed_repartitions: set[str] = set()
         """Removed repartition topics, to be checked for unprocessed records.
 
-        The check runs just before the first task starts, because the previous application version has stopped
-        by then.
+        The first check fails early, while the previous application version is still running. The decisive one
+        runs just before the first task starts, because that version has stopped by then.
         """
         self._can_take_over = False
         """Whether `check_takeover` has passed. The check runs only while another version owns the tasks."""
@@ -363,7 +363,10 @@ class Runner:
         self, consumer: RawConsumer, cluster: Cluster, committed: dict[TopicPartition, CommittedOffset]
     ) -> Restorer:
         offsets = StartOffsets(cluster, self._topology, self._settings.auto_offset_reset, committed)
-        return Restorer(consumer, cluster, offsets, self.metrics, self._settings.restore_listener)
+        listener = self._settings.restore_listener
+        return Restorer(
+            consumer, cluster, offsets, self.metrics, listener, is_exactly_once=self._settings.is_exactly_once
+        )
 
     def _create_manager(self, consumer: RawConsumer, restorer: Restorer) -> TaskManager:
         ports = current_ports()
@@ -442,12 +445,12 @@ class Runner:
 
     async def _check_takeover(self, cluster: Cluster) -> None:
         await retry_during_outages(partial(check_takeover, cluster, self._topology, self._settings))
+        await self._check_removed_repartitions()
         self._can_take_over = True
 
     async def _check_removed_repartitions(self) -> None:
         for topic in sorted(self._removed_repartitions):
-            await warn_if_unprocessed(self._topology, topic, self._create_consumer)
-        self._removed_repartitions.clear()
+            await check_is_processed(self._topology, topic, self._create_consumer)
 
     async def _purge(self, cluster: Cluster, manager: TaskManager) -> None:
         await self.running.wait()
@@ -564,6 +567,7 @@ class Runner:
             assigned = membership.assigned or manager.assigned
             if assigned.active and self._removed_repartitions:
                 await self._unless_stopped(self._check_removed_repartitions())
+                self._removed_repartitions.clear()
                 continue
 
             if any(exists(cluster.view, partition) for partition in manager.absent_inputs):

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from ottla.protocol.records.records import Header
 from ottla.streams.processors.deep_copy import with_copies
+from ottla.streams.processors.expired_windows import stop_at_expired_windows
 from ottla.streams.tasks.call_memo import WallTimerCall
 from ottla.streams.tasks.sinks import start_sink
 from ottla.streams.topology.graph import (
@@ -45,7 +46,8 @@ class Steps:
                 case Sink() | ChoosingSink():
                     process = start_sink(node, task.topology, task.current, task.effects.outputs.append)
                 case Processor():
-                    process = node.start(TaskContext(self, node))
+                    stores = {name: task.stores[name] for name in node.stores}
+                    process = stop_at_expired_windows(node.start(TaskContext(self, node)), stores)
             self._started[node.name] = process
         return self._started[node.name]
 

@@ -42,17 +42,22 @@ async def extend_changelogs(cluster: Cluster, topology: Topology, metadata: Offs
 
     The coordinator does not do this, because it never updates an existing topic.
     """
+    if not metadata.times:  # the application has never run
+        return
+
     for name, store in topology.stores.items():
-        if store.source_topic is None and any(
-            metadata.times.get(time, ms) < ms for time, ms in retention_times(topology, [name]).items()
-        ):
-            config = "retention.ms" if store.history_ms is None else "min.compaction.lag.ms"
-            topic = topology.changelog(name)
-            needed = changelog_configs(store).get(config, _UNLIMITED)
-            try:
+        times = retention_times(topology, [name])
+        if store.source_topic or all(metadata.times.get(time, 0) >= ms for time, ms in times.items()):
+            continue
+
+        config = "retention.ms" if store.history_ms is None else "min.compaction.lag.ms"
+        topic = topology.changelog(name)
+        needed = changelog_configs(store).get(config, _UNLIMITED)
+        try:
+            if (await cluster.refresh([topic])).partitions_of(topic):
                 await _raise_config(cluster, topic, config, needed)
-            except KafkaError as error:
-                _log.warning(_NOT_EXTENDED, name, error, config, needed, topic)
+        except KafkaError as error:
+            _log.warning(_NOT_EXTENDED, name, error, config, needed, topic)
 
 
 async def _raise_config(cluster: Cluster, topic: str, config: str, needed: str) -> None:
@@ -123,14 +128,10 @@ def removed_repartitions(
     return {topic for topic in own - read if topic.endswith(suffixes)}
 
 
-async def warn_if_unprocessed(
+async def check_is_processed(
     topology: Topology, topic: str, create_consumer: Callable[[], RawConsumer]
 ) -> None:
-    """Warn if a removed repartition topic still has records. The previous version must have stopped.
-
-    This is only a warning, because an error would leave the application with no running version. The records
-    stay in the topic.
-    """
+    """Raise TopologyError if a removed repartition topic still has records."""
     async with create_consumer() as consumer:
         cluster = cluster_of(consumer)
         view = await cluster.refresh([topic])
@@ -149,5 +150,4 @@ async def warn_if_unprocessed(
             for partition, offset_range in offset_ranges.items()
         ):
             if await consumer.poll(max_records=1, timeout_ms=_POLL_MS):
-                _log.warning("%s", _UNPROCESSED.format(topic))
-                return
+                raise TopologyError(_UNPROCESSED.format(topic))

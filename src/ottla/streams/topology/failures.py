@@ -15,7 +15,7 @@ from ottla.protocol.errors import KafkaError
 from ottla.streams.state.backends.task_state import StateFailed
 from ottla.streams.topology.graph import TopologyError
 from ottla.streams.topology.results import ChangelogEntry, Output
-from ottla.streams.topology.stored_types import UnreadableState
+from ottla.streams.topology.stored_types import ExpiredState, UnreadableState
 from ottla.streams.topology.work import StepWork, Work
 
 IN_EVENT_LOOP = (
@@ -112,7 +112,8 @@ def is_django_async_error(error: BaseException) -> bool:
 
 def is_fatal(error: Exception) -> bool:
     """Return whether an error must stop the application, as neither skipping nor retrying can help."""
-    return isinstance(error, BufferFull | UnreadableState | StateFailed) or is_django_async_error(error)
+    is_state_error = isinstance(error, BufferFull | UnreadableState | ExpiredState | StateFailed)
+    return is_state_error or is_django_async_error(error)
 
 
 def run_steps(work: Callable[[], object]) -> None:

@@ -28,6 +28,8 @@ Partitioner = Callable[[Any, Any], int]
 
 
 VALID_NAME: Final = re.compile(r"[a-zA-Z0-9._-]+")
+_DOWNTIME_MS: Final = 7 * 24 * 60 * 60 * 1000
+"""How long a changelog keeps windows after their store's retention, so that they survive a long downtime."""
 _GLOBAL = " for global store (will not generate tasks)"
 
 
@@ -208,7 +210,7 @@ class Store:
 
         None if records must never expire, as for joined windows.
         """
-        return None if self.joined else self.retention_ms
+        return None if self.joined or self.retention_ms is None else self.retention_ms + _DOWNTIME_MS
 
 
 @dataclass(frozen=True, slots=True)

@@ -43,9 +43,18 @@ def aggregated_stores(metadata: OffsetMetadata, aggregation: str) -> set[str]:
 
 
 def retention_times(topology: Topology, stores: Iterable[str]) -> dict[str, int]:
-    """Return how long stores keep their windows or versions, as saved times by name."""
-    kept = {name: topology.stores[name].history_ms or topology.stores[name].retention_ms for name in stores}
-    return {f"{name}/kept": ms for name, ms in kept.items() if ms is not None}
+    """Return how long stores and their changelogs keep windows or versions, as saved times by name."""
+    times = {}
+    for name in stores:
+        store = topology.stores[name]
+        times[f"{name}/kept"] = store.history_ms or store.retention_ms
+        times[changelog_retention_name(name)] = store.changelog_retention_ms
+    return {name: ms for name, ms in times.items() if ms is not None}
+
+
+def changelog_retention_name(store: str) -> str:
+    """Return the name of the saved time that holds a store's `changelog_retention_ms`."""
+    return f"{store}/logged"
 
 
 def disk_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]:

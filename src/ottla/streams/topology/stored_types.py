@@ -1,6 +1,6 @@
-"""Detects stored state that a new application version can't decode because a type has changed.
+"""Detects stored state that a step can't use, for example because a new version has changed its type.
 
-The record that needs the unreadable state isn't at fault, so the record is never skipped.
+The record that needs the unusable state isn't at fault, so the record is never skipped.
 """
 
 import json
@@ -13,7 +13,7 @@ from ottla.client.serdes.serde import Bytes, Long, RegistryError, Serde, Text, e
 from ottla.streams.state.backends.storage import Storage
 from ottla.streams.state.stores.key_value import ChangelogWriter, log_nothing
 from ottla.streams.topology.graph import Store, TopologyError
-from ottla.streams.topology.reset_advice import RESET_OR_UNDO
+from ottla.streams.topology.reset_advice import RESET_OR_UNDO, RESET_WARNING
 
 _CHECKED_AT_START: Final = 100
 """How many entries of each store are decoded before a task starts."""
@@ -26,6 +26,17 @@ class UnreadableState(TopologyError):
         super().__init__(
             f"The step {store} can't read its stored state: {describe_error(error)}. If you added a field, "
             f"give it a default. Otherwise: {advice}"
+        )
+
+
+class ExpiredState(TopologyError):
+    """A step needs windows that were deleted from its changelog before they could be restored."""
+
+    def __init__(self, store: str) -> None:
+        super().__init__(
+            f"The step {store} needs windows that have expired from its changelog, so its results would be "
+            "incomplete. To compute them again, stop all processes and run `reset`. "
+            f"{RESET_WARNING} To continue without any of this step's windows, rename the step."
         )
 
 

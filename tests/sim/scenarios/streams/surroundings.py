@@ -10,9 +10,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from ottla.client import Consumer, Producer, Topic
+from ottla.client import Admin, Consumer, Producer, Topic
 from ottla.client.administering.offsets import delete_before
 from ottla.client.connecting.cluster import cluster_of
+from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant, Violation
@@ -26,6 +27,7 @@ from ottla.sim.streams.process import (
 from ottla.sim.world import SimWorld
 from ottla.streams import App
 from ottla.streams.state.backends.task_state import StateFailed
+from ottla.streams.topics.offset_ranges import find_offset_ranges
 from tests.sim.scenarios.failures import failures_as_violations
 from tests.sim.scenarios.faults import within
 from tests.sim.scenarios.outcome import Outcome
@@ -95,6 +97,9 @@ class SurroundingsRun:
             self._ends_s += self._world.loop.time()
             faults = [self._destroy_topics(), *map(self._inject_faults, self._processes)]
             await within(self._ends_s + _FINISH_WITHIN_S, asyncio.gather(self._write_on(), *faults), "no end")
+            # The first round may only restart the processes, which the coordinator needs to create topics.
+            for _ in range(2 if self._injected["recreate"] else 0):
+                await self._choose_missing_offsets()
             await self._write(_LAST_RECORDS)
             await self._read(results)
             await self._check_restart(results)
@@ -121,6 +126,34 @@ class SurroundingsRun:
             )
             for name in ("process-1", "process-2")
         ]
+
+    async def _choose_missing_offsets(self) -> None:
+        """Follow the advice of a task that stopped because its offsets were deleted along with its topic."""
+        await asyncio.sleep(2 * SESSION_S)
+        for process in self._processes:
+            await process.end(ProcessFault.RESTART)
+            self._check_failure(process)
+            process.failure = self._world.loop.create_future()
+        await asyncio.sleep(2 * SESSION_S)
+
+        async with Admin(**_SERVERS) as admin:
+            cluster = cluster_of(admin)
+            topics = (_BEATS.name, _BEDS.name, _REPARTITION)
+            view = await cluster.refresh(topics)
+            inputs = {TopicPartition(topic, index) for topic in topics for index in view.partitions_of(topic)}
+            committed = await cluster.call(fetch_offsets("ward", None))
+            missing = await find_offset_ranges(cluster, sorted(inputs - committed.keys()))
+            await admin.alter_group_offsets("ward", {key: found.start for key, found in missing.items()})
+
+        for process in self._processes:
+            process.start()
+
+    def _check_failure(self, process: SimProcess) -> None:
+        """Raise Violation if a process has failed, unless a recreated topic explains that."""
+        if process.failure.done():
+            error = process.failure.result()
+            if not (self._injected["recreate"] and "has state, but no committed offsets" in str(error)):
+                raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"{process.name}: {error!r}")
 
     async def _check_restart(self, results: Consumer[str, tuple[int, int]]) -> None:
         """Check that the application has recovered: on new machines, its results are exact again."""
@@ -204,14 +237,12 @@ class SurroundingsRun:
             kind = self._random.choice(_FAULT_KINDS)
             self._injected[kind] += 1
             await faults[kind](process, self._random.expovariate(1 / SESSION_S))
-            if process.failure.done():
-                raise Violation(
-                    Invariant.NO_UNEXPECTED_ERRORS, f"{process.name}: {process.failure.result()!r}"
-                )
+            self._check_failure(process)
 
     async def _clone(self, process: SimProcess, lasts_s: float) -> None:
         clone = process.clone(f"clone-{self._injected['clone']}")
-        await await_unless_failed([clone], asyncio.sleep(lasts_s))
+        await asyncio.sleep(lasts_s)
+        self._check_failure(clone)
         await clone.end(self._random.choice([ProcessFault.RESTART, ProcessFault.KILL]))
 
     async def _damage(self, process: SimProcess, lasts_s: float) -> None:

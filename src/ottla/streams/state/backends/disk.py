@@ -63,6 +63,10 @@ class DiskState:
     def changelog_ids(self) -> str:
         return self._directory.changelog_ids
 
+    @property
+    def committed_ms(self) -> int:
+        return self._directory.committed_ms
+
     def clear(self, changelog_ids: str) -> None:
         with self._directory.reporting_failures():
             self._close_database()
@@ -78,6 +82,7 @@ class DiskState:
             for storage in self._storages.values():
                 storage.flush()
             if not offsets and self._changes is None:
+                self._directory.record_commit()
                 return
 
             changes = self.changes()
@@ -86,6 +91,7 @@ class DiskState:
             changes.commit()
             self._changes = None
 
+            self._directory.record_commit()
             if self._environment.info()["last_pgno"] != self._last_page:
                 self._record_size()
             if not offsets.items() <= self.offsets.items():

@@ -32,6 +32,10 @@ class Journal:
     def changelog_ids(self) -> str:
         return self._state.changelog_ids
 
+    @property
+    def committed_ms(self) -> int:
+        return self._state.committed_ms
+
     def clear(self, changelog_ids: str) -> None:
         self._state.clear(changelog_ids)
 

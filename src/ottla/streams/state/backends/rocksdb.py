@@ -65,6 +65,10 @@ class RocksState:
     def changelog_ids(self) -> str:
         return self._directory.changelog_ids
 
+    @property
+    def committed_ms(self) -> int:
+        return self._directory.committed_ms
+
     def clear(self, changelog_ids: str) -> None:
         with self._directory.reporting_failures():
             self._close_database()
@@ -79,6 +83,7 @@ class RocksState:
         batch = self._build_batch(offsets)
         with self._directory.reporting_failures():
             self._database.write(batch)
+            self._directory.record_commit()
             if not offsets.items() <= self.offsets.items():
                 self._directory.forget_crashes()
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Protocol
 
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.backends.storage import MemoryStorage, Storage
 
@@ -21,6 +22,10 @@ class TaskState(Protocol):
     @property
     def changelog_ids(self) -> str:
         """The ids of the topics that the state was restored from. Empty for new state."""
+
+    @property
+    def committed_ms(self) -> int:
+        """The approximate wall-clock time of the last `commit`, or 0 if it is unknown."""
 
     def clear(self, changelog_ids: str) -> None:
         """Delete all data and offsets, so that they can be restored from the given topics.
@@ -46,6 +51,7 @@ class MemoryState:
 
     def clear(self, changelog_ids: str) -> None:
         self.changelog_ids = changelog_ids
+        self.committed_ms = 0
         self._storages: dict[str, MemoryStorage] = {}
         self.offsets: dict[TopicPartition, int] = {}
 
@@ -54,6 +60,7 @@ class MemoryState:
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
         self.offsets.update(offsets)
+        self.committed_ms = wall_ms()
 
     def close(self) -> None:
         """Do nothing, since no other process can use this state."""

@@ -18,6 +18,8 @@ _SEGMENT_MS_MIN = 60_000
 _LATEST: Final = b""
 """The key that stores the latest time of any entry. This key can't collide with an entry, because no entry
 has an empty key."""
+_MISSING_TO: Final = b"\x81"
+"""The key that stores the time passed to `set_missing_to`. It sorts after all entries and their index."""
 _DELETIONS_PER_CHANGE: Final = 2
 """The number of old entries to delete with each write.
 
@@ -97,6 +99,16 @@ class Segments:
 
     def is_live(self, time_ms: int) -> bool:
         return time_ms >= self.first_live_ms
+
+    def set_missing_to(self, time_ms: int) -> None:
+        """Record that entries up to this time may be missing, because they couldn't be restored."""
+        stored = self._storage.get(_MISSING_TO) or b""
+        self._storage.put(_MISSING_TO, max(stored, max(time_ms, 0).to_bytes(8)))
+
+    def may_lack_entries(self, time_ms: int) -> bool:
+        """Return whether a missing entry could still be active once a record with this time has arrived."""
+        stored = self._storage.get(_MISSING_TO)
+        return stored is not None and max(time_ms, self.latest_ms) - self._active_ms < int.from_bytes(stored)
 
     def _starts(self, first_ms: int, last_ms: int) -> Iterable[int]:
         """Return the start times of the segments from `first_ms` to `last_ms` that may hold entries."""
