@@ -32,6 +32,7 @@ INTEGRATION: Shards = {
     "server": ["tests"],
     "simulation": ["tests/sim"],
     "streams": ["tests/streams"],
+    "upgrade": ["tests/system/upgrade"],
 }
 """Each shard should take less than ten minutes on two cores, including setup."""
 
@@ -66,11 +67,11 @@ def shards_for_changes(paths: Iterable[str]) -> list[str]:
 def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
     match path.parts:
         case ("src", "ottla", "connect", *_):
-            return ["connect", "connectors"]
+            return ["connect", "connectors", "upgrade"]
         case ("src", "ottla", package, _, *_):
             # These shards cover packages that other tests depend on, such as `protocol`, so run everything.
             shard = shard_of(f"tests/{package}", INTEGRATION)
-            return INTEGRATION if shard in ("client", "server", "simulation") else [shard]
+            return INTEGRATION if shard in ("client", "server", "simulation") else [shard, "upgrade"]
         case ("tests", *_, name) if name.startswith("test_"):
             return [shard_of(str(path), INTEGRATION)]
         case ("docs", *_):

@@ -58,10 +58,10 @@ def test_the_nightly_workflow_runs_every_shard() -> None:
 @pytest.mark.parametrize(
     ("paths", "shards"),
     [
-        (["src/ottla/streams/app.py", "CHANGELOG.md"], ["docs", "streams"]),
-        (["src/ottla/cli/main.py", "docs/images/board.png"], ["commands", "docs"]),
+        (["src/ottla/streams/app.py", "CHANGELOG.md"], ["docs", "streams", "upgrade"]),
+        (["src/ottla/cli/main.py", "docs/images/board.png"], ["commands", "docs", "upgrade"]),
         (["tests/system/connectors/test_mqtt.py"], ["connectors"]),
-        (["src/ottla/connect/connectors/file_stream_sink.py"], ["connect", "connectors"]),
+        (["src/ottla/connect/connectors/file_stream_sink.py"], ["connect", "connectors", "upgrade"]),
         ([], []),
     ],
 )

@@ -30,6 +30,7 @@ _SUBJECTS = {
     "tests/connect": "Connect's tasks, converters, transformations and connectors",
     "tests/docs": "The commands on these pages",
     "tests/docs/test_docker.py": "The image, and the README's cluster in Docker",
+    "tests/docs/test_docker_data.py": "A node's data in Docker, when its container or its image is replaced",
     "tests/docs/test_docker_production.py": "The production setup for Docker",
     "tests/docs/test_kubernetes.py": "The Helm chart on Kubernetes",
     "tests/docs/test_minimal_debian.py": "The README's commands on a minimal Debian",
@@ -53,6 +54,7 @@ _SUBJECTS = {
     "tests/system/monitoring": "Every alert, triggered in a real Prometheus",
     "tests/system/ports": "Denial-of-service attacks on every kind of port",
     "tests/system/tiering": "Tiered storage, including S3 and mixed clusters with Apache Kafka",
+    "tests/system/upgrade": "Data that the last release has stored, opened after an upgrade",
     "tests/system/windows": "Applications and commands on Python for Windows, under Wine",
     "tests": "All other tests",
 }
