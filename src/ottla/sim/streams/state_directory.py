@@ -47,10 +47,14 @@ class _SimState(MemoryState):
         super().commit(offsets)
         self._copy(self, self._committed)
 
+    def mark_current(self, now_ms: int) -> None:
+        super().mark_current(now_ms)
+        self._committed.mark_current(now_ms)
+
     def _copy(self, source: MemoryState, target: MemoryState) -> None:
         target.clear(source.changelog_ids)
         target.offsets.update(source.offsets)
-        target.committed_ms = source.committed_ms
+        target.current_ms = source.current_ms
         for store in self._stores:
             for key, value in source.storage(store).range():
                 target.storage(store).put(key, value)

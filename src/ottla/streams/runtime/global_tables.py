@@ -9,6 +9,7 @@ from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.client.core.cluster_view import ClusterView
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.runtime.retries import RegistryWait, retry_during_outages
@@ -192,6 +193,7 @@ class GlobalTables:
         for task in self.tasks:
             if task.offsets != task.state.offsets:
                 task.state.commit(task.offsets)
+                task.state.mark_current(wall_ms())
 
 
 def _delete_all_keys(task: StreamTask) -> None:

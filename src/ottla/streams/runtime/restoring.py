@@ -17,6 +17,7 @@ from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.runtime.background import Background
+from ottla.client.runtime.ports import wall_ms
 from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.restore_progress import RestoreProgress
@@ -386,7 +387,7 @@ class Restorer:
             for copy in dict.fromkeys(self._by_changelog.values()):
                 has_lag = any(self._consumer.current_lag(changelog) != 0 for changelog in copy.stores)
                 if not has_lag and not may_miss_tombstones(copy.state):
-                    copy.state.commit({})
+                    copy.state.mark_current(wall_ms())
 
     async def _update_limits(self, copies: Sequence[StateCopy]) -> None:
         """Update the copies' limits to the offsets that the tasks' owners have committed."""
@@ -472,8 +473,9 @@ class Restorer:
                 for changelog in copy.stores
                 if (offset := self._read_to(copy, changelog)) > copy.state.offsets.get(changelog, -1)
             }
-            if advanced:  # a commit also counts as evidence that the state is recent
-                copy.state.commit(advanced)
+            copy.state.commit(advanced)
+            if advanced:
+                copy.state.mark_current(wall_ms())
 
         self._update_progress()
 

@@ -337,6 +337,7 @@ class TaskExecutor:
             task.state.commit(
                 {partition: ends[partition] for partition in task.changelogs() if partition in ends}
             )
+            task.state.mark_current(self._now_ms())
 
         self._metrics.measure("commit", self._now_s() - commit_started_s)
         self._after_commit()

@@ -17,4 +17,4 @@ def may_miss_tombstones(state: TaskState) -> bool:
 
     Age alone is no reason to discard state, which may be the only copy of windows that are still open.
     """
-    return any(state.offsets.values()) and wall_ms() - state.committed_ms >= _TOMBSTONE_MS
+    return any(state.offsets.values()) and wall_ms() - state.current_ms >= _TOMBSTONE_MS

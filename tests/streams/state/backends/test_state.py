@@ -173,3 +173,17 @@ def test_a_journal_discards_old_values_on_commit() -> None:
     journal.storage("counts").put(b"ana", b"1")
     journal.commit({})
     assert journal.old_values == []
+
+
+@pytest.mark.parametrize("database", [DiskState, RocksState])
+def test_state_remembers_when_it_was_last_current_until_it_is_cleared(
+    tmp_path: Path, database: Callable[[Path, Mapping[str, str]], TaskState]
+) -> None:
+    with closing(database(tmp_path / "0_0", {"beds": ""})) as state:
+        assert state.current_ms == 0
+        state.mark_current(1_800_000_000_000)
+
+    with closing(database(tmp_path / "0_0", {"beds": ""})) as state:
+        assert state.current_ms == 1_800_000_000_000
+        state.clear("")
+        assert state.current_ms == 0

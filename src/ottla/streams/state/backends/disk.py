@@ -64,8 +64,11 @@ class DiskState:
         return self._directory.changelog_ids
 
     @property
-    def committed_ms(self) -> int:
-        return self._directory.committed_ms
+    def current_ms(self) -> int:
+        return self._directory.current_ms
+
+    def mark_current(self, now_ms: int) -> None:
+        self._directory.mark_current(now_ms)
 
     def clear(self, changelog_ids: str) -> None:
         with self._directory.reporting_failures():
@@ -82,7 +85,6 @@ class DiskState:
             for storage in self._storages.values():
                 storage.flush()
             if not offsets and self._changes is None:
-                self._directory.record_commit()
                 return
 
             changes = self.changes()
@@ -91,7 +93,6 @@ class DiskState:
             changes.commit()
             self._changes = None
 
-            self._directory.record_commit()
             if self._environment.info()["last_pgno"] != self._last_page:
                 self._record_size()
             if not offsets.items() <= self.offsets.items():

@@ -33,8 +33,11 @@ class Journal:
         return self._state.changelog_ids
 
     @property
-    def committed_ms(self) -> int:
-        return self._state.committed_ms
+    def current_ms(self) -> int:
+        return self._state.current_ms
+
+    def mark_current(self, now_ms: int) -> None:
+        self._state.mark_current(now_ms)
 
     def clear(self, changelog_ids: str) -> None:
         self._state.clear(changelog_ids)

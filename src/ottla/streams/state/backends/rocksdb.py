@@ -66,8 +66,11 @@ class RocksState:
         return self._directory.changelog_ids
 
     @property
-    def committed_ms(self) -> int:
-        return self._directory.committed_ms
+    def current_ms(self) -> int:
+        return self._directory.current_ms
+
+    def mark_current(self, now_ms: int) -> None:
+        self._directory.mark_current(now_ms)
 
     def clear(self, changelog_ids: str) -> None:
         with self._directory.reporting_failures():
@@ -83,7 +86,6 @@ class RocksState:
         batch = self._build_batch(offsets)
         with self._directory.reporting_failures():
             self._database.write(batch)
-            self._directory.record_commit()
             if not offsets.items() <= self.offsets.items():
                 self._directory.forget_crashes()
 

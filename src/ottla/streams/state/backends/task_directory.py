@@ -11,7 +11,6 @@ from itertools import count
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from ottla.client.runtime.ports import wall_ms
 from ottla.host.file_locks import touch, try_lock
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.backends.open_files import TOO_MANY_FILES, check_reserve
@@ -22,8 +21,8 @@ _CRASHES_MAX: Final = 3
 
 Corrupt data can crash the database that reads it.
 """
-_COMMIT_TIME_STEP_MS: Final = 60_000
-"""The precision of the stored commit time, which saves most commits from writing another file."""
+_TIME_STEP_MS: Final = 60_000
+"""The precision of the stored `current_ms`, which saves most commits from writing another file."""
 _log = logging.getLogger("ottla.streams")
 
 
@@ -59,8 +58,8 @@ class TaskDirectory:
         self._counts_as_crash = False
         """Whether this run is currently counted in the `crashes` file, so that exiting now would look like a
         crash."""
-        self.committed_ms = 0
-        """The approximate wall-clock time of the last commit, or 0 if it is unknown."""
+        self.current_ms = 0
+        """See `TaskState.current_ms`."""
 
     def open(self, open_database: Callable[[], None], close_database: Callable[[], None]) -> None:
         """Open the database, or an empty one if it is outdated or corrupt. Raises StateFailed."""
@@ -97,7 +96,7 @@ class TaskDirectory:
             self._counts_as_crash = True
             open_database()
             with suppress(ValueError):  # the file is missing or incomplete
-                self.committed_ms = int(self._read("committed-ms"))
+                self.current_ms = int(self._read("current-ms"))
         except Exception as error:  # noqa: BLE001  # RocksDB has no specific exception types
             return str(error)
         return None
@@ -110,11 +109,12 @@ class TaskDirectory:
         (self.path / "sizes.new").write_text(json.dumps(sizes))
         (self.path / "sizes.new").replace(self.path / "sizes")
 
-    def record_commit(self) -> None:
-        """Update `committed_ms`, also on disk."""
-        if abs(wall_ms() - self.committed_ms) >= _COMMIT_TIME_STEP_MS:
-            self.committed_ms = wall_ms()
-            (self.path / "committed-ms").write_text(str(self.committed_ms))
+    def mark_current(self, now_ms: int) -> None:
+        """Update `current_ms`, also on disk. Raises StateFailed."""
+        if abs(now_ms - self.current_ms) >= _TIME_STEP_MS:
+            self.current_ms = now_ms
+            with self.reporting_failures():
+                (self.path / "current-ms").write_text(str(now_ms))
 
     def forget_crashes(self) -> None:
         """Reset the crash count. Called after a successful write."""
@@ -132,7 +132,7 @@ class TaskDirectory:
         """Delete the directory's contents. The database must be closed."""
         _delete(self.path)
         self.path.mkdir()
-        self.committed_ms = 0
+        self.current_ms = 0
         (self.path / "changelog-ids").write_text(changelog_ids)
         (self.path / "valid-for").write_text(self._valid_for)
 

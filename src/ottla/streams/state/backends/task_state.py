@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from typing import Protocol
 
-from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.backends.storage import MemoryStorage, Storage
 
@@ -24,8 +23,11 @@ class TaskState(Protocol):
         """The ids of the topics that the state was restored from. Empty for new state."""
 
     @property
-    def committed_ms(self) -> int:
-        """The approximate wall-clock time of the last `commit`, or 0 if it is unknown."""
+    def current_ms(self) -> int:
+        """Approximately the last time that was passed to `mark_current`, or 0 if there is none."""
+
+    def mark_current(self, now_ms: int) -> None:
+        """Record that the committed state was in step with its changelogs at this wall-clock time."""
 
     def clear(self, changelog_ids: str) -> None:
         """Delete all data and offsets, so that they can be restored from the given topics.
@@ -51,7 +53,7 @@ class MemoryState:
 
     def clear(self, changelog_ids: str) -> None:
         self.changelog_ids = changelog_ids
-        self.committed_ms = 0
+        self.current_ms = 0
         self._storages: dict[str, MemoryStorage] = {}
         self.offsets: dict[TopicPartition, int] = {}
 
@@ -60,7 +62,9 @@ class MemoryState:
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
         self.offsets.update(offsets)
-        self.committed_ms = wall_ms()
+
+    def mark_current(self, now_ms: int) -> None:
+        self.current_ms = now_ms
 
     def close(self) -> None:
         """Do nothing, since no other process can use this state."""
