@@ -135,6 +135,44 @@ def test_health_names_the_transaction_that_holds_a_join_while_other_partitions_c
 
 
 @pytest.mark.integration
+def test_a_row_does_not_overtake_an_earlier_record_that_cannot_be_fetched_yet() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(ORDERS.name, BEDS.name)
+        await node.send(BEDS, ana=7)
+        app = App("ward", bootstrap_servers=SERVERS)
+        app.stream(ORDERS).join(app.table(BEDS), max, value=int).to(RESULTS)
+        await node.start(app)
+        async with Producer(bootstrap_servers=SERVERS, transactional_id="a") as orders, orders.transaction():
+            await orders.send(ORDERS, 1, key="ana")
+            await asyncio.sleep(0.01)
+            await node.send(BEDS, ana=8)
+            await node.settle()
+        assert await node.read(RESULTS) == [("ana", 7)]
+
+    with_a_node(check)
+
+
+@pytest.mark.integration
+def test_a_busy_transactional_stream_does_not_starve_its_table() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(ORDERS.name, BEDS.name)
+        app = App("ward", bootstrap_servers=SERVERS)
+        beds, rows = app.table(BEDS), list[int]()
+        app.stream(ORDERS).join(beds, max)
+        beds.to_stream().foreach(lambda _, bed: rows.append(bed))
+        await node.start(app)
+        async with Producer(bootstrap_servers=SERVERS, transactional_id="a") as orders:
+            for number in range(20):
+                async with orders.transaction():
+                    await orders.send(ORDERS, 1, key="ana")
+                    await node.producer.send(BEDS, number, key="ana")
+                    await asyncio.sleep(0.2)
+                assert len(rows) >= number - 1
+
+    with_a_node(check)
+
+
+@pytest.mark.integration
 def test_a_join_does_not_wait_forever_for_rows_that_its_own_application_writes() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(ORDERS.name, BEDS.name)

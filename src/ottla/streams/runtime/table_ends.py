@@ -1,4 +1,4 @@
-"""Looks up a table's end offset when its stream has new records. `table_waits.py` explains why."""
+"""Looks up a table's end offset when its stream has new records, and the reverse. See `table_waits.py`."""
 
 import asyncio
 import logging
@@ -42,15 +42,16 @@ class TableEnds:
         self._known_end = known_end
 
     def add_waits(self, waiting: WaitingRecords) -> None:
-        """Add a wait for each of a new task's tables. `order_checks.py` handles ordered topics instead."""
-        for table, rows in waiting.lanes.items():
-            streams = {
-                stream: lanes
-                for stream, lanes in waiting.lanes.items()
-                if table.topic in self._tables.get(stream.topic, ())
+        """Make each side of a task's joins wait for the other. `order_checks.py` handles ordered topics."""
+        for awaited, awaited_lanes in waiting.lanes.items():
+            held = {
+                partition: lanes
+                for partition, lanes in waiting.lanes.items()
+                if awaited.topic in self._tables.get(partition.topic, ())
+                or partition.topic in self._tables.get(awaited.topic, ())
             }
-            if streams and not rows.is_ordered:
-                waiting.table_waits[table] = TableWait(rows, streams)
+            if held and not awaited_lanes.is_ordered:
+                waiting.table_waits[awaited] = TableWait(awaited_lanes, held)
 
     async def after_poll(self, feeders: Iterable[TaskFeeder]) -> None:
         """Finish the waits that are over, and start the next lookups."""

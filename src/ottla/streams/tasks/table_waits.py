@@ -19,6 +19,9 @@ fetched up to 200, the records below 50 are released, even if the table has grow
 
 Waiting until the table is fully caught up would move the target with every poll. A table that keeps growing
 could then starve its stream indefinitely.
+
+Likewise, a row can arrive before a record that was written just ahead of it, and that record must not see the
+row. A second `TableWait` prevents this, with the roles of stream and table swapped.
 """
 
 from collections.abc import Callable, Mapping

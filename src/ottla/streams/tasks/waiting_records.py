@@ -24,7 +24,7 @@ class WaitingRecords:
     ) -> None:
         self.lanes = lanes
         self.table_waits: dict[TopicPartition, TableWait] = {}
-        """A wait for each input that feeds the table side of a join."""
+        """For each input that feeds a stream-table join, the wait that holds back the other side."""
         self._timestamp_of = timestamp_of or attrgetter("timestamp")
         self._covered = {partition.topic: 0 for partition in lanes}
         """For each topic, the offset below which the last check covers records."""
@@ -41,7 +41,7 @@ class WaitingRecords:
 
     @property
     def is_held(self) -> bool:
-        """Whether the oldest record is waiting for an upstream task, or for a table's rows."""
+        """Whether the oldest record is waiting for an upstream task, or for a join's other side."""
         first = self.first
         awaits_rows = first is not None and any(wait.holds(first) for wait in self.table_waits.values())
         return self.needs_check or awaits_rows
