@@ -1,11 +1,13 @@
-"""Tests that an application warns if joined topics put equal keys in different partitions."""
+"""Tests that an application stops or warns if producers put equal keys in different partitions."""
 
+from collections.abc import Callable, Iterable
+from itertools import product
 from zlib import crc32
 
 import pytest
 
 from ottla.protocol.murmur2 import murmur2
-from ottla.streams import App, Topic
+from ottla.streams import App, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 pytestmark = pytest.mark.integration
@@ -31,11 +33,101 @@ def test_joining_topics_with_different_partitioners_logs_the_setting_to_change(
         pulses = app.stream(PULSES)
         (pulses.repartition("by-key") if is_repartitioned else pulses).join(app.table(BEDS), max)
         await node.create(BEDS.name, PULSES.name, partitions=3)
-        for key in map(str, range(20)):
-            for topic, client in ((BEDS, of_beds), (PULSES, of_pulses)):
-                await node.producer.enqueue(topic, 1, key=key, partition=_HASHES[client](key.encode()) % 3)
+        await write(node, BEDS, of_beds, range(20))
+        await write(node, PULSES, of_pulses, range(20, 40))  # no key is seen twice, so there is no proof
         await node.start(app)
         assert caplog.text.count("set partitioner=murmur2_random") == warnings
         assert caplog.text.count("keys in beds are") == warnings
+
+    with_a_node(check)
+
+
+def count(app: App) -> None:
+    app.stream(PULSES).group_by_key().count("beats")
+
+
+def join(app: App) -> None:
+    app.stream(PULSES).join(app.table(BEDS), max)
+
+
+async def write(node: SimulatedNode, topic: Topic[str, int], client: str, keys: Iterable[object]) -> None:
+    for key in map(str, keys):
+        await node.producer.enqueue(topic, 1, key=key, partition=_HASHES[client](key.encode()) % 3)
+    await node.producer.flush()
+
+
+def run(steps: Callable[[App], object], *writes: tuple[Topic[str, int], str, Iterable[object]]) -> None:
+    """Run an application while these producers write their keys, one after the other."""
+
+    async def check(node: SimulatedNode) -> None:
+        app = App("ward", bootstrap_servers=SERVERS)
+        steps(app)
+        await node.create(BEDS.name, PULSES.name, partitions=3)
+        await node.start(app)
+        for topic, client, keys in writes:
+            await write(node, topic, client, keys)
+            await node.settle()
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize(
+    ("steps", "topic"),
+    [
+        (count, PULSES),
+        (join, BEDS),
+        (lambda app: app.stream(PULSES).repartition("by-key").join(app.table(BEDS), max), BEDS),
+    ],
+    ids=["count", "join", "repartitioned join"],
+)
+def test_a_key_from_producers_with_different_partitioners_stops_a_stateful_step(
+    steps: Callable[[App], object], topic: Topic[str, int]
+) -> None:
+    patients = [f"patient-{number}" for number in range(20)]
+    with pytest.raises(TopologyError, match=r"partitioner=murmur2_random.*`repartition`") as raised:
+        run(steps, (topic, "librdkafka", patients), (PULSES, "java", patients))
+    assert "patient-" not in str(raised.value)
+
+
+@pytest.mark.parametrize("keys", [range(20), range(24_980, 25_000)], ids=["old keys", "recent keys"])
+def test_mixed_partitioners_are_found_among_more_keys_than_are_remembered(keys: range) -> None:
+    with pytest.raises(TopologyError, match="murmur2_random"):
+        run(count, (PULSES, "java", range(25_000)), (PULSES, "librdkafka", keys))
+
+
+def test_producers_with_different_partitioners_may_count_different_keys() -> None:
+    run(count, (PULSES, "java", range(20)), (PULSES, "librdkafka", range(20, 40)))
+
+
+def count_separately(app: App) -> None:
+    pulses, beds = (app.stream(topic).group_by_key().count(topic.name) for topic in (PULSES, BEDS))
+    pulses.to_stream().merge(beds.to_stream()).to(Topic("out", key=str, value=int))
+
+
+@pytest.mark.parametrize(
+    ("steps", "topic"),
+    [
+        (lambda app: app.stream(PULSES).to(BEDS), PULSES),
+        (lambda app: app.stream(PULSES).repartition("by-key").group_by_key().count("beats"), PULSES),
+        (lambda app: app.stream(PULSES).join(app.global_table(BEDS), max, on=str), PULSES),
+        (count_separately, BEDS),
+    ],
+    ids=["no state", "repartition", "global table", "separate stores"],
+)
+def test_mixed_partitioners_do_not_stop_steps_that_they_cannot_harm(
+    steps: Callable[[App], object], topic: Topic[str, int]
+) -> None:
+    run(steps, (topic, "librdkafka", range(20)), (PULSES, "java", range(20)))
+
+
+def test_a_key_that_is_written_to_every_partition_on_purpose_does_not_stop_the_application() -> None:
+    async def check(node: SimulatedNode) -> None:
+        app = App("ward", bootstrap_servers=SERVERS)
+        count(app)
+        await node.create(PULSES.name, partitions=3)
+        await node.start(app)
+        for key, partition in product(map(str, range(20)), range(3)):
+            await node.producer.enqueue(PULSES, 1, key=key, partition=partition)
+        await node.settle()
 
     with_a_node(check)

@@ -56,6 +56,7 @@ from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.stores.segments import TIME_MAX
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.partitioner_check import PartitionerCheck
+from ottla.streams.topics.split_keys import SplitKeyCheck
 from ottla.streams.topology.failures import Failure
 from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.work import CacheFlush, TimerCall, describe_work, position_of
@@ -132,6 +133,7 @@ class TaskExecutor:
         self._idle_checks = IdleChecks(topology, offsets_cluster, background)
         self.order_checks = OrderChecks(topology, offsets_cluster, background, self._reader.known_end)
         self._partitioners = PartitionerCheck(topology, cluster_of(consumer).view)
+        self._split_keys = SplitKeyCheck(topology, cluster_of(consumer).view)
 
         self._feeders: dict[StreamTask, TaskFeeder] = {}
         """The running tasks, each with its fetched records. The tasks change only between transactions.
@@ -225,6 +227,7 @@ class TaskExecutor:
 
         self._ends.after_poll(self._feeders)
         self._partitioners.check(records)
+        self._split_keys.check(records)
         moved = self._reader.distribute(records, self._feeders)
         self._changed_tasks |= {task: None for task in moved if not task.pipeline.is_halted}
         for feeder in self._turns:

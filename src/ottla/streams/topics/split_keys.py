@@ -1,0 +1,94 @@
+"""Stops an application if producers with different partitioners split a stateful step's key.
+
+Java and Ottla hash keys with murmur2, and librdkafka with CRC32. Producers that use different hashes are fine
+as long as they write different keys, so only a key in both of its partitions proves that results are wrong.
+
+A process sees only its own partitions. `partitioner_check.py` needs less evidence, and so only warns.
+"""
+
+from collections.abc import Sequence
+from itertools import groupby
+from typing import Final
+from zlib import crc32
+
+from ottla.client.core.cluster_view import ClusterView
+from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.murmur2 import key_hash
+from ottla.streams.tasks.waiting_records import partition_of
+from ottla.streams.topology.graph import Topology, TopologyError
+
+_REMEMBERED_KEYS: Final = 10_000
+"""Half of them are the first keys, which may recur after a long time, and half are the newest ones."""
+_SPLIT: Final = (
+    "The key at offset {offset} of {topic}-{partition} is also in another partition of {topics}, so its "
+    "results would be wrong. Some producers hash keys as librdkafka does, and others as Java and Ottla do. "
+    "In producers that use librdkafka, such as confluent-kafka, set partitioner=murmur2_random. To correct "
+    "the records that they have already written, call `repartition` on each of these inputs first."
+)
+
+
+class SplitKeyCheck:
+    """Remembers the partitions in which a process has seen the keys for its stateful steps."""
+
+    def __init__(self, topology: Topology, view: ClusterView) -> None:
+        self._view = view
+        self._groups: dict[str, tuple[set[str], dict[int, int]]] = {}
+        """For each topic, the topics that it shares state with, and their keys.
+
+        A key is represented by its `hash`, and maps to a bit mask of its partitions.
+        """
+        for topics in _topics_sharing_state(topology):
+            self._groups |= dict.fromkeys(topics, (topics, {}))
+
+    def check(self, records: Sequence[RawRecord]) -> None:
+        """Check the records from one poll, before they are processed. Raises TopologyError."""
+        if not self._groups:
+            return
+
+        repeated = []
+        for (topic, partition), run in groupby(records, partition_of):
+            if topic not in self._groups:
+                continue
+            _, partitions = self._groups[topic]
+            bit = 1 << partition
+            for record in run:
+                if not partitions.setdefault(hash(record.key), bit) & bit:
+                    partitions[hash(record.key)] |= bit
+                    repeated.append(record)
+
+        # Decide only now, because a producer may have written a key to all partitions on purpose.
+        for record in repeated:
+            self._check_key(record)
+        for _, partitions in self._groups.values():
+            _forget_middle(partitions)
+
+    def _check_key(self, record: RawRecord) -> None:
+        topics, partitions = self._groups[record.topic]
+        count = len(self._view.partitions_of(record.topic))
+        if not record.key or not count:
+            return
+
+        by_murmur2, by_crc32 = key_hash(record.key) % count, crc32(record.key) % count
+        if partitions[hash(record.key)] == (1 << by_murmur2) | (1 << by_crc32):
+            place = {"topic": record.topic, "partition": record.partition, "offset": record.offset}
+            raise TopologyError(_SPLIT.format(**place, topics=" or ".join(sorted(topics))))
+
+
+def _forget_middle(partitions: dict[int, int]) -> None:
+    """Reduce the keys to the first and the newest ones, once there are far too many."""
+    if len(partitions) > 2 * _REMEMBERED_KEYS:
+        for key in list(partitions)[_REMEMBERED_KEYS // 2 : -_REMEMBERED_KEYS // 2]:
+            del partitions[key]
+
+
+def _topics_sharing_state(topology: Topology) -> list[set[str]]:
+    """Return the sets of topics whose records reach a common store. Each has at least one input topic."""
+    groups: list[set[str]] = []
+    for name, store in topology.stores.items():
+        if store.is_global:
+            continue
+        steps = (node.name for node in topology.nodes.values() if name in node.stores)
+        topics = set().union(*map(topology.inputs, steps))
+        touching = [group for group in groups if group & topics]
+        groups = [*(group for group in groups if not group & topics), topics.union(*touching)]
+    return [topics for topics in groups if not topics <= topology.internal_topics()]
