@@ -18,6 +18,10 @@ _STORE_NUMBER = re.compile(r"(?<=left-STATE-STORE)-\d+|(?<=right-STATE-STORE)-\d
 """Java adds a number to the store of a table without a name. Ottla only does so if it has no changelog."""
 _OWN_FORMATS = ("app-final-store-changelog", "app-late-Buffer-changelog")
 """Changelogs of `suppress` and of joins with a grace period, whose format is not that of Kafka Streams."""
+_PAIR_STORES = re.compile(r"(?<=stores: \[)[\w, -]+-pairs(?=])")
+"""Kafka Streams has no stores for what a table aggregation has added."""
+_NEVER_ADDED = "\tx30\t"
+"""The group "0", from which Kafka Streams subtracts the initial count of each new window."""
 _NO_MATCH = ("__streams.no-match", b"")
 """The header of the responses in a join by foreign key that Kafka Streams does not send."""
 _VERSIONED = re.compile(r"(app-(?:\w+-history|latest|versions)-changelog)\t.*\t(\d+)")
@@ -37,8 +41,9 @@ def by_topology(lines: Iterable[str]) -> dict[str, list[str]]:
     found: dict[str, list[str]] = {}
     for line in lines:
         if line.startswith("== "):
-            output = found[line[3:]] = []
-        elif line.startswith(_OWN_FORMATS):
+            name = line[3:]
+            output = found[name] = []
+        elif line.startswith(_OWN_FORMATS) or (name == "windows_grouped" and _NEVER_ADDED in line):
             continue
         else:
             output.append(_comparable(line))
@@ -64,7 +69,7 @@ def _without_ignored_versions(lines: list[str]) -> list[str]:
 
 def _comparable(line: str) -> str:
     """Leave out functions and numbers of stores. Sort stores and neighbours, which Java orders by hash."""
-    line = _STORE_NUMBER.sub("", _FUNCTION.sub("", line))
+    line = _STORE_NUMBER.sub("", _FUNCTION.sub("", _PAIR_STORES.sub("", line)))
     names = _NAMES.search(line)
     return line.replace(names[0], ", ".join(sorted(names[0].split(", ")))) if names else line
 
@@ -92,7 +97,7 @@ def output_of(
         driver.run()
     lines = [_comparable(f"| {line}") for line in description.splitlines()]
     for topic, written in sorted(driver.written.items()):
-        if topic not in (*topics, *_OWN_FORMATS):
+        if topic not in (*topics, *_OWN_FORMATS) and not topic.endswith("-pairs-changelog"):
             lines += [f"{topic}\t{_line(record)}" for record in written if _NO_MATCH not in record.headers]
     return _without_ignored_versions(lines)
 

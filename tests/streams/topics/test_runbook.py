@@ -49,23 +49,6 @@ def new_app() -> App:
     return App("ward", bootstrap_servers=SERVERS, state_store="memory")
 
 
-def test_a_changed_filter_before_a_table_aggregation_needs_a_reset() -> None:
-    def count_above(threshold: int) -> App:
-        app = new_app()
-        high = app.table(PULSES, name="latest").filter(lambda pulse: pulse > threshold)
-        high.group_by(lambda _: "high", key=str).count("alarms").to(OUT)
-        return app
-
-    async def check(node: SimulatedNode) -> None:
-        await node.send(PULSES, ana=110, ben=110, eva=130)
-        await deploy(node, count_above(120))
-        await node.send(PULSES, ana=70, ben=70, eva=70)
-        assert await deploy(node, count_above(100)) == {"high": -2}
-        assert await deploy(node, count_above(100), resets=True) == {"high": 0}
-
-    with_a_node(check)
-
-
 def test_reading_a_previously_ignored_field_needs_a_reset() -> None:
     def look_up_allergies(type_: Any) -> App:
         app = new_app()

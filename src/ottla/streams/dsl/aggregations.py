@@ -16,9 +16,11 @@ from ottla.streams.dsl.table_steps import latest_values_store
 from ottla.streams.processors import aggregating, sliding, stateless, tables, windowing
 from ottla.streams.processors.aggregating import Aggregation, Aggregator
 from ottla.streams.processors.emitting import Emit, Emitter, EmitterFactory, FinalEmitter
+from ottla.streams.processors.regrouping import Regrouping
 from ottla.streams.state.backends.storage import Storage
 from ottla.streams.state.stores.closing import ClosingSessionStore, ClosingWindowStore
 from ottla.streams.state.stores.key_value import ChangelogWriter
+from ottla.streams.state.stores.pairs import PairStore
 from ottla.streams.state.stores.sessions import SessionStore
 from ottla.streams.state.stores.windows import WindowStore
 from ottla.streams.state.window_definitions import (
@@ -31,7 +33,7 @@ from ottla.streams.state.window_definitions import (
 )
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology.change_serde import ChangeSerde
-from ottla.streams.topology.graph import Processor, ProcessorFactory, Source, Store, TopologyError
+from ottla.streams.topology.graph import Processor, ProcessorFactory, Sink, Source, Store, TopologyError
 from ottla.streams.topology.table_values import ComputedValues, StoredValues, Values
 from ottla.streams.topology.types import Format, require_serde
 from ottla.streams.topology.user_function import UserFunction
@@ -191,21 +193,52 @@ def means_as_floats(step: Step, means: Values) -> tuple[Step, Values]:
     return replace(step.then("KTABLE-MAPVALUES-", start), value=serde_for(float)), floats
 
 
-def aggregate_table(
-    step: Step, name: str, kind: str, aggregation: Aggregation, remove: Aggregator, value: Format
-) -> AggregatedTable:
-    """Aggregate a table that was regrouped by another key. `remove` subtracts an old value."""
-    topology = step.topology
+def regroup(rows: Step, group: Format, regrouping: Regrouping, name: str) -> Step:
+    """Send the changes from a table's `group_by` step to the task that aggregates their group in `name`."""
+    topology = rows.topology
     topic = f"{name}-repartition"
-    values = StoredValues(name)
-    key = nullable(require_serde(step.key, topic))
-    changes = ChangeSerde(require_serde(step.value, topic))
+    group = require_serde(group, topic)
+    changes = ChangeSerde(require_serde(rows.value, topic))
 
-    topology.repartition_topics[topic] = None
-    step.write("KSTREAM-SINK-", topic, key, changes)
+    sink = topology.new_name("KSTREAM-SINK-")
     source = topology.new_name("KSTREAM-SOURCE-")
-    topology.add(Source(source, (topic,), key, changes))
+    topology.repartition_topics[topic] = None
+    topology.add(Sink(sink, (rows.name,), topic, nullable(group), changes))
+    topology.add(Source(source, (topic,), nullable(group), changes))
 
-    topology.add_store(latest_values_store(name, step.key, value))
+    topology.grouped_stores[name] = regrouping.values.old_value_stores()
+    regrouping.serialize_group = group.serialize
+    regrouping.sinks[sink] = _add_pair_store(rows, group, name)
+    return replace(rows, name=source, key=group)
+
+
+def _add_pair_store(rows: Step, group: Serde[Any], aggregation: str) -> str | None:
+    """Add the store in which an aggregation remembers what it has added, and return its name.
+
+    Final results don't need one, because they are never subtracted.
+    """
+    topology = rows.topology
+    upstream = [topology.stores[store] for store in topology.grouped_stores[aggregation]]
+    if any(store.closing_delay_ms is not None for store in upstream):
+        return None
+
+    name = f"{aggregation}-pairs"
+    serdes = require_serde(rows.key, name), require_serde(rows.value, name), group
+    windows_ms = max((store.active_ms for store in upstream if store.windows), default=None)
+    topology.add_store(Store(name, partial(PairStore, *serdes, windows_ms=windows_ms)))
+    topology.pair_stores.add(name)
+
+    step = topology.nodes[rows.name]
+    assert isinstance(step, Processor), "it calls the function of group_by"
+    step.stores += (name,)
+    return name
+
+
+def aggregate_table(
+    changes: Step, name: str, kind: str, aggregation: Aggregation, remove: Aggregator, value: Format
+) -> AggregatedTable:
+    """Aggregate the changes from `regroup`. `remove` subtracts an old value."""
+    values = StoredValues(name)
+    changes.topology.add_store(latest_values_store(name, changes.key, value))
     start = aggregating.aggregate_table(values, aggregation, remove)
-    return replace(step, name=source, value=value).then(f"KTABLE-{kind}-", start, (name,)).cached(), values
+    return replace(changes, value=value).then(f"KTABLE-{kind}-", start, (name,)).cached(), values

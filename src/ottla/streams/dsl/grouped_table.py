@@ -14,6 +14,7 @@ from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.type_variables import K, Key, Number, Total, V
 from ottla.streams.processors import statistics
 from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduce_aggregation
+from ottla.streams.processors.regrouping import Regrouping
 from ottla.streams.topology.types import Format, Type, format_of
 
 
@@ -31,10 +32,11 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
         ```
     """
 
-    def __init__(self, step: Step, stores: tuple[str, ...]) -> None:
-        """`stores` names the stores that supply the table's old values."""
+    def __init__(self, step: Step, group: Format, regrouping: Regrouping) -> None:
+        """`step` is the `group_by` step with the table's formats, and `group` is the new keys' format."""
         self._step = step
-        self._stores = stores
+        self._group = group
+        self._regrouping = regrouping
 
     def with_key(self) -> GroupedTable[K, V, K]:
         """Pass the group key as the first argument to the next step's functions."""
@@ -116,5 +118,5 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
     def _aggregate(
         self, name: str, kind: str, aggregation: Aggregation, remove: Any, value: Format
     ) -> dsl.Table[K, Any]:
-        self._step.topology.grouped_stores[name] = self._stores
-        return dsl.Table(*aggregations.aggregate_table(self._step, name, kind, aggregation, remove, value))
+        changes = aggregations.regroup(self._step, self._group, self._regrouping, name)
+        return dsl.Table(*aggregations.aggregate_table(changes, name, kind, aggregation, remove, value))

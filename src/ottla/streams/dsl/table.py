@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 from datetime import timedelta
 from typing import Any, Generic, Literal, overload
 
@@ -14,8 +13,9 @@ from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.table_joins import TableJoins
 from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, V
 from ottla.streams.processors import suppressing, tables
+from ottla.streams.processors.regrouping import Regrouping
 from ottla.streams.topology.table_values import StoredValues, Values
-from ottla.streams.topology.types import Type, WritableTopic, format_of, require_serde
+from ottla.streams.topology.types import Type, WritableTopic, format_of
 from ottla.streams.topology.user_function import UserFunction, holds
 
 
@@ -160,16 +160,12 @@ class Table(TableJoins[K, V, *Key]):
         Args:
             key: The type or serde of the new keys. Default: the annotated return type of `function`.
         """
-        selector = self._function(function, "value")
+        regrouping = Regrouping(self.values, self._function(function, "value"))
         self.values.require_old_values()
 
-        def serialize(group: Any) -> bytes | None:  # `grouped` is defined below, as it needs the step's name
-            return require_serde(grouped.key, step.name).serialize(group)
-
-        start = tables.without_late_changes(self.values, tables.group_by(selector, serialize))
-        step = self.step.then("KTABLE-SELECT-", start)
-        grouped = replace(step, key=format_of(function, key, step.name, "key"))
-        return dsl.GroupedTable(grouped, self.values.old_value_stores())
+        step = self.step.then("KTABLE-SELECT-", tables.without_late_changes(self.values, regrouping.start))
+        self.values.add_regrouping(step.name)
+        return dsl.GroupedTable(step, format_of(function, key, step.name, "key"), regrouping)
 
     @overload
     def to_stream(self) -> dsl.Stream[K, V]: ...

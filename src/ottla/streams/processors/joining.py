@@ -3,10 +3,11 @@
 from collections.abc import Callable
 from typing import Any
 
+from ottla.streams.processors.regrouping import connect_rechecks
 from ottla.streams.state.stores.buffer import RecordBuffer
 from ottla.streams.state.stores.key_value import KeyValueStore, Timestamped
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
-from ottla.streams.topology.table_values import ValueGetter, Values
+from ottla.streams.topology.table_values import StoreLookup, ValueGetter, Values
 from ottla.streams.topology.user_function import UserFunction
 
 
@@ -127,6 +128,8 @@ class JoinedValues:
         self.store: str | None = None
         """The store for the results, if there is one."""
         self.sends_old = False
+        self.regroupings: list[str] = []
+        """The steps that were passed to `add_regrouping`."""
         if keeps_left:
             left.require_old_values()
         if keeps_right:
@@ -146,7 +149,7 @@ class JoinedValues:
         stores = [store for side in sides for store in (*side.old_value_stores(), *side.require_stores())]
         return tuple(dict.fromkeys(stores))
 
-    def getter(self, context: ProcessorContext) -> ValueGetter:
+    def getter(self, context: StoreLookup) -> ValueGetter:
         if self.store is not None:
             store: KeyValueStore[Any, Any] = context.store(self.store)
             return store.get
@@ -169,6 +172,12 @@ class JoinedValues:
         self.sends_old = True
         return True
 
+    def add_regrouping(self, step: str) -> None:
+        if self.store is None:
+            self.regroupings.append(step)
+            self.left.add_regrouping(step)
+            self.right.add_regrouping(step)
+
     def left_change_handler(self, context: ProcessorContext) -> RecordHandler:
         return self._changes(context, self.right, self._join, keeps_unmatched=self._keeps_left)
 
@@ -188,6 +197,7 @@ class JoinedValues:
     ) -> RecordHandler:
         """Join one table's changes with the other table's current values."""
         forward = context.forward
+        recheck = connect_rechecks(context, self.regroupings)
         get = other.getter(context)
         sends_old = self.sends_old
 
@@ -196,6 +206,7 @@ class JoinedValues:
             found = get(key)
             if found is None:
                 if not keeps_unmatched or (new is None and old is None):
+                    recheck(key, timestamp)
                     return
                 joined = None
             else:

@@ -1,14 +1,14 @@
 """Table steps, which receive and forward changes as (new, old) pairs."""
 
-from collections.abc import Callable
 from typing import Any
 
 from ottla.client.serdes.serde import Serde, nullable
+from ottla.streams.processors.regrouping import connect_rechecks
 from ottla.streams.state.stores.expiring import ExpiringStore
 from ottla.streams.state.stores.key_value import KeyValueStore
 from ottla.streams.state.stores.versions import VersionedStore
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler, ReleaseHandler
-from ottla.streams.topology.table_values import SourceValues, Values
+from ottla.streams.topology.table_values import ComputedValues, SourceValues, Values
 from ottla.streams.topology.user_function import UserFunction
 
 Change = tuple[Any, Any]
@@ -123,6 +123,7 @@ def replace_values(
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
+        recheck = connect_rechecks(context, values.regroupings if isinstance(values, ComputedValues) else [])
         sends_old = values.sends_old
         store: KeyValueStore[Any, Any] | None = None if store_name is None else context.store(store_name)
 
@@ -139,46 +140,12 @@ def replace_values(
                 old = call(key, old) if takes_key else call(old)
 
             if skips_empty and sends_old and new is None and old is None:
+                recheck(key, timestamp)
                 return
             if store is not None:
                 store.put(key, new, timestamp)
             computed = new, old
             forward(key, LateChange(computed) if isinstance(change, LateChange) else computed, timestamp)
-
-        return process
-
-    return start
-
-
-def group_by(function: UserFunction, serialize: Callable[[Any], object]) -> ProcessorFactory:
-    """Forward changes with the key that `function` returns.
-
-    If that key changes, the value is removed from its old group.
-
-    Groups are identified by their serialized keys, and keys that compare equal, such as 1 and 1.0, can
-    serialize differently.
-    """
-    call, takes_key = function
-
-    def start(context: ProcessorContext) -> RecordHandler:
-        forward = context.forward
-
-        def process(key: Any, change: Change, timestamp: int) -> None:
-            new, old = change
-            new_key = None
-            if new is not None:
-                new_key = call(key, new) if takes_key else call(new)
-            old_key = None
-            if old is not None:
-                old_key = call(key, old) if takes_key else call(old)
-
-            if new_key is not None and new_key == old_key and serialize(new_key) == serialize(old_key):
-                forward(new_key, (new, old), timestamp)
-                return
-            if old_key is not None:
-                forward(old_key, (None, old), timestamp)
-            if new_key is not None:
-                forward(new_key, (new, None), timestamp)
 
         return process
 

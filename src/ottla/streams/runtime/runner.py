@@ -265,7 +265,8 @@ class Runner:
         return replace(self._consumer.health, waiting_records=health.waiting_records)
 
     def _obstacle(self, membership: Membership, manager: TaskManager) -> str:
-        restoring = "A task is restoring its state." if manager.is_restoring else ""
+        is_restoring = manager.is_restoring or any(task.backfills.is_under_way for task in self.tasks)
+        restoring = "A task is restoring its state." if is_restoring else ""
         held = self._executor.order_checks.obstacle(self._settings.stall_timeout_ms) if self._executor else ""
         return membership.obstacle or self._outputs.obstacle or restoring or held
 

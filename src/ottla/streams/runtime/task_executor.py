@@ -279,8 +279,13 @@ class TaskExecutor:
         return not (self._is_in_transaction or self._has_work() or has_due_timer or self._retries.held)
 
     def _has_work(self) -> bool:
-        has_records = any(feeder.waiting for feeder in self._free_feeders()) or bool(self._changed_tasks)
-        return has_records or self._next_timer_ms() == 0 or self._idle_checks.has_result
+        has_records = any(feeder.waiting or feeder.task.backfills for feeder in self._free_feeders())
+        return (
+            has_records
+            or bool(self._changed_tasks)
+            or self._next_timer_ms() == 0
+            or self._idle_checks.has_result
+        )
 
     def _now_ms(self) -> int:
         return int(self._wall_s() * 1000)
@@ -513,6 +518,13 @@ class TaskExecutor:
     async def _process_batch(self, feeder: TaskFeeder, ends_s: float) -> bool:
         """Process a batch of one task's records and fire its due timers. Return whether it did any work."""
         task = feeder.task
+        if task.backfills:
+            task.backfills.run(lambda: self._now_s() >= ends_s)
+            feeder.has_backlog = True
+            if self._collect_results(task, ()):
+                self._changed_tasks[task] = None
+            return True
+
         began_s = self._now_s()
         was_halted = task.pipeline.is_halted
         records: Sequence[RawRecord] = ()

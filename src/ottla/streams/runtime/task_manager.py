@@ -22,7 +22,12 @@ from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.start_offsets import TaskStart
 from ottla.streams.topology.graph import Subtopology, Topology
-from ottla.streams.topology.stored_formats import committed_formats, disk_formats, retention_times
+from ottla.streams.topology.stored_formats import (
+    committed_formats,
+    disk_formats,
+    new_generations,
+    retention_times,
+)
 from ottla.streams.topology.work import Position
 
 _log = logging.getLogger("ottla.streams")
@@ -185,9 +190,9 @@ class TaskManager:
         self._states[copy.id] = state
 
         metadata = start.metadata.with_formats(committed_formats(self._topology, subtopology))
-        metadata = metadata._replace(
-            times={**metadata.times, **retention_times(self._topology, subtopology.stores)}
-        )
+        times = retention_times(self._topology, subtopology.stores)
+        times |= new_generations(self._topology, start.metadata, self._now_ms())
+        metadata = metadata._replace(times={**metadata.times, **times})
 
         task = StreamTask(
             self._topology,

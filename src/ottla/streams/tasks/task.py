@@ -14,6 +14,7 @@ from ottla.streams.processors.idling import CaughtUp
 from ottla.streams.state.backends.journal import Journal
 from ottla.streams.state.backends.task_state import TaskState
 from ottla.streams.state.stores.expiring import ExpiringStore
+from ottla.streams.tasks.backfills import Backfills
 from ottla.streams.tasks.call_memo import CallMemo, CompletedCalls
 from ottla.streams.tasks.clock import TaskClock
 from ottla.streams.tasks.effects import Effects
@@ -92,6 +93,7 @@ class StreamTask:
             skipper=skipper,
         )
 
+        self.backfills = Backfills()
         self._open_stores()
         self._expirations = self._connect_expirations()
         self._sources = self._start_sources(Steps(self, global_stores))

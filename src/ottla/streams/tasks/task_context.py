@@ -61,6 +61,8 @@ class TaskContext:
         self._node = node
         self.partition = task.partition
         self.call = partial(task.pipeline.call, node.name)
+        self.task_stores = task.stores
+        self.backfill = task.backfills.add
         self.saved_time = task.clock.saved_time
         self._name = next(iter(node.stores), node.name)
         """The name used for this step in failure reports.

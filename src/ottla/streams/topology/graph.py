@@ -1,7 +1,7 @@
 """The topology graph: sources, processors, sinks and stores, which refer to each other by name."""
 
 import re
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property, partial
@@ -62,6 +62,11 @@ class ProcessorContext(Protocol):
     """Whether `pass_late` has any effect."""
     shared_stores: list[str]
     """The processor's stores that a later step also uses."""
+    task_stores: Mapping[str, Any]
+    """All of the task's stores, for reading the table that the processor receives its changes from."""
+
+    def backfill(self, steps: Iterator[None]) -> None:
+        """Exhaust `steps` before the task processes anything. The task may commit after each step."""
 
     def child(self, name: str) -> RecordHandler:
         """Return the function that passes a record to one child."""
@@ -205,6 +210,12 @@ class Store:
         return key, value
 
     @property
+    def active_ms(self) -> int:
+        """How long a window store's windows can change. The rest of its retention only serves queries."""
+        assert isinstance(self.create, partial), "all steps create their stores in this way"
+        return (self.retention_ms or 0) - int(self.create.keywords.get("extra_ms", 0))
+
+    @property
     def changelog_retention_ms(self) -> int | None:
         """How long the changelog must keep records.
 
@@ -263,6 +274,8 @@ class Topology:
     """The input topics that supply the keys of each `app.table` and `to_table` store, by store name."""
     grouped_stores: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """For each table aggregation, the stores that supply the old values to subtract."""
+    pair_stores: set[str] = field(default_factory=set)
+    """The stores in which table aggregations remember what they have added."""
     stream_aggregations: set[str] = field(default_factory=set)
     """The stores that belong to stream aggregations."""
     is_optimized: bool = False
@@ -424,7 +437,7 @@ class Topology:
         table.
         """
         return any(
-            node.stores
+            not self.pair_stores.issuperset(node.stores)
             or node.name in self.timed_steps
             or node.name in self.subscribing_steps
             or self._needs_each_change(node.name)

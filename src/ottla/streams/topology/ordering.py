@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 
 from ottla.streams.state.stores.key_value import KeyValueStore
+from ottla.streams.state.stores.pairs import PairStore
 from ottla.streams.topology.graph import Sink, Store, Subtopology, Topology
 
 
@@ -124,4 +125,4 @@ def _depends_on_time(topology: Topology, subtopology: Subtopology) -> bool:
 
 
 def _is_plain(store: Store) -> bool:
-    return isinstance(store.create, partial) and store.create.func is KeyValueStore
+    return isinstance(store.create, partial) and store.create.func in (KeyValueStore, PairStore)

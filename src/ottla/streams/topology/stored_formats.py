@@ -15,6 +15,7 @@ from ottla.streams.topology.offset_metadata import OffsetMetadata
 from ottla.streams.topology.reset_advice import RESET_OR_UNDO
 
 _RENAME_OR_UNDO: Final = "Rename the step so that it starts with empty state, or undo the change."
+_CURRENT: Final = "/@current"
 _SAME_CHANGELOGS: Final = {"ExpiringStore": "KeyValueStore"}
 """Store types that share another type's changelog format, but differ on disk."""
 
@@ -27,13 +28,32 @@ def store_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str
 def committed_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]:
     """Return `store_formats`, plus a `store/aggregation` entry for each table aggregation.
 
-    The entry records that the aggregation includes every value in the store.
+    The entry records that the aggregation includes every value in the store. A pair store has an entry too,
+    which a version without that store removes.
     """
     formats = store_formats(topology, subtopology)
+    formats |= {f"{store}{_CURRENT}": "pairs" for store in formats if store in topology.pair_stores}
     grouped = topology.grouped_stores.items()
     return formats | {
         f"{store}/{name}": "grouped" for name, stores in grouped for store in stores if store in formats
     }
+
+
+def new_generations(topology: Topology, metadata: OffsetMetadata, now_ms: int) -> dict[str, int]:
+    """Return saved times that make a task fill its pair stores again, if they have missed changes.
+
+    That happens when the application is rolled back to a release without pair stores.
+    """
+    return {
+        generation_name(store): max(now_ms, metadata.times.get(generation_name(store), 0) + 1)
+        for store in sorted(topology.pair_stores)
+        if store in metadata.formats and f"{store}{_CURRENT}" not in metadata.formats
+    }
+
+
+def generation_name(store: str) -> str:
+    """Return the name of the saved time that increases whenever a pair store must be filled again."""
+    return f"{store}/generation"
 
 
 def aggregated_stores(metadata: OffsetMetadata, aggregation: str) -> set[str]:
@@ -99,7 +119,7 @@ def missing_values_error(aggregation: str, table: str) -> TopologyError:
 def empty_state_advice(topology: Topology, store: str) -> str:
     """Explain how to reset a store's state. A table and its aggregation must start over together."""
     is_paired = any(store in (name, *tables) for name, tables in topology.grouped_stores.items())
-    return RESET_OR_UNDO if is_paired else _RENAME_OR_UNDO
+    return RESET_OR_UNDO if is_paired or store in topology.pair_stores else _RENAME_OR_UNDO
 
 
 def _check_times(store: Store, metadata: OffsetMetadata, advice: str) -> None:

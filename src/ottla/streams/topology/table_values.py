@@ -1,17 +1,32 @@
 """Access to a table's values, which are either read from a store or computed from another table."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from ottla.streams.state.stores.key_value import Timestamped
 from ottla.streams.state.stores.pending import PendingStore
-from ottla.streams.topology.graph import Processor, ProcessorContext, Store, Topology
+from ottla.streams.topology.graph import Processor, Store, Topology
 from ottla.streams.topology.user_function import UserFunction
 
 ValueGetter = Callable[..., Timestamped[Any] | None]
 """Returns a key's current value. For a versioned table, an optional second argument gives the time in
 milliseconds."""
+
+
+class StoreLookup(Protocol):
+    """The part of `ProcessorContext` that reading a table needs."""
+
+    def store(self, name: str) -> Any: ...
+
+
+class TaskStores(NamedTuple):
+    """A `StoreLookup` for all of a task's stores."""
+
+    stores: Mapping[str, Any]
+
+    def store(self, name: str) -> Any:
+        return self.stores[name]
 
 
 class Values(Protocol):
@@ -34,12 +49,18 @@ class Values(Protocol):
     def old_value_stores(self) -> tuple[str, ...]:
         """Return the stores that supply the old values in the table's changes, creating any if needed."""
 
-    def getter(self, context: ProcessorContext) -> ValueGetter: ...
+    def getter(self, context: StoreLookup) -> ValueGetter: ...
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
         """Ask the table to include the old value in each change, and return whether it will.
 
         With `if_stored`, the table includes old values only if it already has a store.
+        """
+
+    def add_regrouping(self, step: str) -> None:
+        """Name a `group_by` step, which must also learn of changes that the table skips as empty.
+
+        A table with a store skips only what its store confirms, so it can ignore this.
         """
 
 
@@ -58,13 +79,16 @@ class StoredValues:
     def old_value_stores(self) -> tuple[str, ...]:
         return (self.store,)
 
-    def getter(self, context: ProcessorContext) -> ValueGetter:
+    def getter(self, context: StoreLookup) -> ValueGetter:
         get: ValueGetter = context.store(self.store).get
         return get
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
         self.sends_old = True
         return True
+
+    def add_regrouping(self, step: str) -> None:
+        """Do nothing, because the table has a store."""
 
 
 class SourceValues:
@@ -91,7 +115,7 @@ class SourceValues:
     def old_value_stores(self) -> tuple[str, ...]:
         return self.require_stores()
 
-    def getter(self, context: ProcessorContext) -> ValueGetter:
+    def getter(self, context: StoreLookup) -> ValueGetter:
         get: ValueGetter = context.store(self._store.name).get
         return get
 
@@ -101,6 +125,9 @@ class SourceValues:
         self.require_stores()
         self.sends_old = True
         return True
+
+    def add_regrouping(self, step: str) -> None:
+        """Do nothing, because the table has a store."""
 
 
 class ComputedValues:
@@ -112,6 +139,8 @@ class ComputedValues:
         self._function, self._takes_key = function
         self.store: str | None = None
         self.sends_old = False
+        self.regroupings: list[str] = []
+        """The steps that were passed to `add_regrouping`."""
 
     def require_stores(self) -> tuple[str, ...]:
         return self._parent.require_stores()
@@ -119,7 +148,7 @@ class ComputedValues:
     def old_value_stores(self) -> tuple[str, ...]:
         return self._parent.old_value_stores()
 
-    def getter(self, context: ProcessorContext) -> ValueGetter:
+    def getter(self, context: StoreLookup) -> ValueGetter:
         return partial(self._get, self._parent.getter(context))
 
     def _get(self, get_from_parent: ValueGetter, *key_and_time: Any) -> Timestamped[Any] | None:
@@ -134,6 +163,10 @@ class ComputedValues:
     def require_old_values(self, *, if_stored: bool = False) -> bool:
         self.sends_old = self._parent.require_old_values(if_stored=if_stored) or self.sends_old
         return self.sends_old
+
+    def add_regrouping(self, step: str) -> None:
+        self.regroupings.append(step)
+        self._parent.add_regrouping(step)
 
 
 class SuppressedValues:
@@ -160,7 +193,7 @@ class SuppressedValues:
     def old_value_stores(self) -> tuple[str, ...]:
         return (self._pending, *self._parent.old_value_stores())
 
-    def getter(self, context: ProcessorContext) -> ValueGetter:
+    def getter(self, context: StoreLookup) -> ValueGetter:
         pending: PendingStore[Any, Any] = context.store(self._pending)
         get_from_parent = self._parent.getter(context)
 
@@ -178,3 +211,6 @@ class SuppressedValues:
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
         return True
+
+    def add_regrouping(self, step: str) -> None:
+        self._parent.add_regrouping(step)

@@ -81,6 +81,9 @@ class PendingStore(LoggedStore, Generic[K, V]):
         data = _TIMES.pack(start_ms, timestamp) + msgpack.encode((new, old, headers))
         self._replace(key_bytes, data, timestamp)
 
+    def keys(self) -> Iterator[K]:
+        return (self._key.deserialize(key) for key, _ in self._changes.range())
+
     def remove(self, key: bytes, timestamp: int) -> None:
         self._replace(key, None, timestamp)
 
