@@ -26,6 +26,7 @@ _SHORT_FORM = {
     "client's API: held records count as handled",
     "client's API: waiting sends are overtaken",
     "client's API: a cancellation ends close",
+    "late records vanish",
     "sequence numbers are not checked",
     "members do not expire",
     "files are changed on the event loop",

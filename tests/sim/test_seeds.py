@@ -12,6 +12,7 @@ from tests.sim.scenarios.worlds import (
     CLUSTER,
     CONNECT,
     DISKS,
+    DOWNTIMES,
     GROWTH,
     NODE,
     PIPELINE,
@@ -43,6 +44,7 @@ _SHORT_FORM = [
         for world in (CLUSTER, DISKS, GROWTH, TRANSACTIONS, SECURITY, SHARES, STREAMS, SURROUNDINGS, CONNECT)
     ),
     (BACKUP, 2),
+    *((DOWNTIMES, seed) for seed in range(1, 1 + 8)),  # each ends with another episode
     (RECOVERY, 1),
     (SLOW_STEPS, 4),
     (TIERS, 1),
@@ -54,6 +56,7 @@ _SHORT_FORM = [
 ]
 _SEED_COUNTS = dict.fromkeys(WORLDS, 2) | {NODE: 15, CLUSTER: 8, PROGRAM: 10, SERVICE: 4 * len(KINDS)}
 _SEED_COUNTS[SLOW_STEPS] = 30
+_SEED_COUNTS[DOWNTIMES] = 24
 _SEED_COUNTS[PIPELINE] = 2 * len(KINDS)
 _SEED_COUNTS[REQUESTS] = 2 * len(KINDS)
 _LONG_FORM = [

@@ -25,6 +25,7 @@ from tests.sim.scenarios.services.pipeline import PipelineRun
 from tests.sim.scenarios.services.requests import RequestsRun
 from tests.sim.scenarios.services.scenario import ServiceRun
 from tests.sim.scenarios.slow_steps.scenario import SlowStepsRun
+from tests.sim.scenarios.streams.downtimes import DowntimesRun
 from tests.sim.scenarios.streams.scenario import StreamsRun
 from tests.sim.scenarios.streams.surroundings import SurroundingsRun
 from tests.sim.scenarios.tiering.scenario import TieredLostDiskRun, TieredRun
@@ -41,6 +42,7 @@ TRANSACTIONS: Final = "transactions"
 SECURITY: Final = "security"
 STREAMS: Final = "streams"
 SURROUNDINGS: Final = "surroundings"
+DOWNTIMES: Final = "downtimes"
 SHARES: Final = "shares"
 CONNECT: Final = "connect"
 NODE_CHAIN: Final = "node-chain"
@@ -57,7 +59,14 @@ class World(NamedTuple):
     """One kind of simulation."""
 
     scenario: type[
-        ClusterRun | NodeRun | ProgramRun | ServiceRun | PipelineRun | SurroundingsRun | RecoveryRun
+        ClusterRun
+        | NodeRun
+        | ProgramRun
+        | ServiceRun
+        | PipelineRun
+        | SurroundingsRun
+        | DowntimesRun
+        | RecoveryRun
     ]
     summary: str
     seconds: float = 25.0
@@ -96,6 +105,11 @@ WORLDS: Final = {
     SURROUNDINGS: World(
         SurroundingsRun,
         "An application whose topics are destroyed, and whose state is copied, damaged or full.",
+        seconds=15.0,
+    ),
+    DOWNTIMES: World(
+        DowntimesRun,
+        "An application with backlogs, days of downtime, wrong clocks and mixed producers, and its model.",
         seconds=15.0,
     ),
     SHARES: World(
