@@ -256,6 +256,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             raise TypeError("stored_offsets must be a function that takes partitions and returns offsets.")
         self._stored_offsets = load
         self._earlier_letters = EarlierLetters()
+        self._stream.queue.notes_gaps = True
         self._fetch_sender.load_positions = partial(
             load_positions, load, self._cluster, self._state, self._earlier_letters
         )

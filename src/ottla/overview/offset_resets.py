@@ -7,10 +7,12 @@ from typing import Final, Literal, NamedTuple
 
 from ottla.client.administering.groups import alter_offsets
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.admin.groups import GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.share_groups import alter_share_offsets
 from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.client.core.offset_gaps import skip_to
 from ottla.overview.brokers import Brokers, call_or_none, fetch_leader_offsets
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import GroupProgress, fetch_groups, fetch_record_time
@@ -189,5 +191,11 @@ async def apply_reset(cluster: Cluster, name: str, moves: Sequence[Move]) -> Non
     offsets = {move.partition: move.after for move in moves}
     if group.listing.type is GroupType.SHARE:
         await cluster.call(alter_share_offsets(name, offsets))
-    else:
-        await alter_offsets(cluster, name, offsets)
+        return
+
+    # A rewind drops the metadata: with its old stream time, an application would treat all records as late.
+    wanted = {partition: CommittedOffset(offset) for partition, offset in offsets.items()}
+    for partition, commit in (await cluster.call(fetch_offsets(name, list(offsets)))).items():
+        if commit.offset <= offsets[partition]:
+            wanted[partition] = skip_to(offsets[partition], commit)
+    await alter_offsets(cluster, name, wanted)

@@ -16,6 +16,7 @@ from ottla.client.core.admin import configs
 from ottla.client.core.admin.topics import create_partitions, delete_topics
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.brokers import call_or_none, fetch_leader_offsets, probe_brokers, validate
+from ottla.overview.lagging_groups import LaggingGroups
 from ottla.overview.phrases import join_truncated
 from ottla.overview.text import Text
 from ottla.overview.topic_names import is_internal_state_topic
@@ -105,12 +106,18 @@ class TopicPlanner:
             text = Text("Brokers empty a topic only if its cleanup.policy includes delete.")
             raise ApiError(ErrorCode.POLICY_VIOLATION, text)
 
-        async def empty() -> None:
-            ends = {partition.topic_partition: partition.end or 0 for partition in self._partitions}
-            (await delete_before(self._cluster, ends)).complete()
+        ends = {partition.topic_partition: partition.end or 0 for partition in self._partitions}
+        groups = await LaggingGroups.find(self._cluster, ends)
 
-        return self._losing_all(
+        async def empty() -> None:
+            (await delete_before(self._cluster, ends)).complete()
+            await groups.move_idle(self._cluster)
+
+        change = self._losing_all(
             empty, Text("The topic {name} keeps its settings and offsets.", name=self._name)
+        )
+        return change._replace(
+            effects=[*change.effects, *groups.effects()], warnings=[*change.warnings, *groups.warnings()]
         )
 
     async def deletion(self) -> TopicChange:

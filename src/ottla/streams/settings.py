@@ -151,11 +151,13 @@ class StreamsSettings(ClientSettings):
 
     If a process exceeds it, its partitions are reassigned to other processes.
     """
-    auto_offset_reset: OffsetReset = "earliest"
+    auto_offset_reset: OffsetReset | None = None
     """Where a stream starts reading a partition that has no committed offset. Tables always read from the
     beginning.
 
-    `latest` reads only new records. `timedelta(hours=1)` starts with the records from the last hour.
+    By default, a stream starts at the first record, and the application stops if an input's next record has
+    been deleted. With any explicit value, it continues with the oldest record instead. `latest` reads only
+    new records. `timedelta(hours=1)` starts with the records from the last hour.
     """
     compression_type: Compression = ProducerSettings.compression_type
     """The compression codec for results, changelogs and repartition topics."""
@@ -198,7 +200,7 @@ class StreamsSettings(ClientSettings):
         check_choice("topology_optimization", self.topology_optimization, get_args(Optimization))
         check_choice("compression_type", self.compression_type, get_args(Compression))
 
-        if not isinstance(self.auto_offset_reset, timedelta):
+        if not isinstance(self.auto_offset_reset, timedelta | None):
             check_choice("auto_offset_reset", self.auto_offset_reset, ("earliest", "latest"))
 
         for name in ("error_handler", "restore_listener"):

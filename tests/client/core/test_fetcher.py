@@ -91,8 +91,8 @@ def test_a_missing_position_without_a_reset_policy_is_an_error() -> None:
     fetcher = AFetcher("none")
     fetcher.core.assign([T0])
     assert fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS) == {}
-    assert isinstance(fetcher.core.failure, NoOffsetForPartition)
-    assert "no reset policy for partitions: [t-0]" in str(fetcher.core.failure)
+    assert isinstance(fetcher.core.failures[T0], NoOffsetForPartition)
+    assert "no reset policy for partitions: [t-0]" in str(fetcher.core.failures[T0])
 
 
 def test_a_duration_reset_policy_looks_up_the_current_time_minus_the_duration() -> None:
@@ -191,8 +191,8 @@ def test_an_out_of_range_offset_is_reset() -> None:
 def test_an_out_of_range_offset_without_a_reset_policy_is_an_error() -> None:
     fetcher = AFetcher("none").reading(t0=99)
     fetcher.respond(fetcher.fetch(), code=ErrorCode.OFFSET_OUT_OF_RANGE)
-    assert isinstance(fetcher.core.failure, OffsetOutOfRange)
-    assert str(fetcher.core.failure) == "Fetch position 99 is out of range for partition t-0"
+    assert isinstance(fetcher.core.failures[T0], OffsetOutOfRange)
+    assert str(fetcher.core.failures[T0]) == "Fetch position 99 is out of range for partition t-0"
 
 
 def test_a_non_retriable_error_is_raised() -> None:

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
 from ottla.streams import App, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
@@ -65,9 +66,7 @@ def test_a_recreated_input_topic_is_read_from_the_beginning(
 
 
 @pytest.mark.parametrize("is_running", [True, False], ids=["disconnected", "stopped"])
-def test_input_that_expires_before_it_is_read_is_logged(
-    caplog: pytest.LogCaptureFixture, *, is_running: bool
-) -> None:
+def test_input_that_expires_before_it_is_read_stops_the_application(*, is_running: bool) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await node.send(PULSES, a=1)
@@ -79,10 +78,47 @@ def test_input_that_expires_before_it_is_read_is_logged(
             await process.stop()
         await node.send(PULSES, b=1, c=1, d=1)
         await node.expire(PULSES.name, before=3)
+        node.world.network.restore(process.routes_to("node"))
+        with pytest.raises(TopologyError, match=r"may have missed.*1 to 2 of pulses-0.*ward --shift-by 0"):
+            await (node.settle() if is_running else node.start(create(count)))
+
+    with_a_node(check)
+
+
+def test_input_that_expires_after_it_was_read_stops_nothing_even_if_it_ends_in_a_marker() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        producer = Producer(bootstrap_servers=SERVERS, transactional_id="monitor")
+        async with producer, producer.transaction():
+            await producer.send(PULSES, 1, key="a")
+        await (await node.start(create(count))).stop()
+        await node.expire(PULSES.name, before=2)
+        await node.send(PULSES, a=1)
+        await node.start(create(count))
+        assert await node.read(OUT) == [("a", 1), ("a", 2)]
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize("is_running", [True, False], ids=["disconnected", "stopped"])
+def test_an_explicit_reset_skips_input_that_has_expired(
+    caplog: pytest.LogCaptureFixture, *, is_running: bool
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await node.send(PULSES, a=1)
+        process = await node.start(create(count, auto_offset_reset="earliest"))
+        if is_running:
+            node.world.network.cut(process.routes_to("node"))
+            node.world.network.break_all("process-1.1")
+        else:
+            await process.stop()
+        await node.send(PULSES, b=1, c=1, d=1)
+        await node.expire(PULSES.name, before=3)
         if is_running:
             node.world.network.restore(process.routes_to("node"))
         else:
-            await node.start(create(count))
+            await node.start(create(count, auto_offset_reset="earliest"))
         assert await node.read(OUT) == [("a", 1), ("d", 1)]
         assert "Offsets 1 to 2 of pulses-0 were deleted before task 0_0 could read them" in warnings(caplog)
 

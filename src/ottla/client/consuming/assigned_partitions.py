@@ -58,13 +58,18 @@ class AssignedPartitions:
 
     @checked
     def seek(self, partition: TopicPartition, offset: int) -> None:
-        """Seek to the record at `offset`.
+        """Seek to the record at `offset`. Offset 0 stands for the first record that hasn't been deleted.
 
         Java: `KafkaConsumer.seek`.
 
         Raises:
             ValueError: The partition is not assigned to this consumer.
         """
+        self._seek(partition, offset)
+        if offset == 0:
+            self._fetcher.mark_as_beginning(partition)
+
+    def _seek(self, partition: TopicPartition, offset: int) -> None:
         self._check_assigned(partition)
         self._fetcher.seek(partition, offset)
         self._stream.queue.set_position(partition, CommittedOffset(offset))
@@ -221,6 +226,23 @@ def positions_of(consumer: AssignedPartitions) -> dict[TopicPartition, int]:
     """Return the `position` of every partition that has been fetched from or moved by a seek."""
     returned = consumer._stream.queue.returned()  # noqa: SLF001  # a method would become public API
     return {partition: position.offset for partition, position in returned.items()}
+
+
+def committable_positions(consumer: AssignedPartitions) -> dict[TopicPartition, int]:
+    """Like `positions_of`, but without the partitions whose topic appears to have been deleted."""
+    sender = consumer._fetch_sender  # noqa: SLF001  # a method would become public API
+    returned = sender.without_deleted(sender.stream.queue.returned())
+    return {partition: position.offset for partition, position in returned.items()}
+
+
+def rewind(consumer: AssignedPartitions, partition: TopicPartition, offset: int) -> None:
+    """Seek back to an unfinished record. Unlike `seek`, this never skips deleted records."""
+    consumer._seek(partition, offset)  # noqa: SLF001  # a method would become public API
+
+
+def name_reset_setting(consumer: AssignedPartitions, setting: str) -> None:
+    """Choose the setting that the error for deleted records recommends."""
+    consumer._fetch_sender.reset_setting = setting  # noqa: SLF001  # a method would become public API
 
 
 def seek_in_topic(

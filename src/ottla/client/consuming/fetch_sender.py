@@ -15,8 +15,10 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.offsets import list_offsets
 from ottla.client.core.call import Node, RetriableError
 from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.consumer.deleted_records import RESET_SETTING, describe_deletion, reset_remedy
 from ottla.client.core.consumer.fetcher import Fetch, Fetcher, OffsetOutOfRange
 from ottla.client.core.consumer.settings import LATEST, ConsumerSettings
+from ottla.client.core.offset_gaps import past_gap
 from ottla.client.runtime.background import Background, ignore_outcome
 from ottla.client.runtime.ports import current_ports
 from ottla.net.channel import Disconnected
@@ -47,6 +49,8 @@ class FetchSender:
         self.load_positions: Callable[[Sequence[TopicPartition]], Awaitable[Positions]] | None = None
         """Loads the offsets that the application stores itself. These take precedence over the group's
         offsets."""
+        self.reset_setting = RESET_SETTING
+        """How the user can allow skipping deleted records."""
         self.metadata_is_stale = asyncio.Event()
         """Set when a partition's leader is unknown or has changed, so that the consumer refreshes its
         metadata."""
@@ -71,10 +75,12 @@ class FetchSender:
                 self.stream.fail(carrier.error)
                 raise
 
-            if self._fetcher.has_group_start:
-                assert self._settings.group_id is not None, "only a group commits its starting offsets"
-                others = [partition for partition in partitions if partition not in positions]
-                positions |= (await start_positions(self._cluster, self._settings.group_id, others))[0]
+            if self._settings.group_id is not None:
+                commits, _ = await start_positions(self._cluster, self._settings.group_id, partitions)
+                stored = {
+                    name: past_gap(offset, commits.get(name)) for name, (offset, *_) in positions.items()
+                }
+                positions = commits | stored if self._fetcher.has_group_start else stored
             return positions, self.topic_ids(partitions)
 
         if self._settings.group_id is None:
@@ -141,7 +147,7 @@ class FetchSender:
             if self._has_reset_policy or not self.stream.is_paused:  # otherwise a listener may still seek
                 await self._look_up(self._fetcher.positions_to_look_up(now_ms, int(self._wall_s() * 1000)))
             self._looked_up.set()
-            if self._fetcher.failure is not None:
+            if self._fetcher.failures:
                 self.stream.wake()
 
             for fetch in self._fetcher.fetches(self._now_ms()):
@@ -225,6 +231,10 @@ class FetchSender:
                 continue
             if result.error is ErrorCode.NONE and result.offset < 0:
                 self._fetcher.seek_to_time(partition, LATEST)  # every record is older than the timestamp
+            elif result.error is ErrorCode.NONE and (
+                deleted := self._fetcher.forbidden_skip(partition, result.offset)
+            ):
+                self._fetcher.reject_reset(partition, self._deletion_error(partition, deleted))
             elif result.error is ErrorCode.NONE:
                 self._check_reset(partition, result.offset)
                 if self._fetcher.apply_offset_lookup(partition, result.offset, self._now_ms()):
@@ -233,6 +243,19 @@ class FetchSender:
                 self.metadata_is_stale.set()
             else:
                 raise ApiError(result.error)
+
+    def _deletion_error(self, partition: TopicPartition, deleted: range) -> OffsetOutOfRange:
+        group_id = self._settings.group_id
+        if self.load_positions is not None:
+            remedy = f"store the offset {deleted.stop} for this partition"
+        elif group_id is None:
+            remedy = "call seek_to_beginning"
+        else:
+            remedy = reset_remedy(group_id, self._cluster.address)
+
+        reader = "The consumer" if group_id is None else f"The group {group_id}"
+        text = describe_deletion(reader, partition, deleted, remedy=remedy, setting=self.reset_setting)
+        return OffsetOutOfRange(text)
 
     def _check_reset(self, partition: TopicPartition, offset: int) -> None:
         """Report an offset reset.

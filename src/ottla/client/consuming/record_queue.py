@@ -11,6 +11,7 @@ from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.handled_ranges import HandledRanges
+from ottla.client.core.offset_gaps import gap_start, with_gap
 from ottla.client.core.producer.batch import record_size
 from ottla.client.topic import RecordDeserializer, UndecodableRecord
 from ottla.protocol.ids import TopicPartition
@@ -59,6 +60,8 @@ class RecordQueue:
         """The total size of the unfinished records' values, by partition."""
         self._handled_before: dict[TopicPartition, HandledRanges] = {}
         """Records beyond the committed offset that the partition's previous owner already handled."""
+        self.notes_gaps = False
+        """Whether a position after transaction markers says where the markers began (`offset_gaps.py`)."""
         self.running_attempts = 0
         self.yielder = LoopYielder()
 
@@ -137,6 +140,20 @@ class RecordQueue:
             if starts[partition].offset <= positions[partition].offset <= returned[partition].offset:
                 starts[partition] = positions[partition]
 
+    def past_markers(self, positions: Positions) -> Positions:
+        """Move each position that follows a partition's last held record past any transaction markers.
+
+        A commit at a marker would stop the group once retention has deleted that marker.
+        """
+        returned = self._next_positions()
+        held = self.held if isinstance(self.held, list) else []
+        ends = {partition_of(record): record.offset + 1 for record in first_of_each_partition(held[::-1])}
+        return positions | {
+            partition: returned[partition]
+            for partition in positions.keys() & self._starts().keys()
+            if positions[partition].offset == ends[partition] < returned[partition].offset
+        }
+
     def take(self) -> Iterator[RawRecord]:
         """Yield queued records, which stay unhandled until `finish`, even if later records are read.
 
@@ -191,6 +208,8 @@ class RecordQueue:
 
     def append(self, partition: TopicPartition, records: list[RawRecord], end: CommittedOffset) -> None:
         """Queue records from one partition. `end` is the position just after the last one."""
+        if self.notes_gaps and not records and partition in self._ends:
+            end = with_gap(gap_start(self._ends[partition]), end)
         self._ends[partition] = end
         if records:
             self.runs.append(deque(records))

@@ -11,7 +11,7 @@ from ottla.client.consuming.record_queue import Positions, RecordQueue, partitio
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.damage import DECODING_ERRORS, damage_error
 from ottla.client.core.consumer.fetched import DECODED_BYTES_MAX, FetchedPartition
-from ottla.client.core.consumer.fetcher import Fetcher
+from ottla.client.core.consumer.fetcher import Fetcher, LogTruncation
 from ottla.client.core.consumer.record import RawRecord
 from ottla.metrics.collector import Collector
 from ottla.protocol.errors import ApiError
@@ -179,7 +179,7 @@ class RecordStream:
     def finish(self, records: Sequence[RawRecord], error: Exception | None = None) -> None:
         """Mark records from `take` as handled, even if they were dead-lettered because of `error`."""
         self.queue.finish(records)
-        if self._fetched or self._damaged:  # the partition may be below its limit now, or finished
+        if self._fetched or self._damaged or self._fetcher.failures:  # it may have room now, or be drained
             self._changed.set()
 
     # --- for the consumer ------------------------------------------------------------------------
@@ -281,7 +281,7 @@ class RecordStream:
             self._raise_errors()
             if not self.is_paused:
                 queued = self._load(count)
-                self._raise_damage()
+                self._raise_partition_errors()
                 if queued:
                     return True
 
@@ -301,10 +301,14 @@ class RecordStream:
             raise error
         if self.failure is not None:
             raise self.failure
-        if not self.is_paused and (failure := self._fetcher.failure) is not None:
-            raise failure.with_traceback(None)
 
-    def _raise_damage(self) -> None:
+    def _raise_partition_errors(self) -> None:
+        """Raise the error that ends a partition's records, once the records before it have been handled."""
+        for partition, failure in self._fetcher.failures.items():
+            # After a truncation, the earlier records are the ones that no longer exist.
+            if isinstance(failure, LogTruncation) or self.queue.is_drained(partition):
+                raise failure.with_traceback(None)
+
         for fetched, error in list(self._damaged.items()):
             if not self._fetcher.is_current(fetched):
                 del self._damaged[fetched]

@@ -48,8 +48,8 @@ def _to_earliest(facts: GroupFacts, name: TopicPartition) -> Suggestion:
 
 def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
-        "Records in {partitions} were deleted before the group read them. Consumers resume according to "
-        "auto.offset.reset, and fail if it is none.",
+        "Records in {partitions} were deleted before the group read them. Ottla's consumers stop, "
+        "unless auto.offset.reset is set. Other clients resume according to that setting.",
         partitions=join_truncated(names),
     )
     positions = [facts.group.partitions[name] for name in names]
@@ -62,7 +62,8 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
         severity = Severity.INFO
         answer = Text(
             "One offset in {partitions} was deleted before the group read it. If producers use "
-            "transactions, that was only a marker. Consumers resume according to auto.offset.reset.",
+            "transactions, that was only a marker. Ottla's consumers stop, unless auto.offset.reset "
+            "is set.",
             partitions=join_truncated(names),
         )
 

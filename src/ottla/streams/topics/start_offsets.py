@@ -10,6 +10,7 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
+from ottla.client.core.consumer.deleted_records import describe_deletion, reset_remedy
 from ottla.client.core.consumer.settings import LATEST
 from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
@@ -95,7 +96,7 @@ class StartOffsets:
         self,
         cluster: Cluster,
         topology: Topology,
-        reset: OffsetReset,
+        reset: OffsetReset | None,
         committed: Mapping[TopicPartition, CommittedOffset],
     ) -> None:
         """`committed` holds all of the application's committed offsets, as of when this process started."""
@@ -139,6 +140,7 @@ class StartOffsets:
             for partition in inputs
             if partition in commits and partition not in recreated
         }
+        self._check_nothing_deleted(committed, offset_ranges)
         new = [partition for partition in inputs if partition not in committed and partition not in recreated]
         chosen = await self._apply_reset(new, offset_ranges)
         counts = {
@@ -183,6 +185,18 @@ class StartOffsets:
             must_commit=bool(recreated or chosen) or kept != committed,
             is_continued=bool(committed or metadata.times) or task in self._former_inputs,
         )
+
+    def _check_nothing_deleted(
+        self, committed: Mapping[TopicPartition, int], offset_ranges: Mapping[TopicPartition, OffsetRange]
+    ) -> None:
+        """Raise TopologyError if an input's next record was deleted, unless the user allows the skip."""
+        group_id = self._topology.application_id
+        for partition, offset in committed.items():
+            if self._reset is None and (deleted := range(offset, offset_ranges[partition].start)):
+                remedy = reset_remedy(group_id, self._cluster.address)
+                raise TopologyError(
+                    describe_deletion(f"The application {group_id}", partition, deleted, remedy=remedy)
+                )
 
     def _warn_if_added_input(
         self, task: TaskId, partition: TopicPartition, offset_range: OffsetRange
@@ -324,7 +338,7 @@ class StartOffsets:
         Table inputs, repartition topics and partitions that were added after the first start are always read
         from the beginning.
         """
-        if self._reset == "earliest":
+        if self._reset is None or self._reset == "earliest":
             return {}
 
         topology = self._topology

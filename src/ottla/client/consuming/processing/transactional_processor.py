@@ -498,6 +498,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                     count += 1
 
                 if next_offsets:
+                    next_offsets = self._stream.queue.past_markers(next_offsets)
                     # Record these first: the commit may succeed even if we never see the response.
                     self._membership.offsets_in_doubt = next_offsets
                     await self._producer.send_offsets(member, next_offsets)

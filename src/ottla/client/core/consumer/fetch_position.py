@@ -21,6 +21,8 @@ class FetchPosition:
     reset_from: int | None = None
     """The offset that `auto.offset.reset` is replacing, because it is out of range or its topic was
     deleted."""
+    is_beginning: bool = False
+    """Whether the application asked for offset 0, which means the first record that still exists."""
     is_in_flight: bool = False
     """Whether a fetch is in flight."""
     unread: FetchedPartition | None = None
@@ -40,7 +42,7 @@ class FetchPosition:
     is_unknown_to_node: bool = False
     """Whether the last fetch failed with UNKNOWN_TOPIC_ID."""
     failure: KafkaError | None = None
-    """The error to raise until the application seeks, if `auto.offset.reset` is `none`."""
+    """The error to raise until the application seeks, because the position is invalid."""
 
     @property
     def may_fetch(self) -> bool:

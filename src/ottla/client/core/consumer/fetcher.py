@@ -48,7 +48,10 @@ class NoOffsetForPartition(KafkaError):
 
 
 class OffsetOutOfRange(KafkaError):
-    """The position is outside the log and `auto.offset.reset` is `none`, or a stored offset is too high.
+    """The consumer's next record has been deleted, or its position is beyond the end of the log.
+
+    Every poll raises this error until you seek. An explicit `auto_offset_reset` other than `none` resets the
+    position instead, unless a stored offset is too high.
 
     Java: `OffsetOutOfRangeException`.
     """
@@ -95,6 +98,8 @@ class Fetcher:
         """Fetch sessions by node id."""
         self._deleted_topic_ids: set[bytes] = set()
         """The ids of deleted topics, which a node with stale metadata may still report."""
+        self._has_failed = False
+        """Whether any position has ever failed. This saves a scan of all partitions in every poll."""
 
         self.needs_metadata = False
         """Whether the metadata needs refreshing. The caller is responsible for clearing this flag."""
@@ -109,12 +114,15 @@ class Fetcher:
         return list(self._positions)
 
     @property
-    def failure(self) -> KafkaError | None:
-        """The error for a partition that can't be read until the application seeks, or None."""
-        if self._settings.auto_offset_reset != "none":
-            return None
-        failures = (position.failure for position in self._positions.values() if not position.is_paused)
-        return next(filter(None, failures), None)
+    def failures(self) -> dict[TopicPartition, KafkaError]:
+        """The error for each partition that can't be read until the application seeks."""
+        if not self._has_failed:
+            return {}
+        return {
+            partition: position.failure
+            for partition, position in self._positions.items()
+            if position.failure is not None and not position.is_paused
+        }
 
     @property
     def obstacle(self) -> str:
@@ -122,6 +130,8 @@ class Fetcher:
         for partition, position in self._positions.copy().items():
             if position.is_paused or (position.is_readable and position.offset is not None):
                 continue
+            if position.failure is not None:
+                return str(position.failure)
             if self._view.leader(partition) == NO_LEADER:
                 return f"{partition} has no leader."
             if position.offset is None:
@@ -152,6 +162,10 @@ class Fetcher:
         `leader_epoch` is the epoch of the previous record, and allows log truncation to be detected.
         """
         self._move(partition, FetchPosition(offset, leader_epoch))
+
+    def mark_as_beginning(self, partition: TopicPartition) -> None:
+        """Let the position 0 move to the start of the log, even if that skips deleted records."""
+        self._positions[partition].is_beginning = True
 
     def bind_to_topic(self, partition: TopicPartition, topic_id: bytes) -> None:
         """Record that the position in `partition` refers to the topic with this id."""
@@ -252,7 +266,7 @@ class Fetcher:
                     timestamp = EARLIEST if self.has_group_start else self._settings.reset_to(wall_ms)
                 if timestamp is None:
                     text = f"Undefined offset with no reset policy for partitions: [{partition}]"
-                    position.failure = NoOffsetForPartition(text)
+                    self._fail(position, NoOffsetForPartition(text))
                 else:
                     timestamps[partition] = timestamp
         return timestamps
@@ -265,6 +279,24 @@ class Fetcher:
     def replaced_offset(self, partition: TopicPartition) -> int | None:
         """Return the invalid offset that this partition's lookup is replacing, if any."""
         return self._positions[partition].reset_from
+
+    def forbidden_skip(self, partition: TopicPartition, offset: int) -> range:
+        """Return the deleted offsets that a reset to `offset` would skip, unless the user allows that."""
+        position = self._positions[partition]
+        is_allowed = self._settings.auto_offset_reset is not None or (
+            position.is_beginning and position.reset_from == 0
+        )
+        return range(0) if is_allowed or position.reset_from is None else range(position.reset_from, offset)
+
+    def reject_reset(self, partition: TopicPartition, error: OffsetOutOfRange) -> None:
+        """Keep the invalid position, and report `error` in `failures` until the application seeks."""
+        position = self._positions[partition]
+        position.offset = position.reset_from
+        self._fail(position, error)
+
+    def _fail(self, position: FetchPosition, error: KafkaError) -> None:
+        position.failure = error
+        self._has_failed = True
 
     def apply_offset_lookup(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
         """Apply the result of an offset lookup. If `offset` is None, retry after a back-off.
@@ -454,10 +486,8 @@ class Fetcher:
         elif end.end_offset >= offset:
             position.leader_epoch = end.epoch
         elif self._settings.reset_to(0) is None:
-            position.failure = LogTruncation(
-                f"Truncation detected for partition {partition} at offset {end.end_offset}",
-                {partition: end.end_offset},
-            )
+            text = f"Truncation detected for partition {partition} at offset {end.end_offset}"
+            self._fail(position, LogTruncation(text, {partition: end.end_offset}))
         else:
             self.truncated[partition] = end
 
@@ -470,7 +500,7 @@ class Fetcher:
         elif code is ErrorCode.OFFSET_OUT_OF_RANGE:
             if self._settings.reset_to(0) is None:
                 text = f"Fetch position {position.offset} is out of range for partition {partition}"
-                position.failure = OffsetOutOfRange(text)
+                self._fail(position, OffsetOutOfRange(text))
             else:
                 position.reset_from = position.offset
                 position.offset = None

@@ -31,9 +31,11 @@ class ConsumerSettings(ClientSettings):
     A static member that restarts within the session timeout gets its partitions back without a rebalance.
     Under either `group_protocol`, a new consumer fences any running consumer with the same name.
     """
-    auto_offset_reset: Literal["earliest", "latest", "none"] | timedelta = "earliest"
+    auto_offset_reset: Literal["earliest", "latest", "none"] | timedelta | None = None
     """Where to start reading a partition that has no valid committed offset.
 
+    By default, the consumer starts at the first record, but raises `OffsetOutOfRange` if its next record has
+    been deleted. With any explicit value except `none`, it skips deleted records instead.
     `earliest` starts at the first record, `none` raises an error, and `timedelta(hours=1)` starts with the
     records from the last hour. `latest` reads only new records: a group that has no offsets commits its
     topics' end offsets before joining, and never skips a record after that. Java's default is `latest`.
@@ -105,7 +107,7 @@ class ConsumerSettings(ClientSettings):
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        if not isinstance(self.auto_offset_reset, timedelta):
+        if not isinstance(self.auto_offset_reset, timedelta | None):
             check_choice("auto_offset_reset", self.auto_offset_reset, tuple(_RESETS))
         if self.stall_timeout_ms < 1:
             raise ValueError("stall_timeout_ms must be at least 1.")
@@ -128,7 +130,7 @@ class ConsumerSettings(ClientSettings):
         """Convert `auto_offset_reset` to a ListOffsets timestamp, or return None for `none`."""
         if isinstance(self.auto_offset_reset, timedelta):
             return wall_ms - self.auto_offset_reset // timedelta(milliseconds=1)
-        return _RESETS[self.auto_offset_reset]
+        return _RESETS[self.auto_offset_reset or "earliest"]
 
     @property
     def first_protocol(self) -> str:

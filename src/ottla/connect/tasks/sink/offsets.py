@@ -1,13 +1,14 @@
 """Tracks a sink's offsets from the time that records are written until they are committed."""
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from itertools import chain
 from operator import attrgetter, itemgetter
 from typing import Any, Final, NamedTuple
 
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer, commit_with_metadata
+from ottla.client.consuming.assigned_partitions import committable_positions
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.api.errors import explain
@@ -51,6 +52,8 @@ class SinkOffsets:
         self._written_bytes = 0
         self._flushed: dict[TopicPartition, _Next] = {}
         """Flushed but uncommitted offsets. Includes revoked partitions, which may be assigned again."""
+        self._followed: dict[TopicPartition, int | None] = {}
+        """The consumer's position in each open partition, as `follow_consumer` last saw it."""
         self._given_up: dict[TopicPartition, set[tuple[int, int]]] = {}
         """The offset and timestamp of each record that the task gave up on, kept until a flush covers it."""
 
@@ -108,6 +111,20 @@ class SinkOffsets:
         self._unflushed_from.clear()
         self._written_bytes = 0
 
+    def follow_consumer(self, busy: Container[TopicPartition]) -> None:
+        """Move the flushed offsets past transaction markers. `busy` partitions have unfinished records.
+
+        A commit at a marker would stop the sink once retention has deleted that marker.
+        """
+        for partition, position in committable_positions(self._consumer).items():
+            if partition in self._followed and partition not in busy and partition not in self._written:
+                if self._followed[partition] not in (None, position):
+                    self._flushed[partition] = _Next(position, self._topic_id(partition.topic))
+                self._followed[partition] = position
+
+    def stop_following(self, partition: TopicPartition) -> None:
+        self._followed.pop(partition, None)
+
     def forget_written(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
         """Forget unflushed records, and return the first unflushed offset in each partition."""
         forgotten = [partition for partition in partitions if self._written.pop(partition, None)]
@@ -119,7 +136,7 @@ class SinkOffsets:
         """Seek newly assigned partitions past the records that are known to be in the target."""
         for partition in partitions:
             flushed = self._flushed.pop(partition, None)
-            position = self._consumer.position(partition)
+            position = self._followed[partition] = self._consumer.position(partition)
             if partition in stored:
                 flushed = _Next(stored[partition], self._topic_id(partition.topic))
             elif flushed is None or position is None or flushed.offset <= position:

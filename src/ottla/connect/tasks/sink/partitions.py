@@ -7,12 +7,14 @@ from typing import Any, Final
 
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer, group_id_of
+from ottla.client.consuming.assigned_partitions import rewind
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import HandlerTimedOut
 from ottla.client.core.handled_ranges import HandledRanges
+from ottla.client.core.offset_gaps import past_gap, with_gap
 from ottla.client.core.stored_offset import StoredOffset, check_cluster, stored_offsets_of
 from ottla.connect.api.connector import Sink, has_state
 from ottla.connect.api.errors import ConnectError, Retry
@@ -62,6 +64,9 @@ class SinkPartitions(RebalanceListener):
         self._has_buffer = type(sink).flush is not Sink.flush
         self._commits_ranges = not has_state(sink)
         """Whether commits include the ranges of records that finished out of order."""
+        self._stores_offsets = type(sink).stored_offsets is not Sink.stored_offsets
+        self._stored_ends: dict[TopicPartition, int] = {}
+        """The offset that the target stores, at the latest once the sink has been flushed."""
         self._suspect_ends: dict[TopicPartition, int] = {}
         """For each partition, the offset just past the records that were part of a failed `flush`."""
         self._failed_flush: tuple[Exception, float] | None = None
@@ -87,7 +92,16 @@ class SinkPartitions(RebalanceListener):
             self.offsets.mark_flushed()
         elif self.offsets.needs_flush and not self.may_have_lost_records:
             await self._flush()
+        if not self.may_have_lost_records:
+            self.offsets.follow_consumer(busy=self._backlog.first_offsets())
         await self.offsets.commit()
+
+    def note_stored(self, written: Sequence[RawRecord]) -> None:
+        """Note records that the sink has written, so that their offsets reach the target."""
+        if self._stores_offsets:
+            for place, last in {record[:2]: record for record in written}.items():
+                partition = TopicPartition(*place)
+                self._stored_ends[partition] = max(last.offset + 1, self._stored_ends.get(partition, 0))
 
     def needs_own_flush(self, records: Sequence[RawRecord]) -> bool:
         """Return whether the write of these records must include a `flush`.
@@ -191,6 +205,7 @@ class SinkPartitions(RebalanceListener):
                 self._seek({name: first_offsets[name] for name in partitions if name in first_offsets})
                 for partition in partitions:
                     self._backlog.forget(partition)
+                    self.offsets.stop_following(partition)
                 self.limit_fetching()
             with suppress(Interrupted):
                 await self._task.release(partitions)
@@ -216,12 +231,16 @@ class SinkPartitions(RebalanceListener):
         stored = _check_stored_offsets(await self._task.stored_offsets(partitions))
         stored = {partition: stored[partition] for partition in partitions if partition in stored}
         check_cluster(stored, self._consumer.cluster_id, _ADVICE)
-        offsets = {partition: offset for partition, (offset, _) in stored.items()}
+        for partition in partitions:
+            self._stored_ends.pop(partition, None)
+        self._stored_ends |= {partition: offset for partition, (offset, _) in stored.items()}
+
+        wanted = partitions if self._commits_ranges else list(stored)
+        commits, _ = await start_positions(cluster_of(self._consumer), group_id_of(self._consumer), wanted)
+        offsets = {name: past_gap(offset, commits.get(name)).offset for name, (offset, _) in stored.items()}
 
         self.offsets.seek_past_stored(sorted({*partitions} & {*self._consumer.assignment}), offsets)
         if self._commits_ranges:
-            group_id = group_id_of(self._consumer)
-            commits, _ = await start_positions(cluster_of(self._consumer), group_id, partitions)
             for partition, commit in commits.items():
                 self._backlog.resume(partition, HandledRanges.of(commit))
 
@@ -233,11 +252,11 @@ class SinkPartitions(RebalanceListener):
     def _with_metadata(self, partition: TopicPartition, offset: int) -> CommittedOffset:
         if self._commits_ranges:
             return self._backlog.finished_ranges(partition, offset).attach_to(CommittedOffset(offset))
-        return CommittedOffset(offset)
+        return with_gap(self._stored_ends.get(partition, offset), CommittedOffset(offset))
 
     def _seek(self, offsets: Mapping[TopicPartition, int]) -> None:
         for partition in sorted(offsets.keys() & set(self._consumer.assignment)):
-            self._consumer.seek(partition, offsets[partition])
+            rewind(self._consumer, partition, offsets[partition])
 
 
 def _check_stored_offsets(stored: object) -> dict[TopicPartition, StoredOffset]:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
-from ottla.client.consuming.assigned_partitions import report_progress
+from ottla.client.consuming.assigned_partitions import name_reset_setting, report_progress
 from ottla.client.dead_letters.requests import OperatorRequests
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException, invalid
@@ -54,6 +54,7 @@ class SinkRunner(BaseRunner):
         self._consumer: Consumer[Any, Any] = check_settings(
             "consumer", partial(Consumer, subscription(config)), settings
         )
+        name_reset_setting(self._consumer, "consumer.override.auto.offset.reset=earliest")
         poll_interval_ms = max(int(settings["properties"].get("max.poll.interval.ms", 300_000)), 1)
         poll_records_max = int(settings["properties"].get("max.poll.records", 500))
         self._tick_s = min(_TICK_S, poll_interval_ms / 3000, max(worker.task_stuck_timeout_ms, 10) / 1000)

@@ -205,6 +205,8 @@ class SinkWriter:
         self._steps.progress.records += len(written)
         if self._partitions.at_stored_offset and not originals[0].is_replay:
             self._partitions.at_stored_offset.difference_update(map(partition_of, written))
+        if not originals[0].is_replay:
+            self._partitions.note_stored(written)
         self._finish(written)
 
         rejected = sorted(write.rejected.items())
