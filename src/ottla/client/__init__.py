@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from ottla.client.producing.deliveries import RecordMetadata as RecordMetadata
     from ottla.client.serdes.serde import Double as Double
     from ottla.client.serdes.serde import Integer as Integer
+    from ottla.client.serdes.serde import Long as Long
     from ottla.client.serdes.serde import RegistryError as RegistryError
     from ottla.client.serdes.serde import Serde as Serde
     from ottla.client.serdes.serde import nullable as nullable
@@ -82,6 +83,7 @@ _MODULES = {
     "InvalidTopic": "ottla.protocol.errors",
     "KafkaError": "ottla.protocol.errors",
     "LogTruncation": "ottla.client.core.consumer.fetcher",
+    "Long": "ottla.client.serdes.serde",
     "MetricName": "ottla.metrics.sensors",
     "NoOffsetForPartition": "ottla.client.core.consumer.fetcher",
     "OffsetOutOfRange": "ottla.client.core.consumer.fetcher",

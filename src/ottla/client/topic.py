@@ -11,6 +11,7 @@ from ottla.client.serdes.serde import (
     RawBytes,
     RegistryError,
     Serde,
+    for_input,
     serde_for,
 )
 from ottla.client.serdes.topic_schemas import TopicSchemas
@@ -86,6 +87,8 @@ class Topic(Generic[Key, Value]):
         self.name = name
         self.key: Serde[Any] = RawBytes() if key is None else serde_for(key)
         self.value: Serde[Any] = RawBytes() if value is None else serde_for(value)
+        self._input_key = for_input(self.key)
+        self._input_value = for_input(self.value)
         self._schemas = TopicSchemas(name, self.key, self.value)
 
     def __repr__(self) -> str:
@@ -122,9 +125,9 @@ class Topic(Generic[Key, Value]):
         whole = move_ids_from_headers(record, id_headers) if id_headers and record.headers else record
 
         try:
-            key = self.key.deserialize(whole.key)
+            key = self._input_key.deserialize(whole.key)
             part = "value"
-            value = self.value.deserialize(whole.value)
+            value = self._input_value.deserialize(whole.value)
         except (TypeError, ValueError) as error:
             raise UndecodableRecord(record, f"The {part} can't be decoded: {describe_error(error)}") from None
         except (ConnectionError, TimeoutError) as error:  # the record itself may be fine
@@ -139,6 +142,11 @@ class Topic(Generic[Key, Value]):
 def schemas_of(topic: Topic[Any, Any]) -> TopicSchemas:
     """Return the object that tracks a topic's registered schemas."""
     return topic._schemas  # noqa: SLF001  # a property would be public
+
+
+def input_serdes(topic: Topic[Any, Any]) -> tuple[Serde[Any], Serde[Any]]:
+    """Return the serdes that read the topic's keys and values, with the checks for untrusted input."""
+    return topic._input_key, topic._input_value  # noqa: SLF001  # properties would be public
 
 
 def name_of(topic: str | Topic[Any, Any]) -> str:

@@ -1,6 +1,7 @@
 """The `Serde` protocol, the built-in serdes, and the rules for choosing a serde for a type."""
 
 from collections.abc import Callable
+from copy import copy
 from dataclasses import is_dataclass
 from functools import partial
 from struct import Struct, error
@@ -25,6 +26,7 @@ _INT32 = Struct(">i")
 _INT64 = Struct(">q")
 _FLOAT64 = Struct(">d")
 _EXACT_INTEGER_MAX = 2**53
+_DIGITS_MIN = int.from_bytes(b"-0000000")
 
 
 class Serde(Protocol[T]):
@@ -153,20 +155,46 @@ class UuidText:
 
 
 class Long:
-    """Encodes integers in 64 bits, like Kafka's `LongSerializer`."""
+    """A serde for 64-bit integers, which accepts any eight bytes.
+
+    A plain `int` has the same format. However, it rejects input that consists of eight digits, such as the
+    text `10234567`, because that would be read as an unrelated number.
+
+    Java: `Serdes.Long`.
+
+    Example:
+        ```
+        visits = Topic("visits", key=Long(), value=str)
+        ```
+    """
 
     def serialize(self, data: int) -> bytes:
+        """Encode an integer as eight big-endian bytes."""
         try:
             return _INT64.pack(data)
         except error:
             raise InvalidData(f"this {type(_not_null(data)).__name__} is not a 64-bit integer") from None
 
     def deserialize(self, data: bytes | None) -> int:
+        """Decode an integer from eight big-endian bytes."""
         try:
             number: int = _INT64.unpack(data)[0]  # type: ignore[arg-type]  # None raises TypeError
         except (error, TypeError):
             size = len(_not_null(data))
             raise InvalidData(f"got {size} bytes, but an integer takes {_INT64.size}") from None
+        return number
+
+
+class _InputLong(Long):
+    """Reads an `int` that another program has written, possibly as text."""
+
+    def deserialize(self, data: bytes | None) -> int:
+        number = Long.deserialize(self, data)
+        if number >= _DIGITS_MIN and data and data.removeprefix(b"-").isdigit():
+            raise InvalidData(
+                "it looks like text of eight digits, not like a binary integer. Declare it as `str`, or as "
+                "`Long()` to read the bytes as a 64-bit integer anyway"
+            )
         return number
 
 
@@ -263,6 +291,7 @@ def nullable(given: "type[T] | Serde[T]") -> "Serde[T | None]":
 _PLAIN_FORMATS: dict[type, Serde[Any]] = {str: Text(), UUID: UuidText(), int: Long(), bytes: Bytes()}
 """The serdes for keys, values and state, chosen by the class of their plain values. Everything else uses
 JSON."""
+_INPUT_LONG = _InputLong()
 
 
 def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
@@ -276,6 +305,17 @@ def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
 
     serde = _non_null_serde(without_none(given))
     return cast("Serde[T]", _Nullable(serde)) if allows_none(given) else serde
+
+
+def for_input(serde: "Serde[T]") -> "Serde[T]":
+    """Return the serde that reads an input topic. State and internal topics use `serde` itself."""
+    if base_serde(serde) is not _PLAIN_FORMATS[int]:
+        return serde
+    if isinstance(serde, _Nullable | _Validated):
+        wrapper = copy(serde)
+        wrapper.serde = for_input(serde.serde)
+        return cast("Serde[T]", wrapper)
+    return cast("Serde[T]", _INPUT_LONG)
 
 
 def _non_null_serde(type_: Any) -> Serde[Any]:
@@ -297,6 +337,7 @@ _FORMAT_NAMES: dict[type, str] = {
     Text: "text",
     UuidText: "UUID",
     Long: "integer",
+    _InputLong: "integer",
     Json: "JSON",
     DataclassUnionJson: "JSON",
     PydanticJson: "JSON",

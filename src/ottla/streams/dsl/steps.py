@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any
 
 from ottla.client.serdes.serde import Serde, format_name, nullable
-from ottla.client.topic import Topic
+from ottla.client.topic import Topic, input_serdes
 from ottla.streams.processors import stateless
 from ottla.streams.topology.graph import (
     ChoosingSink,
@@ -149,6 +149,6 @@ def read_stream(
     first = topics[0]
     name = topology.new_name("KSTREAM-SOURCE-")
     source = topology.add_source(
-        Source(name, tuple(topic.name for topic in topics), first.key, first.value, timestamp)
+        Source(name, tuple(topic.name for topic in topics), *input_serdes(first), timestamp)
     )
     return Step(topology, source.name, first.key, first.value)

@@ -10,7 +10,7 @@ from typing import Any, get_args
 
 from ottla.client.core.settings import check_choice
 from ottla.client.serdes.serde import nullable
-from ottla.client.topic import Topic
+from ottla.client.topic import Topic, input_serdes
 from ottla.streams.dsl.steps import Step
 from ottla.streams.processors import stateless, suppressing, tables
 from ottla.streams.state.stores.expiring import key_value_store
@@ -59,7 +59,8 @@ def read_table(
     topology.table_topics[topic.name] = store_name
 
     source = topology.new_name("KSTREAM-SOURCE-")
-    topology.add_source(Source(source, (topic.name,), nullable(topic.key), nullable(topic.value), timestamp))
+    input_key, input_value = input_serdes(topic)
+    topology.add_source(Source(source, (topic.name,), nullable(input_key), nullable(input_value), timestamp))
     store = replace(
         table_store(store_name, topic.key, topic.value, source_topic, ttl, history), is_global=is_global
     )
