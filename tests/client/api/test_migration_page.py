@@ -15,7 +15,7 @@ import pytest
 import ottla.client
 from ottla.client import blocking
 from ottla.client.core.consumer.settings import ConsumerSettings
-from ottla.streams import App, Context, Stream, Topic
+from ottla.streams import App, Context, Stream, TimeWindows, Topic
 from ottla.testing import Kafka
 from tests.support.paths import ROOT
 
@@ -90,7 +90,8 @@ def test_the_names_in_each_table_row_exist(row: Row) -> None:
 def test_the_replacement_for_a_framework_feature_exists(code: str) -> None:
     grouped = App("ward").stream(Topic("orders", key=str)).group_by_key()
     names = ASYNC | {"app": App, "stream": Stream, "grouped": type(grouped), "context": Context}
-    check(code, names, {*inspect.signature(App).parameters, *inspect.signature(Topic).parameters})
+    classes = (App, Topic, TimeWindows)
+    check(code, names, {name for class_ in classes for name in inspect.signature(class_).parameters})
 
 
 def partitions_of_keys(kafka: Kafka, write: Any) -> dict[bytes | None, int]:

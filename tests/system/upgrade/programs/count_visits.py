@@ -1,4 +1,4 @@
-"""Count each patient's visits. The keys are text, but this application has always declared them as numbers."""
+"""Count the visits of each patient. The keys are text, but have always been declared as numbers."""
 
 import sys
 
