@@ -7,7 +7,8 @@ Each module defines a generator, which the upgrade interrupts:
         yield
         ...  # check that nothing is lost or repeated: they now run the current code
 
-All kinds share one cluster, so choose your own names for topics and groups. To run one kind by itself:
+All kinds share one cluster, so choose your own names for topics and groups, and finish by running all the
+tests. While you work, run one kind by itself:
 
     make nightly ARGS='tests/system/upgrade -k "alone and streams"'
 """

@@ -7,20 +7,20 @@ from ottla.client.blocking import Admin
 from tests.support.nodes.ottla_node import ottla_node
 from tests.system.upgrade.site import Site
 
-_DOSES = TopicPartition("doses", 0)
+_INFUSIONS = TopicPartition("infusions", 0)
 
 
 def store_and_check(site: Site) -> Iterator[None]:
     store, key = site.directory / "backup", site.directory / "backup.key"
 
     def back_up(dose: str) -> None:
-        site.produce("doses", dose)
+        site.produce("infusions", dose)
         site.ottla("backup", "run", store, site.bootstrap, "--key-file", key)
 
     site.ottla("backup", "key", key)
     back_up("10 mg")
     with site.admin() as admin:
-        admin.alter_group_offsets("pharmacy", {_DOSES: 1})
+        admin.alter_group_offsets("pharmacy", {_INFUSIONS: 1})
     back_up("20 mg")
 
     yield
@@ -29,5 +29,5 @@ def store_and_check(site: Site) -> Iterator[None]:
     back_up("30 mg")
     site.ottla("restore", "cluster", store, "--key-file", key, "--dir", site.directory / "restored/data")
     with ottla_node(site.directory / "restored") as node, Admin(bootstrap_servers=node.bootstrap) as admin:
-        assert site.values("doses", bootstrap_servers=node.bootstrap) == ["10 mg", "20 mg", "30 mg"]
-        assert admin.fetch_group_offsets("pharmacy")[_DOSES].offset == 1
+        assert site.values("infusions", bootstrap_servers=node.bootstrap) == ["10 mg", "20 mg", "30 mg"]
+        assert admin.fetch_group_offsets("pharmacy")[_INFUSIONS].offset == 1
