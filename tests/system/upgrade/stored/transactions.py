@@ -4,11 +4,11 @@ from collections.abc import Iterator
 
 from tests.system.upgrade.site import Site
 
-_VISITS = ["ana", "luis", "eva", "juan"]
+_STAYS = ["ana", "luis", "eva", "juan"]
 
 
 def store_and_check(site: Site) -> Iterator[None]:
-    site.produce("visits", *_VISITS)
+    site.produce("stays", *_STAYS)
     site.launch("bill", "commit", "abort", "commit", "open").wait_for("The transaction is open.")
 
     yield
@@ -18,6 +18,6 @@ def store_and_check(site: Site) -> Iterator[None]:
         assert admin.describe_transaction("billing").state == "Ongoing"
 
     site.run("bill", "commit", "commit")
-    assert site.values("bills") == _VISITS
+    assert site.values("bills") == _STAYS
     written = site.values("bills", isolation_level="read_uncommitted")
     assert written == ["ana", "luis", "luis", "eva", "eva", "juan"]
