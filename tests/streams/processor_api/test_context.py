@@ -16,7 +16,6 @@ from ottla.streams import (
     TopologyTestDriver,
 )
 from ottla.streams.topology.timers import Timers
-from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 PULSES, BEDS = Topic("pulses", key=str, value=int), Topic("beds", key=str, value=int)
 RESULTS = Topic("results", key=str, value=str)
@@ -91,60 +90,6 @@ def test_a_timer_can_cancel_itself_without_affecting_other_timers() -> None:
     context.advance(SECOND)
     context.advance(SECOND)
     assert calls == ["once", "always", "always"]
-
-
-class Remind:
-    """Passes on one reminder for each record with the value 1, by the stream clock."""
-
-    def __init__(self, context: Context[str, str]) -> None:
-        self.context = context
-
-    def process(self, key: str, value: int) -> None:
-        def remind() -> None:
-            timer.cancel()
-            self.context.forward(key, str(self.context.timestamp))
-
-        if value == 1:
-            timer = self.context.every(10 * SECOND, remind, clock="stream")
-
-
-@pytest.mark.parametrize("restarts", [False, True])
-def test_a_timer_created_by_a_record_does_not_depend_on_earlier_restarts(restarts: bool) -> None:
-    app = App("ward", bootstrap_servers=SERVERS)
-    app.stream(PULSES).process(Remind).to(RESULTS)
-
-    async def check(node: SimulatedNode) -> None:
-        await node.create(PULSES.name, RESULTS.name)
-        start_ms = int(node.world.wall_s()) // 10 * 10_000
-        await node.producer.send(PULSES, 0, key="ana", timestamp_ms=start_ms + 1_000)
-        process = await node.start(app)
-        if restarts:
-            await process.stop()
-            await node.start(app)
-        for value, after_ms in ((1, 2_000), (0, 9_000), (0, 11_000)):
-            await node.producer.send(PULSES, value, key="ana", timestamp_ms=start_ms + after_ms)
-        assert await node.read(RESULTS) == [("ana", str(start_ms + 11_000))]
-
-    with_a_node(check)
-
-
-def test_a_timer_created_by_another_timer_waits_for_the_next_interval() -> None:
-    def repeat(context: Context[str, str], times: int) -> None:
-        def call() -> None:
-            timer.cancel()
-            context.forward("ana", str(context.timestamp))
-            if times > 1:
-                repeat(context, times - 1)
-
-        timer = context.every(SECOND, call, clock="stream")
-
-    app = App("ward")
-    first = processor(lambda context, key: repeat(context, 2) if key == "first" else None)
-    app.stream(PULSES).process(first).to(RESULTS)
-    driver = TopologyTestDriver(app)
-    for key, timestamp_ms in (("first", 5_000), ("other", 5_500), ("other", 6_000)):
-        driver.send(PULSES, 72, key=key, timestamp_ms=timestamp_ms)
-    assert driver.read(RESULTS) == [("ana", "5000"), ("ana", "6000")]
 
 
 def test_cancelled_timers_do_not_accumulate() -> None:

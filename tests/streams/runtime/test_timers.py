@@ -11,14 +11,16 @@ from typing import Any
 import pytest
 
 from ottla.client import Producer
-from ottla.sim.streams.process import ProcessFault
-from ottla.streams import App, Context, Topic
+from ottla.sim.streams.process import ProcessFault, SimProcess
+from ottla.streams import App, Context, TimeWindows, Topic
+from tests.streams.comparison.timings import block
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 pytestmark = pytest.mark.integration
 
 PULSES, CALLS = Topic("pulses", key=str, value=int), Topic("calls", key=str, value=int)
 INTERRUPTIONS = ("retry", "deploy", "RESTART", "KILL", "REPLACE", "failed call")
+LIST_OFFSETS, OFFSET_FETCH = 2, 9
 DELAY_MAX_S = 5
 """For how long one interruption can delay a call."""
 
@@ -180,5 +182,84 @@ def test_an_open_input_transaction_does_not_block_the_timer_of_a_new_task() -> N
             await writer.send(PULSES, 70, key="ana")
             await (await node.start(ticking([1]))).stop()
             assert await node.read(CALLS)
+
+    with_a_node(check)
+
+
+def slowly(number: int) -> int:
+    block(0.05)
+    return number
+
+
+def test_calls_continue_in_a_backlog_while_their_time_stands_still() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, CALLS.name)
+        await (await node.start(ticking([1], slowly))).stop()
+        earlier = await node.read(CALLS)
+        await node.send(PULSES, **{str(number): 70 for number in range(400)})
+
+        process = await node.start(ticking([1], slowly))
+        await asyncio.sleep(12)
+        await process.stop()
+        times = [ms for _, ms in await node.read(CALLS)][len(earlier) :]
+        assert len(times) >= 12
+        assert set(times) == {earlier[-1][1]}
+
+    with_a_node(check)
+
+
+def test_a_timers_results_in_a_backlog_are_neither_late_nor_in_the_future() -> None:
+    app = App("ward", bootstrap_servers=SERVERS, dead_letter_topic="late", retry_delays_ms=[])
+    pulses = app.stream(PULSES).map_values(slowly)
+    both = pulses.process(partial(Ticker, [1]), key=str, value=int).merge(pulses)
+    windows = TimeWindows(timedelta(milliseconds=100), grace=timedelta(0))
+    both.group_by_key().windowed_by(windows).count("counts")
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        for _ in range(200):
+            await node.producer.send(PULSES, 70, key="0/1")
+            await asyncio.sleep(0.2)
+        await node.start(app)
+        await asyncio.sleep(10)
+        assert await node.read(Topic("late")) == []
+
+    with_a_node(check)
+
+
+def test_a_timer_keeps_its_pace_when_the_clock_is_set_back() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, CALLS.name)
+        app = ticking([2])
+        offset_s = 0
+        process = SimProcess(
+            node.world, "p", app.topology, app.settings, lambda: node.world.wall_s() + offset_s
+        )
+        await asyncio.sleep(5)
+        offset_s = -3600
+        await asyncio.sleep(10)
+        await process.stop()
+        assert len(await node.read(CALLS)) == 7
+
+    with_a_node(check)
+
+
+def test_tasks_share_their_checks() -> None:
+    lookups: list[bytes] = []
+
+    def count(_: object, frame: bytes) -> None:
+        if int.from_bytes(frame[4:6]) in (LIST_OFFSETS, OFFSET_FETCH):
+            lookups.append(frame)
+
+    app = App("ward", bootstrap_servers=SERVERS)
+    app.stream(PULSES).repartition("shuffled").process(partial(Ticker, [1]), key=str, value=int).to(CALLS)
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, CALLS.name, partitions=20)
+        await node.start(app)
+        await node.settle()
+        node.world.network.on_write = count
+        await asyncio.sleep(5)
+        assert 5 <= len(lookups) <= 5 * 12, "20 separate checks would send over 100 requests per second"
 
     with_a_node(check)

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Final, Generic, Literal, Protocol, TypeVar, get_args
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.settings import check_choice
@@ -12,7 +12,7 @@ from ottla.streams.processor_api.stores import Opened, ProcessorStore
 from ottla.streams.processor_api.write_back_cache import WriteBackCache
 from ottla.streams.processors.deep_copy import copy_value
 from ottla.streams.state.window_definitions import check_positive, milliseconds
-from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
+from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler, TopologyError
 from ottla.streams.topology.table_values import ValueGetter
 from ottla.streams.topology.timers import Timer, TimerCallback
 from ottla.streams.topology.types import check_time
@@ -28,6 +28,11 @@ OutValue = TypeVar("OutValue")
 K = TypeVar("K")
 V = TypeVar("V")
 Clock = Literal["wall", "stream"]
+_TIMER_AFTER_START: Final = (
+    "A timer must be created in the processor's constructor, because any other timer would be lost at the "
+    "next restart. Store each deadline in a state store, and let one timer compare the deadlines with "
+    "context.timestamp."
+)
 
 
 class _TaskAccess(Protocol):
@@ -54,6 +59,8 @@ class _TaskAccess(Protocol):
     def set_headers(self, headers: Sequence[Header]) -> None: ...
 
     def call_every(self, interval_ms: int, function: TimerCallback, clock: Clock) -> Timer: ...
+
+    def timer_result_ms(self) -> int: ...
 
 
 class RecordProcessor(Protocol[InKey, InValue]):
@@ -90,9 +97,19 @@ class BaseContext:
         self.timestamp = 0
         """The current record's timestamp, in milliseconds since 1970.
 
-        In a timer callback, this is the current time.
+        In a wall-clock timer's callback, this is the time up to which the task has processed all of its
+        input. It is normally a moment ago, and stands still during a backlog.
         """
         self.caches = defaultdict[object, WriteBackCache](WriteBackCache)
+        self.is_started = False
+
+    @property
+    def result_ms(self) -> int:
+        """The timestamp for forwarded records and store changes.
+
+        :meta private:
+        """
+        return max(self.timestamp, self._task.timer_result_ms()) if self._is_in_timer else self.timestamp
 
     @property
     def topic(self) -> str | None:
@@ -146,17 +163,20 @@ class BaseContext:
     def every(self, interval: timedelta, function: Callable[[], object], *, clock: Clock = "wall") -> Timer:
         """Call `function` periodically, until the timer is cancelled.
 
-        Create timers in the processor's constructor, and keep deadlines in a store. The processor is
-        recreated after a retry, restart or rebalance, so a timer created in `process` would be lost. A
-        wall-clock timer created in the constructor keeps its due time, at the cost of one commit per call.
+        Call this in the processor's constructor, and keep deadlines in a store. A wall-clock timer keeps its
+        due time after a restart, at the cost of one commit per call. In a backlog, its calls continue, but
+        `timestamp` stands still.
 
         Java: `ProcessingContext.schedule`.
 
         Args:
             clock: With "stream", the timer uses the highest record timestamp, which only advances when
                 records arrive. The function is called after each record that advances this time to or past a
-                multiple of `interval`. If `process` creates the timer, the record that is being processed can
-                already trigger the first call.
+                multiple of `interval`.
+
+        Raises:
+            TopologyError: If called from `process` or from a timer, because that timer would be lost at the
+                next restart. This stops the application.
 
         Example:
             ```
@@ -165,6 +185,8 @@ class BaseContext:
         """
         check_positive(interval, "interval")
         check_choice("clock", clock, get_args(Clock))
+        if self._has_started():
+            raise TopologyError(_TIMER_AFTER_START)
 
         def call(now_ms: int) -> None:
             self.timestamp = now_ms
@@ -175,6 +197,10 @@ class BaseContext:
                 self._is_in_timer = False
 
         return self._task.call_every(milliseconds(interval), call, clock)
+
+    def _has_started(self) -> bool:
+        """Return whether the processor's constructor has returned."""
+        return self.is_started
 
     def _before_forward(self, value: V) -> V:
         """Flush changes to stores that later steps share, and return a copy of `value` to forward.
@@ -231,7 +257,7 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
             headers: Replaces all headers. To add a header, pass `[*context.headers, (name, value)]`.
         """
         if timestamp_ms is None:
-            timestamp_ms = self.timestamp
+            timestamp_ms = self.result_ms if self._is_in_timer else self.timestamp  # saves a call per record
         else:
             check_time(timestamp_ms, "timestamp_ms")
 
@@ -316,6 +342,7 @@ def process_with(create: Callable[[Context[Any, Any]], RecordProcessor[Any, Any]
     def start(task: ProcessorContext) -> RecordHandler:
         context = Context[Any, Any](task)
         process_record = create(context).process
+        context.is_started = True
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             context.timestamp = timestamp
@@ -334,6 +361,7 @@ def process_values_with(
     def start(task: ProcessorContext) -> RecordHandler:
         context = ValuesContext[Any](task)
         process_record = create(context).process
+        context.is_started = True
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             context.key = key

@@ -30,8 +30,10 @@ ReadValue = TypeVar("ReadValue", covariant=True)
 class StoreContext(Protocol):
     """The part of a processor's context that its stores use."""
 
-    timestamp: int
     caches: defaultdict[object, WriteBackCache]
+
+    @property
+    def result_ms(self) -> int: ...
 
 
 class Entries(Protocol[ReadKey, ReadValue]):
@@ -108,7 +110,7 @@ class _StoreMapping(MutableMapping[K, V]):
 
         :meta private:
         """
-        self._store.put(key, value, self._context.timestamp)
+        self._store.put(key, value, self._context.result_ms)
 
     def _cache_read_value(self, key: K, stored: V) -> V:
         """Cache a value that was just read, so that a key yields the same object throughout one call."""
@@ -161,7 +163,7 @@ class _KeyValueMapping(_StoreMapping[K, V]):
         context = self._context
         key_bytes = self._key_format.serialize(key)
         data = None if value is None else self.value_format.serialize(value)
-        store.put_bytes(key_bytes, data, context.timestamp)
+        store.put_bytes(key_bytes, data, context.result_ms)
 
         if type(value) not in IMMUTABLE:
             key = key if type(key) in IMMUTABLE else deepcopy(key)
@@ -223,7 +225,7 @@ class _FixedWindows(WindowMapping[K, V]):
 
     def write(self, key: Windowed[K], value: V | None) -> None:
         self._check(key)
-        self._store.put(key.key, value, key.start_ms, self._context.timestamp)
+        self._store.put(key.key, value, key.start_ms, self._context.result_ms)
 
     def _check(self, window: Windowed[K]) -> None:
         _check_size(window, self._size_ms)
@@ -247,7 +249,7 @@ class DuplicateWindows(Generic[K, V]):
             raise ValueError(
                 "A store with duplicates can't delete values. They are kept until `retention` expires."
             )
-        self._store.put(window.key, value, window.start_ms, self._context.timestamp)
+        self._store.put(window.key, value, window.start_ms, self._context.result_ms)
 
     def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
         """Return the values of `key` in the windows that start between `from_ms` and `to_ms`, inclusive."""

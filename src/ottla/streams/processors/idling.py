@@ -81,6 +81,11 @@ class IdleTimers:
     def add(self, now_ms: int, interval_ms: int, function: Callable[[int], None]) -> None:
         self._timers.append(_Timer(now_ms + interval_ms, interval_ms, function))
 
+    def shift(self, change_ms: int) -> None:
+        """Move the due times along with a clock that has been set."""
+        for timer in self._timers:
+            timer.due_ms += change_ms
+
     def run(self, now_ms: int, caught_up: CaughtUp) -> None:
         """Fire the timers that were due by `caught_up.wall_ms`, passing each its event-time limit."""
         for timer in self._timers:

@@ -267,7 +267,12 @@ class Runner:
     def _obstacle(self, membership: Membership, manager: TaskManager) -> str:
         is_restoring = manager.is_restoring or any(task.backfills.is_under_way for task in self.tasks)
         restoring = "A task is restoring its state." if is_restoring else ""
-        held = self._executor.order_checks.obstacle(self._settings.stall_timeout_ms) if self._executor else ""
+        held = ""
+        if (executor := self._executor) is not None:
+            held = (
+                executor.order_checks.obstacle(self._settings.stall_timeout_ms)
+                or executor.idle_checks.obstacle()
+            )
         return membership.obstacle or self._outputs.obstacle or restoring or held
 
     def _outage(self, membership: Membership, manager: TaskManager) -> str:
@@ -591,6 +596,7 @@ class Runner:
         """Run one transaction, or wait briefly. Offsets are renewed even while the process is paused."""
         wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
         is_stable = membership.is_connected and not (membership.obstacle or manager.is_restoring)
+        executor.idle_checks.can_move = is_stable
 
         if is_stable and executor.is_renewal_due:
             self._transaction_began_s = asyncio.get_running_loop().time()

@@ -130,7 +130,13 @@ class TaskExecutor:
         self._is_at_end = self._ends.is_at_end if topology.waits_for_inputs else lambda _: True
         self._reader = InputReader(consumer)
         self._table_ends = TableEnds(topology, offsets_cluster, background, self._reader.known_end)
-        self._idle_checks = IdleChecks(topology, offsets_cluster, background)
+        self.idle_checks = IdleChecks(
+            topology,
+            offsets_cluster,
+            background,
+            known_end=self._reader.known_end,
+            stall_timeout_ms=settings.stall_timeout_ms,
+        )
         self.order_checks = OrderChecks(topology, offsets_cluster, background, self._reader.known_end)
         self._partitioners = PartitionerCheck(topology, cluster_of(consumer).view)
         self._split_keys = SplitKeyCheck(topology, cluster_of(consumer).view)
@@ -183,6 +189,7 @@ class TaskExecutor:
         self._changelogs.versioned = {
             topic_partition for task in self._feeders for topic_partition in task.versioned_changelogs()
         }
+        self.idle_checks.set_tasks(self._feeders)
         self._metrics.set_tasks(self._feeders)
         self._replays.set_tasks(self._feeders)
 
@@ -195,7 +202,7 @@ class TaskExecutor:
         """Wait up to `timeout_ms` for records or a timer. Return whether `run_transaction` has work."""
         self._retries.end_back_offs(self._may_start, self._now_s())
         feeders = self._free_feeders()
-        self._idle_checks.update([feeder.task for feeder in feeders], self._now_ms())
+        self.idle_checks.update([feeder.task for feeder in feeders], self._now_ms())
         self.order_checks.update(feeders)
 
         if self._damage is not None:
@@ -210,7 +217,7 @@ class TaskExecutor:
             timeout_ms = 0
 
         is_waiting = any(feeder.waiting and feeder.held_s < _SHORT_WAIT_S for feeder in feeders)
-        if is_waiting or self._idle_checks.has_check_since(self._now_ms() - 1000 * _SHORT_WAIT_S):
+        if is_waiting or self.idle_checks.has_check_within(_SHORT_WAIT_S):
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
 
         began_s = self._polled_s = self._now_s()
@@ -257,6 +264,7 @@ class TaskExecutor:
                 feeder.renewal_due_s = self._now_s() + RENEWAL_INTERVAL_S
                 self._changed_tasks[feeder.task] = None
 
+        self.idle_checks.after_commit(self._changed_tasks)
         self._changed_tasks.clear()
         self._is_in_transaction = False
 
@@ -272,10 +280,7 @@ class TaskExecutor:
     @property
     def is_idle(self) -> bool:
         """Whether all results are committed, no records are waiting, and no timer is due."""
-        has_due_timer = any(
-            min(task.clock.idle_timers.next_ms, task.clock.wall_timers.next_ms) <= self._now_ms()
-            for task in self._feeders
-        )
+        has_due_timer = any(task.clock.next_due_ms <= self._now_ms() for task in self._feeders)
         return not (self._is_in_transaction or self._has_work() or has_due_timer or self._retries.held)
 
     def _has_work(self) -> bool:
@@ -284,7 +289,7 @@ class TaskExecutor:
             has_records
             or bool(self._changed_tasks)
             or self._next_timer_ms() == 0
-            or self._idle_checks.has_result
+            or self.idle_checks.has_result
         )
 
     def _now_ms(self) -> int:
@@ -293,7 +298,7 @@ class TaskExecutor:
     def _next_timer_ms(self) -> int:
         """Return how long to wait for the next timer, or a large value if there is no timer."""
         tasks = (feeder.task for feeder in self._free_feeders() if not feeder.unfetched_inputs)
-        next_ms = min((task.clock.wall_timers.next_ms for task in tasks), default=TIME_MAX)
+        next_ms = min((task.clock.wall_timers.wake_ms for task in tasks), default=TIME_MAX)
         return max(0, next_ms - self._now_ms())
 
     async def run_transaction(
@@ -378,6 +383,7 @@ class TaskExecutor:
             task.memo.after_commit()
 
         self._replays.after_commit()
+        self.idle_checks.after_commit(self._changed_tasks)
         if self._changed_tasks:
             self._deferring_transactions = max(0, self._deferring_transactions - 1)
 
@@ -549,6 +555,7 @@ class TaskExecutor:
             )
 
         if records:
+            task.note_batch(records[0])
             self._reader.after_batch(task)
             if failed := self._retries.successes.keys():  # a lane can be ahead of the task's offset
                 task.memo.passed |= failed & map(position_of, records)
@@ -557,7 +564,11 @@ class TaskExecutor:
 
         has_changed_times = False
         if not feeder.unfetched_inputs:
-            has_changed_times = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
+            has_changed_times = task.advance(
+                self._now_ms(),
+                self.idle_checks.pop_result(task),
+                is_stalled=self.idle_checks.is_stalled(task),
+            )
         await finish_calls(task, self._supervision)
         await self._evict(task, task.cache.bytes_max)
 

@@ -57,6 +57,8 @@ class Upstream:
         self._cluster = cluster
         self.standstill: StalledPosition | None = None
         """The partition that has been stuck the longest, among those that the check is waiting for."""
+        self.moves = 0
+        """How often an awaited partition has been seen at a new offset."""
 
     async def wait_for(self, subtopologies: Sequence[Subtopology]) -> None:
         """Wait until these sub-topologies have processed their current inputs, one after the other."""
@@ -87,7 +89,9 @@ class Upstream:
                 if offset is None and (held_ms := self._held_ms_of(commit)) > self._due_ms:
                     self.held_ms = min(self.held_ms, held_ms)
                     del ends[partition]
+                    self.moves += partition in behind
                 elif partition not in behind or behind[partition].offset != offset:
+                    self.moves += 1
                     behind[partition] = StalledPosition(asyncio.get_running_loop().time(), partition, offset)
 
             self.standstill = min((behind[partition] for partition in ends), default=None)

@@ -75,7 +75,7 @@ class StreamTask:
         self.subtopology = subtopology
         self._metadata = metadata or OffsetMetadata()
 
-        self.clock = TaskClock(now_ms, self._metadata.times, self._metadata.due_ms)
+        self.clock = TaskClock(now_ms, self._metadata)
         self.current = TaskActivity(partition, CacheFlush(partition))
         self.pipeline = Pipeline(topology, subtopology, self.current)
         self.cache = RecordCache(self.current)
@@ -181,7 +181,10 @@ class StreamTask:
         """Return the metadata to commit with the current `offsets`."""
         clock = self.clock
         return self._metadata._replace(
-            times=clock.saved_ms(), held_ms=clock.idle_timers.held_ms(), due_ms=clock.wall_timers.due_ms()
+            times=clock.saved_ms(),
+            held_ms=clock.idle_timers.held_ms(),
+            due_ms=clock.wall_timers.due_ms(),
+            timer_ms=clock.wall_timers.time_ms if clock.wall_timers else None,
         )
 
     def timestamp_function(self) -> Callable[[RawRecord], int] | None:
@@ -208,7 +211,7 @@ class StreamTask:
 
         With asynchronous steps, this runs only the first stage, and `finish_calls` runs the rest.
         """
-        self.clock.now_ms = now_ms
+        self.clock.move_to(now_ms)
         current = self.current
         timers = self.clock.stream_timers
         stream_time = self.clock.stream_time
@@ -228,11 +231,9 @@ class StreamTask:
                     self.runner.record_failure(record, error)
                     raise
 
-            if timer_stage or timers.next_ms <= stream_time.ms:  # a later stage may still add timers
+            if timer_stage or timers.next_ms <= stream_time.ms:  # a later stage may still reschedule timers
                 current.headers = ()
                 run_timers(stream_time.ms)
-            else:
-                timers.handled_ms = stream_time.ms
 
     def _process(self, record: RawRecord) -> None:
         decode_key, decode_value, extract, forward, id_headers = self._sources[record.topic]
@@ -276,15 +277,24 @@ class StreamTask:
             store, source = self._decoded_tables[record.topic]
             restore_if_decodable(self.stores[store], source, record)
 
-    def advance(self, now_ms: int, caught_up: CaughtUp | None = None) -> bool:
-        """Fire the due wall-clock timers, and return whether any saved time or due time has changed.
+    def note_batch(self, first: RawRecord) -> None:
+        """Keep the timers' time at or before a batch's first record, until the first check has finished."""
+        timers = self.clock.wall_timers
+        if timers and not timers.is_checked:
+            timestamp_of = self.timestamp_function()
+            if (timestamp := first.timestamp if timestamp_of is None else timestamp_of(first)) > 0:
+                timers.time_ms = min(timers.time_ms, timestamp)
 
-        Idle timers fire only if `caught_up` is given.
+    def advance(self, now_ms: int, caught_up: CaughtUp | None = None, *, is_stalled: bool = False) -> bool:
+        """Fire the timers whose wait is over, and return whether any saved time or due time has changed.
+
+        `caught_up` is the result of a check that has just finished. `is_stalled` describes the running check.
         """
         before = self.clock.saved_ms(), self.clock.wall_timers.due_ms()
-        self.clock.now_ms = now_ms
+        self.clock.move_to(now_ms)
         self.current.headers = ()
-        self.clock.wall_timers.run(now_ms)
+        checked_ms = None if caught_up is None else caught_up.wall_ms
+        self.clock.wall_timers.run_waiting(now_ms, checked_ms, is_stalled=is_stalled)
         if caught_up is not None:
             self.clock.idle_timers.run(now_ms, caught_up)
         return (self.clock.saved_ms(), self.clock.wall_timers.due_ms()) != before

@@ -174,18 +174,20 @@ class TaskContext:
         def call(now_ms: int) -> None:
             self._run_alone(TimerCall(self._name, self.partition), partial(function, now_ms))
 
-        timers = self._task.clock.stream_timers
         if clock == "wall":
             return self._add_wall_timer(interval_ms, call)
-        # Fire at the first multiple of the interval after the stream time that preceded the current record.
-        return timers.add((timers.handled_ms // interval_ms + 1) * interval_ms, interval_ms, call)
+        # Fire at the first multiple of the interval after the stream time.
+        first_ms = (self._task.clock.stream_time.ms // interval_ms + 1) * interval_ms
+        return self._task.clock.stream_timers.add(first_ms, interval_ms, call)
 
     def _add_wall_timer(self, interval_ms: int, function: TimerCallback) -> Timer:
         """Add a timer. If its last call failed, that call is first repeated with the same time."""
         task = self._task
         successes = task.memo.successes.get(position_of(TimerCall(self._name, task.partition)))
         failed = successes.timer_call if successes else None
-        repeated_ms = [failed.now_ms] if failed and failed.interval_ms == interval_ms else []
+        # A later due time shows that the call has been committed since, possibly by another process.
+        is_due = task.clock.wall_timers.restored_ms.get(interval_ms, 0) <= task.clock.now_ms
+        repeated_ms = [failed.now_ms] if failed and failed.interval_ms == interval_ms and is_due else []
 
         def call(now_ms: int) -> None:
             now_ms = repeated_ms.pop() if repeated_ms else now_ms
@@ -195,6 +197,9 @@ class TaskContext:
         return task.clock.wall_timers.add(
             task.clock.now_ms + (0 if repeated_ms else interval_ms), interval_ms, call
         )
+
+    def timer_result_ms(self) -> int:
+        return self._task.clock.timer_result_ms
 
     def call_when_caught_up(
         self, interval_ms: int, function: Callable[[int], None], held_ms: Callable[[], int]

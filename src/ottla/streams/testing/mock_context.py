@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
+from traceback import walk_stack
 from typing import Any
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -68,6 +69,9 @@ class _MockTask:
     def call_every(self, interval_ms: int, function: TimerCallback, clock: Clock) -> Timer:
         return self.timers.add(self.now_ms + interval_ms, interval_ms, function)
 
+    def timer_result_ms(self) -> int:
+        return self.now_ms
+
 
 class _BaseMock(BaseContext):
     def __init__(
@@ -85,6 +89,13 @@ class _BaseMock(BaseContext):
         """The key, value and timestamp of every record that the processor has forwarded."""
         self.forwarded_headers = self._mock.forwarded_headers
         """The headers of each record in `forwarded`."""
+
+    def _has_started(self) -> bool:
+        # A test calls its processor directly, so only the stack shows that `process` is running.
+        callers = (frame.f_code for frame, _ in walk_stack(None))
+        return self._is_in_timer or any(
+            code.co_name == "process" and code.co_varnames[:1] == ("self",) for code in callers
+        )
 
     def set_record(
         self, *, topic: str = "input", partition: int = 0, offset: int = 0, headers: Sequence[Header] = ()

@@ -113,7 +113,7 @@ def is_django_async_error(error: BaseException) -> bool:
 def is_fatal(error: Exception) -> bool:
     """Return whether an error must stop the application, as neither skipping nor retrying can help."""
     is_state_error = isinstance(error, BufferFull | UnreadableState | ExpiredState | StateFailed)
-    return is_state_error or is_django_async_error(error)
+    return is_state_error or isinstance(error, TopologyError) or is_django_async_error(error)
 
 
 def run_steps(work: Callable[[], object]) -> None:

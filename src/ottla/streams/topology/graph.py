@@ -107,6 +107,9 @@ class ProcessorContext(Protocol):
     ) -> Timer:
         """Call `function` periodically. The `stream` clock measures time by record timestamps."""
 
+    def timer_result_ms(self) -> int:
+        """Return the earliest timestamp for a timer's results."""
+
     def call_when_caught_up(
         self, interval_ms: int, function: Callable[[int], None], held_ms: Callable[[], int]
     ) -> None:

@@ -21,6 +21,7 @@ _ID_SUFFIX: Final = "@id"
 _COUNT_SUFFIX: Final = "@partitions"
 _HELD_SUFFIX: Final = "@held"
 _DUE_SUFFIX: Final = "@due"
+_TIMER_TIME: Final = "@timers"
 _LANES: Final = "@lanes:"
 _VERSION: Final = 2
 _COMPRESSED: Final = b"\x7f"
@@ -54,6 +55,8 @@ class OffsetMetadata(NamedTuple):
     such results."""
     due_ms: Mapping[int, int] = {}
     """When the task's wall-clock timers are next due, by interval. See `WallTimers`."""
+    timer_ms: int | None = None
+    """The time that the task's wall-clock timers last received, or None if it has no such timers."""
 
     def held_ms_for(self, topics: Container[str]) -> int:
         """Return the earliest `held_ms` among these topics, or TIME_MAX if there is none."""
@@ -91,6 +94,8 @@ class OffsetMetadata(NamedTuple):
         counts = {f"{topic}{_COUNT_SUFFIX}": count for topic, count in self.first_counts.items()}
         held = {f"{topic}{_HELD_SUFFIX}": ms for topic, ms in self.held_ms.items()}
         due = {f"{interval_ms}{_DUE_SUFFIX}": ms for interval_ms, ms in self.due_ms.items()}
+        if self.timer_ms is not None:
+            due[_TIMER_TIME] = self.timer_ms
         lanes = {
             f"{topic}{_LANES}{','.join(str(offset - min(offsets)) for offset in offsets)}": min(offsets)
             for topic, offsets in self.lanes.items()
@@ -145,7 +150,8 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
             else:
                 times[name] = max(number, times.get(name, number))
 
-    return OffsetMetadata(formats, {}, times, topic_ids, counts, lanes, held_ms, due_ms)
+    timer_ms = times.pop(_TIMER_TIME, None)
+    return OffsetMetadata(formats, {}, times, topic_ids, counts, lanes, held_ms, due_ms, timer_ms)
 
 
 def _encode(numbers: dict[str, int]) -> bytes:
