@@ -36,7 +36,7 @@ def test_a_dose_in_a_backlog_is_reported_once_if_it_was_late(
     tmp_path: Path, is_dose_first: bool, delay_ms: int, alerts: list[tuple[str, str]]
 ) -> None:
     recipe = load_recipe("MissingDose", tmp_path)
-    driver = TopologyTestDriver(recipe.app)
+    driver = TopologyTestDriver(recipe.app, start_ms=4 * LIMIT_MS)
     events = [(recipe.orders, 0), (recipe.doses, delay_ms)]
     if is_dose_first:
         events.reverse()
@@ -49,7 +49,7 @@ def test_a_dose_in_a_backlog_is_reported_once_if_it_was_late(
 
 def test_a_second_dose_does_not_make_an_on_time_order_late(tmp_path: Path) -> None:
     recipe = load_recipe("MissingDose", tmp_path)
-    driver = TopologyTestDriver(recipe.app)
+    driver = TopologyTestDriver(recipe.app, start_ms=4 * LIMIT_MS)
     driver.send(recipe.doses, "heparin", key="a", timestamp_ms=1)
     driver.send(recipe.doses, "heparin", key="a", timestamp_ms=2 * LIMIT_MS)
     driver.send(recipe.orders, "heparin", key="a", timestamp_ms=0)
@@ -57,13 +57,11 @@ def test_a_second_dose_does_not_make_an_on_time_order_late(tmp_path: Path) -> No
     assert driver.read(recipe.alerts) == []
 
 
-def test_downtime_delays_the_alarm_for_a_missing_dose(tmp_path: Path) -> None:
+def test_downtime_does_not_delay_the_alarm_for_a_missing_dose(tmp_path: Path) -> None:
     recipe = load_recipe("MissingDose", tmp_path)
     driver = TopologyTestDriver(recipe.app)
     driver.send(recipe.orders, "heparin", key="a")
     driver.advance(timedelta(hours=2))
-    assert driver.read(recipe.alerts) == []
-    advance(driver, MINUTE, times=30)
     assert driver.read(recipe.alerts) == [("a", "no dose")]
 
 

@@ -4,7 +4,6 @@ import asyncio
 import logging
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager
-from datetime import timedelta
 from typing import Any, Final, Self
 
 from ottla.client.core.consumer.record import RawRecord
@@ -20,7 +19,7 @@ with needs_extra("streams"):
     from ottla.streams.queries.replicas import Replica
     from ottla.streams.queries.store_names import store_name
     from ottla.streams.queries.views import StoreView
-    from ottla.streams.state.window_definitions import milliseconds
+    from ottla.streams.tasks.task import StreamTask
     from ottla.streams.testing.topology_test_driver import Driver
     from ottla.streams.topology.results import Output
 
@@ -47,19 +46,27 @@ class SimulatedTestDriver(Driver):
         ```
     """
 
-    def __init__(self, app: App, *, seed: int = 1) -> None:
-        super().__init__(app)
+    def __init__(self, app: App, *, seed: int = 1, start_ms: int | None = None) -> None:
+        super().__init__(app, start_ms)
         _check_no_loop_runs()
         self._world = SimWorld(seed)
         self._deployment = Deployment(self._world, app.topology, app.settings, self._wall_s)
         self._unprocessed: list[Output] = []
-        self._run(self._deployment.start)
+        self._is_running = False
+        """The application only starts when it is needed, because the first record may set its clock."""
 
-    def advance(self, duration: timedelta) -> None:
-        """Advance time and call any wall-clock timers that are due. No faults occur during this call."""
+    def _set_start(self, time_ms: int) -> None:
+        self.now_ms = time_ms
+
+    def _all_tasks(self) -> Sequence[StreamTask]:
+        self._start()
+        return self._deployment.tasks
+
+    def _advance(self, duration_ms: int) -> None:
+        """No faults occur while the timers run."""
         self._process()
         self._run(self._deployment.wait_until_stable)
-        self.now_ms += milliseconds(duration)
+        self.now_ms += duration_ms
         self._run(self._deployment.run_timers)
 
     def query(
@@ -99,7 +106,13 @@ class SimulatedTestDriver(Driver):
         self._process()
         return self._deployment.observer.records[topic]
 
+    def _start(self) -> None:
+        if not self._is_running:
+            self._is_running = self._has_start = True
+            self._run(self._deployment.start)
+
     def _process(self) -> None:
+        self._start()
         records = self._unprocessed
         self._unprocessed = []
         self._run(lambda: self._deployment.process(records))

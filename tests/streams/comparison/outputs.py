@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.streams import App, TopologyTestDriver
+from ottla.streams import App
 from tests.streams.comparison.inputs import Input
-from tests.streams.comparison.timings import BacklogDriver, Timing
+from tests.streams.comparison.timings import BacklogDriver, JavaClockDriver, Timing
 from tests.streams.comparison.topologies import LEFT, RIGHT, TOPOLOGIES
 
 _NAMES = re.compile(r"(?<=stores: \[)[^]]+|(?<= (?:<--|-->) ).+")
@@ -87,7 +87,7 @@ def output_of(
     TOPOLOGIES[name](app)
     topics = {topic.name: topic for topic in (LEFT, RIGHT)}
     description = app.topology.describe()
-    driver = TopologyTestDriver(app) if timing is None else BacklogDriver(app, timing)
+    driver = JavaClockDriver(app) if timing is None else BacklogDriver(app, timing)
     for record in records:
         if record.topic in description:
             driver.send(topics[record.topic], record.value, key=record.key, timestamp_ms=record.timestamp)

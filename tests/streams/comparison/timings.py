@@ -88,7 +88,14 @@ def _add_slow_steps(topology: Topology, record_s: float) -> None:
         topology.add(Processor(f"{name}-slow", (name,), lambda _: lambda *_: block(record_s)))
 
 
-class BacklogDriver(TopologyTestDriver):
+class JavaClockDriver(TopologyTestDriver):
+    """Like Java's driver, it has a wall clock that only `advance` moves."""
+
+    def _follow(self, time_ms: int) -> None:
+        pass
+
+
+class BacklogDriver(JavaClockDriver):
     """Collects the records of a test. `run` processes as many at once as can keep the order of the test."""
 
     def __init__(self, app: App, timing: Timing = TIMINGS[0]) -> None:

@@ -8,7 +8,8 @@ import pytest
 
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic
-from ottla.streams import App, TimeWindows, Topic, TopologyTestDriver
+from ottla.streams import App, TimeWindows, Topic
+from tests.streams.comparison.timings import JavaClockDriver
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 PULSES, OUT = Topic("pulses", key=str, value=int), Topic("out", key=str, value=int)
@@ -28,7 +29,7 @@ def counting(timestamp: Any = None, late: Any = "drop", **settings: Any) -> App:
 
 
 def test_the_dead_letter_names_the_future_dated_record_and_the_remedy() -> None:
-    driver = TopologyTestDriver(counting(late=None, dead_letter_topic="failed", retry_delays_ms=[]))
+    driver = JavaClockDriver(counting(late=None, dead_letter_topic="failed", retry_delays_ms=[]))
     for timestamp_ms in (0, FAST_MS, 0):
         driver.send(PULSES, timestamp_ms, key="ana", timestamp_ms=timestamp_ms)
     [letter] = driver.read_records(Topic("failed"))

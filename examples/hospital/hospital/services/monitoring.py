@@ -76,8 +76,8 @@ class LastSign:
 class Silence:
     """Alerts once when an occupied bed goes silent, even if its monitor never sent anything.
 
-    It counts checks instead of comparing timestamps, because after a broker or service outage every bed's
-    last pulse would look old even though the monitors are working.
+    It counts checks instead of comparing a deadline with `context.timestamp`. That time stands still during a
+    backlog, and an alarm after 15 s can't wait for it.
     """
 
     def __init__(self, context: Context[str, Alert]) -> None:

@@ -28,6 +28,7 @@ from ottla.sim.streams.timing import Timing
 from ottla.sim.world import SimWorld
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.settings import StreamsSettings
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.results import Output
 
@@ -158,6 +159,11 @@ class Deployment:
         await self._supervise(self._wait_until_idle())
         await self._supervise(self._run_round((), has_faults=False))
 
+    @property
+    def tasks(self) -> list[StreamTask]:
+        """The tasks that are running in any process."""
+        return [task for process in self._processes for task in process.runner.tasks]
+
     def replica(self, store: str) -> Replica:
         """Return a state store from whichever process hosts it. Call `wait_until_stable` first."""
         return next(replica for process in self._processes for replica in process.runner.replicas(store))
@@ -208,7 +214,6 @@ class Deployment:
     def _is_idle(self) -> bool:
         """Return whether all tasks are running, and neither they nor the global tables have work left."""
         runners = [process.runner for process in self._processes]
-        tasks = [task for runner in runners for task in runner.tasks]
         expected = [
             f"{subtopology.id}_0"
             for subtopology in self._topology.subtopologies()
@@ -216,7 +221,7 @@ class Deployment:
         ]
         return (
             all(runner.is_idle for runner in runners)
-            and sorted(task.id for task in tasks) == sorted(expected)
+            and sorted(task.id for task in self.tasks) == sorted(expected)
             and all(
                 self.observer.is_at_end(partition, task.offsets)
                 for runner in runners

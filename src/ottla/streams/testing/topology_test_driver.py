@@ -27,6 +27,7 @@ from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.state.backends.task_state import MemoryState
 from ottla.streams.state.window_definitions import milliseconds
 from ottla.streams.tasks.lanes import without_writer
+from ottla.streams.tasks.sources import decoded_timestamp
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import ChoosingSink, Sink
 from ottla.streams.topology.ordering import topics_before
@@ -41,7 +42,8 @@ if TYPE_CHECKING:
 class Driver(ABC):
     """The interface that tests use to drive an application. Every topic has one partition.
 
-    Time only passes when a record has a later timestamp, or when you call `advance`.
+    The first record sets the clock, unless you pass `start_ms`. After that, time only passes when a record
+    has a later timestamp, or when you call `advance`. Timers that become due are called before such a record.
 
     Java: `TestInputTopic` and `TestOutputTopic`.
 
@@ -52,12 +54,21 @@ class Driver(ABC):
         ```
     """
 
-    def __init__(self, app: "App") -> None:
+    def __init__(self, app: "App", start_ms: int | None) -> None:
+        if start_ms is not None:
+            check_time(start_ms, "start_ms")
         register_schemas(app.topology)
         self._topology = app.topology
         self._topics = _possible_topics(app)
         self._read: defaultdict[str, int] = defaultdict(int)
-        self.now_ms = 0
+        self._has_start = start_ms is not None
+        self._extracting_sources = {
+            topic: source
+            for subtopology in app.topology.subtopologies()
+            for topic, source in subtopology.sources.items()
+            if source.timestamp is not None
+        }
+        self.now_ms = start_ms or 0
         """The test's wall-clock time, which is also the default record timestamp."""
 
     def send(
@@ -81,7 +92,22 @@ class Driver(ABC):
         value_bytes, key_bytes = topic.serialize(value, key)
         timestamp = self.now_ms if timestamp_ms is None else timestamp_ms
         check_time(timestamp, "timestamp_ms")
+
+        event_ms = None
+        if (source := self._extracting_sources.get(topic.name)) is not None:
+            record = ConsumerRecord(topic.name, 0, 0, timestamp, key_bytes, value_bytes, tuple(headers))
+            event_ms = decoded_timestamp(source, record)
+        self._follow(max(timestamp, event_ms or 0))
         self._write(Output(topic.name, 0, key_bytes, value_bytes, timestamp, headers))
+
+    def _follow(self, time_ms: int) -> None:
+        """Move the clock to a record's time, unless that is in the past."""
+        if not self._has_start:
+            self._has_start = True
+            self._set_start(time_ms)
+        elif time_ms > self.now_ms and any(task.clock.next_due_ms <= time_ms for task in self._all_tasks()):
+            self.advance(timedelta(milliseconds=time_ms - self.now_ms))
+        self.now_ms = max(self.now_ms, time_ms)
 
     def read(self, topic: Topic[Key, Value]) -> list[tuple[Key, Value]]:
         """Return the keys and values written to a topic since the last call."""
@@ -100,9 +126,10 @@ class Driver(ABC):
         self._read[topic.name] = len(written)
         return [topic.deserialize(record) for record in written[start:]]
 
-    @abstractmethod
     def advance(self, duration: timedelta) -> None:
         """Advance the wall clock. Each timer that becomes due is called only once."""
+        self._has_start = True
+        self._advance(milliseconds(duration))
 
     @abstractmethod
     def query(
@@ -112,6 +139,18 @@ class Driver(ABC):
         as_of_ms: int | None = None,
     ) -> StoreView[Key, Value]:
         """Return the state of a table or a processor's store. `as_of_ms` requires a `history`."""
+
+    @abstractmethod
+    def _advance(self, duration_ms: int) -> None:
+        """Add to `now_ms`, and call the timers that are due."""
+
+    @abstractmethod
+    def _set_start(self, time_ms: int) -> None:
+        """Set `now_ms` as if the application had started at this time."""
+
+    @abstractmethod
+    def _all_tasks(self) -> Sequence[StreamTask]:
+        """Return the application's running tasks."""
 
     @abstractmethod
     def _write(self, record: Output) -> None:
@@ -148,8 +187,9 @@ class TopologyTestDriver(Driver):
         ```
     """
 
-    def __init__(self, app: "App") -> None:
-        super().__init__(app)
+    def __init__(self, app: "App", *, start_ms: int | None = None) -> None:
+        """`start_ms` is the wall-clock time at which the application starts. Default: the first record's."""
+        super().__init__(app, start_ms)
         topology = app.topology
         subtopologies = app.topology.subtopologies()
         skipper = Skipper(topology, app.settings) if app.settings.can_skip_records else None
@@ -161,7 +201,7 @@ class TopologyTestDriver(Driver):
                 topology,
                 subtopology,
                 partition=0,
-                now_ms=0,
+                now_ms=self.now_ms,
                 global_stores=stores,
                 state=MemoryState(),
                 skipper=skipper,
@@ -175,8 +215,16 @@ class TopologyTestDriver(Driver):
         self._readers = {topic: task for task in self._tasks for topic, _ in task.inputs()}
         self.written: defaultdict[str, list[RawRecord]] = defaultdict(list)
 
-    def advance(self, duration: timedelta) -> None:
-        self.now_ms += milliseconds(duration)
+    def _set_start(self, time_ms: int) -> None:
+        for task in self._tasks:
+            task.clock.shift(time_ms - self.now_ms)
+        self.now_ms = time_ms
+
+    def _all_tasks(self) -> Sequence[StreamTask]:
+        return self._tasks
+
+    def _advance(self, duration_ms: int) -> None:
+        self.now_ms += duration_ms
         for task in self._tasks:
             self._in_loop(partial(task.advance, self.now_ms, CaughtUp(self.now_ms, self._held_ms_for(task))))
             self._process(self._commit(task))
