@@ -1,7 +1,7 @@
 """Fields that Ottla adds to Kafka's messages. They are tagged, so other programs skip them (KIP-482).
 
-Ottla's clients must request these fields explicitly. All other clients receive the same bytes as they would
-from Apache Kafka.
+Ottla's clients must request a response's fields explicitly. All other clients receive the same bytes as they
+would from Apache Kafka.
 """
 
 from typing import Any, Final
@@ -20,6 +20,13 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "type": "[]string",
             "taggedVersions": "3+",
             "tag": 10001,
+            "ignorable": True,
+        },
+        {
+            "name": "IncludeAbandoned",
+            "type": "bool",
+            "taggedVersions": "3+",
+            "tag": 10002,
             "ignorable": True,
         },
     ],
@@ -53,6 +60,20 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "tag": 10003,
             "ignorable": True,
         },
+        {
+            "name": "IsAbandoned",
+            "type": "bool",
+            "taggedVersions": "3+",
+            "tag": 10004,
+            "ignorable": True,
+        },
+        {
+            "name": "AbandonedTopics",
+            "type": "[]string",
+            "taggedVersions": "3+",
+            "tag": 10005,
+            "ignorable": True,
+        },
     ],
     "ListOffsetsRequest": [
         {
@@ -69,6 +90,35 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "type": "bool",
             "taggedVersions": "8+",
             "tag": 10000,
+            "ignorable": True,
+        },
+    ],
+    "DescribeLogDirsRequest": [
+        {
+            "name": "IncludeDamage",
+            "type": "bool",
+            "taggedVersions": "2+",
+            "tag": 10000,
+            "ignorable": True,
+        },
+    ],
+    "DescribeLogDirsPartition": [
+        {
+            "name": "DamagedOffset",
+            "type": "int64",
+            "taggedVersions": "2+",
+            "tag": 10000,
+            "default": "-1",
+            "ignorable": True,
+        },
+    ],
+    "RemoteLogSegmentMetadataRecord": [
+        {
+            "name": "LastWriteMs",
+            "type": "int64",
+            "taggedVersions": "0+",
+            "tag": 10000,
+            "default": "-1",
             "ignorable": True,
         },
     ],

@@ -363,6 +363,7 @@ FIELDS: dict[str, tuple[tuple[str, str, int, int, bool, bool], ...]] = {
         ("customMetadata", "custom_metadata", 0, 0, False, False),
         ("remoteLogSegmentState", "remote_log_segment_state", 0, 0, False, False),
         ("txnIndexEmpty", "txn_index_empty", 0, 0, True, False),
+        ("lastWriteMs", "last_write_ms", 0, 0, True, False),
     ),
     "remote_log_segment_metadata_record.RemoteLogSegmentIdEntry": (
         ("topicIdPartition", "topic_id_partition", 0, 0, False, False),

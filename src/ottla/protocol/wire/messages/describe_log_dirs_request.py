@@ -7,29 +7,34 @@ from typing import Self
 from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
+    pack_bool,
     pack_int32,
     put_compact_array,
     put_compact_int32s,
     put_compact_string,
     put_int32s,
     put_string,
+    put_tags,
 )
 
 
 class DescribeLogDirsRequest(Message):
-    __slots__ = ("topics",)
+    __slots__ = ("topics", "include_damage")
 
     KEY = 35
     VERSIONS = (1, 5)
 
     topics: list[DescribableLogDirTopic] | None
+    include_damage: bool  # 2+
 
     def __init__(
         self,
         *,
         topics: list[DescribableLogDirTopic] | None = UNSET,
+        include_damage: bool = False,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
+        self.include_damage = include_damage
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -42,13 +47,23 @@ class DescribeLogDirsRequest(Message):
                 if (count := source.compact_nullable_array(3)) is None
                 else [DescribableLogDirTopic.read(source, version) for _ in range(count)]
             )
-            source.skip_tags()
+            it.include_damage = False
+            tags = source.unsigned_varint()
+            if tags:
+                for _ in range(tags):
+                    tag, end = source.next_tag()
+                    if tag == 10000:
+                        it.include_damage = source.boolean()
+                    else:
+                        source.at = end
+                    source.end_tag(end)
         else:
             it.topics = (
                 None
                 if (count := source.nullable_array(3)) is None
                 else [DescribableLogDirTopic.read(source, version) for _ in range(count)]
             )
+            it.include_damage = False
         return it
 
     def write(self, out: bytearray, version: int) -> None:
@@ -61,7 +76,15 @@ class DescribeLogDirsRequest(Message):
                 put_compact_array(out, len(self.topics))
                 for describable_log_dir_topic in self.topics:
                     describable_log_dir_topic.write(out, version)
-            out.append(0)
+            tags = []
+            if self.include_damage:
+                field = bytearray()
+                field += pack_bool(self.include_damage)
+                tags.append((10000, field))
+            if tags:
+                put_tags(out, tags)
+            else:
+                out.append(0)
         else:
             if self.topics is None:
                 out += b"\xff\xff\xff\xff"

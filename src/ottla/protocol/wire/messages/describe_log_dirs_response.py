@@ -10,14 +10,15 @@ from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
     pack_int32,
+    pack_int64,
     put_compact_array,
     put_compact_string,
     put_string,
+    put_tags,
 )
 
 _IH = Struct(">ih")
 _IQQZ = Struct(">iqq?")
-_IQQZT = Struct(">iqq?B")
 _QQT = Struct(">qqB")
 _QQZT = Struct(">qq?B")
 
@@ -199,12 +200,13 @@ class DescribeLogDirsTopic(Message):
 
 
 class DescribeLogDirsPartition(Message):
-    __slots__ = ("partition_index", "partition_size", "offset_lag", "is_future_key")
+    __slots__ = ("partition_index", "partition_size", "offset_lag", "is_future_key", "damaged_offset")
 
     partition_index: int
     partition_size: int
     offset_lag: int
     is_future_key: bool
+    damaged_offset: int  # 2+
 
     def __init__(
         self,
@@ -213,37 +215,40 @@ class DescribeLogDirsPartition(Message):
         partition_size: int = 0,
         offset_lag: int = 0,
         is_future_key: bool = False,
+        damaged_offset: int = -1,
     ) -> None:
         self.partition_index = partition_index
         self.partition_size = partition_size
         self.offset_lag = offset_lag
         self.is_future_key = is_future_key
+        self.damaged_offset = damaged_offset
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
         it = cls.__new__(cls)
+        it.partition_index, it.partition_size, it.offset_lag, it.is_future_key = source.unpack(_IQQZ)
+        it.damaged_offset = -1
         if version >= 2:
-            (
-                it.partition_index,
-                it.partition_size,
-                it.offset_lag,
-                it.is_future_key,
-                tags,
-            ) = source.unpack(_IQQZT)
+            tags = source.unsigned_varint()
             if tags:
-                source.skip_more_tags()
-        else:
-            it.partition_index, it.partition_size, it.offset_lag, it.is_future_key = source.unpack(_IQQZ)
+                for _ in range(tags):
+                    tag, end = source.next_tag()
+                    if tag == 10000:
+                        it.damaged_offset = source.int64()
+                    else:
+                        source.at = end
+                    source.end_tag(end)
         return it
 
     def write(self, out: bytearray, version: int) -> None:
+        out += _IQQZ.pack(self.partition_index, self.partition_size, self.offset_lag, self.is_future_key)
         if version >= 2:
-            out += _IQQZT.pack(
-                self.partition_index,
-                self.partition_size,
-                self.offset_lag,
-                self.is_future_key,
-                0,
-            )
-        else:
-            out += _IQQZ.pack(self.partition_index, self.partition_size, self.offset_lag, self.is_future_key)
+            tags = []
+            if self.damaged_offset != -1:
+                field = bytearray()
+                field += pack_int64(self.damaged_offset)
+                tags.append((10000, field))
+            if tags:
+                put_tags(out, tags)
+            else:
+                out.append(0)

@@ -9,7 +9,13 @@ from ottla.protocol.wire.primitives import Reader, pack_bool, put_compact_array,
 
 
 class ListGroupsRequest(Message):
-    __slots__ = ("states_filter", "types_filter", "include_last_rebalance", "include_earlier_rebalances_of")
+    __slots__ = (
+        "states_filter",
+        "types_filter",
+        "include_last_rebalance",
+        "include_earlier_rebalances_of",
+        "include_abandoned",
+    )
 
     KEY = 16
     VERSIONS = (0, 5)
@@ -18,6 +24,7 @@ class ListGroupsRequest(Message):
     types_filter: list[str]  # 5+
     include_last_rebalance: bool  # 3+
     include_earlier_rebalances_of: list[str]  # 3+
+    include_abandoned: bool  # 3+
 
     def __init__(
         self,
@@ -26,6 +33,7 @@ class ListGroupsRequest(Message):
         types_filter: list[str] = UNSET,
         include_last_rebalance: bool = False,
         include_earlier_rebalances_of: list[str] = UNSET,
+        include_abandoned: bool = False,
     ) -> None:
         self.states_filter = [] if states_filter is UNSET else states_filter
         self.types_filter = [] if types_filter is UNSET else types_filter
@@ -33,6 +41,7 @@ class ListGroupsRequest(Message):
         self.include_earlier_rebalances_of = (
             [] if include_earlier_rebalances_of is UNSET else include_earlier_rebalances_of
         )
+        self.include_abandoned = include_abandoned
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -49,6 +58,7 @@ class ListGroupsRequest(Message):
             it.types_filter = []
         it.include_last_rebalance = False
         it.include_earlier_rebalances_of = []
+        it.include_abandoned = False
         if version >= 3:
             tags = source.unsigned_varint()
             if tags:
@@ -60,6 +70,8 @@ class ListGroupsRequest(Message):
                         it.include_earlier_rebalances_of = [
                             source.compact_string() for _ in range(source.compact_array(1))
                         ]
+                    elif tag == 10002:
+                        it.include_abandoned = source.boolean()
                     else:
                         source.at = end
                     source.end_tag(end)
@@ -92,6 +104,10 @@ class ListGroupsRequest(Message):
                 for string in self.include_earlier_rebalances_of:
                     put_compact_string(field, string)
                 tags.append((10001, field))
+            if self.include_abandoned:
+                field = bytearray()
+                field += pack_bool(self.include_abandoned)
+                tags.append((10002, field))
             if tags:
                 put_tags(out, tags)
             else:

@@ -8,6 +8,7 @@ from typing import Self
 from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
+    pack_bool,
     pack_int16,
     pack_int32,
     pack_int64,
@@ -87,6 +88,8 @@ class ListedGroup(Message):
         "last_rebalance_reason",
         "earlier_rebalances_ms",
         "earlier_rebalance_reasons",
+        "is_abandoned",
+        "abandoned_topics",
     )
 
     group_id: str
@@ -97,6 +100,8 @@ class ListedGroup(Message):
     last_rebalance_reason: str  # 3+
     earlier_rebalances_ms: list[int]  # 3+
     earlier_rebalance_reasons: list[str]  # 3+
+    is_abandoned: bool  # 3+
+    abandoned_topics: list[str]  # 3+
 
     def __init__(
         self,
@@ -109,6 +114,8 @@ class ListedGroup(Message):
         last_rebalance_reason: str = "",
         earlier_rebalances_ms: list[int] = UNSET,
         earlier_rebalance_reasons: list[str] = UNSET,
+        is_abandoned: bool = False,
+        abandoned_topics: list[str] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.protocol_type = protocol_type
@@ -120,6 +127,8 @@ class ListedGroup(Message):
         self.earlier_rebalance_reasons = (
             [] if earlier_rebalance_reasons is UNSET else earlier_rebalance_reasons
         )
+        self.is_abandoned = is_abandoned
+        self.abandoned_topics = [] if abandoned_topics is UNSET else abandoned_topics
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -142,6 +151,8 @@ class ListedGroup(Message):
         it.last_rebalance_reason = ""
         it.earlier_rebalances_ms = []
         it.earlier_rebalance_reasons = []
+        it.is_abandoned = False
+        it.abandoned_topics = []
         if version >= 3:
             tags = source.unsigned_varint()
             if tags:
@@ -155,6 +166,12 @@ class ListedGroup(Message):
                         it.earlier_rebalances_ms = source.numbers(source.compact_array(8), "q")
                     elif tag == 10003:
                         it.earlier_rebalance_reasons = [
+                            source.compact_string() for _ in range(source.compact_array(1))
+                        ]
+                    elif tag == 10004:
+                        it.is_abandoned = source.boolean()
+                    elif tag == 10005:
+                        it.abandoned_topics = [
                             source.compact_string() for _ in range(source.compact_array(1))
                         ]
                     else:
@@ -194,6 +211,16 @@ class ListedGroup(Message):
                 for string in self.earlier_rebalance_reasons:
                     put_compact_string(field, string)
                 tags.append((10003, field))
+            if self.is_abandoned:
+                field = bytearray()
+                field += pack_bool(self.is_abandoned)
+                tags.append((10004, field))
+            if self.abandoned_topics:
+                field = bytearray()
+                put_compact_array(field, len(self.abandoned_topics))
+                for string in self.abandoned_topics:
+                    put_compact_string(field, string)
+                tags.append((10005, field))
             if tags:
                 put_tags(out, tags)
             else:

@@ -11,6 +11,7 @@ from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
     pack_int32,
+    pack_int64,
     pack_int8,
     put_compact_array,
     put_compact_nullable_bytes,
@@ -37,6 +38,7 @@ class RemoteLogSegmentMetadataRecord(Message):
         "custom_metadata",
         "remote_log_segment_state",
         "txn_index_empty",
+        "last_write_ms",
     )
 
     KEY = 0
@@ -53,6 +55,7 @@ class RemoteLogSegmentMetadataRecord(Message):
     custom_metadata: bytes | None
     remote_log_segment_state: int
     txn_index_empty: bool
+    last_write_ms: int
 
     def __init__(
         self,
@@ -68,6 +71,7 @@ class RemoteLogSegmentMetadataRecord(Message):
         custom_metadata: bytes | None = None,
         remote_log_segment_state: int = 0,
         txn_index_empty: bool = False,
+        last_write_ms: int = -1,
     ) -> None:
         self.remote_log_segment_id = (
             RemoteLogSegmentIdEntry() if remote_log_segment_id is UNSET else remote_log_segment_id
@@ -82,6 +86,7 @@ class RemoteLogSegmentMetadataRecord(Message):
         self.custom_metadata = custom_metadata
         self.remote_log_segment_state = remote_log_segment_state
         self.txn_index_empty = txn_index_empty
+        self.last_write_ms = last_write_ms
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -103,12 +108,15 @@ class RemoteLogSegmentMetadataRecord(Message):
         it.custom_metadata = source.compact_nullable_byte_string()
         it.remote_log_segment_state = source.int8()
         it.txn_index_empty = False
+        it.last_write_ms = -1
         tags = source.unsigned_varint()
         if tags:
             for _ in range(tags):
                 tag, end = source.next_tag()
                 if tag == 0:
                     it.txn_index_empty = source.boolean()
+                elif tag == 10000:
+                    it.last_write_ms = source.int64()
                 else:
                     source.at = end
                 source.end_tag(end)
@@ -136,6 +144,10 @@ class RemoteLogSegmentMetadataRecord(Message):
             field = bytearray()
             field += pack_bool(self.txn_index_empty)
             tags.append((0, field))
+        if self.last_write_ms != -1:
+            field = bytearray()
+            field += pack_int64(self.last_write_ms)
+            tags.append((10000, field))
         if tags:
             put_tags(out, tags)
         else:
