@@ -18,7 +18,6 @@ from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.metadata.partitions import partition_of
 from ottla.server.core.replication.leader import StateChanged
-from ottla.server.requests.fast.repeated_produce import RepeatedProduce
 from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.checkers.whole_node import partitions_of
 from tests.server.requests.node_in_process import (
@@ -196,15 +195,15 @@ def test_retrying_a_committed_batch_does_not_wait_for_later_records() -> None:
     asyncio.run(run())
 
 
-@pytest.mark.parametrize(("configs", "is_built"), [({}, True), ({"flush.messages": "1"}, False)])
-def test_the_fast_path_is_not_used_if_flush_messages_is_set(configs: dict[str, str], is_built: bool) -> None:
+@pytest.mark.parametrize("flush_messages", ["1", "3", "9223372036854775807"])
+def test_the_fast_path_is_used_with_and_without_fsync(flush_messages: str) -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
-            topic_id = await node.create_topic("topic", configs=configs)
+            topic_id = await node.create_topic("topic", configs={"flush.messages": flush_messages})
             assert await places(client, 13, topic_id, 0) == [(0, 0)]
-            by_listener = node.node.acceptor.by_listener.values()
-            kept = [connection.repeated for connections in by_listener for connection in connections]
-            assert any(isinstance(path, RepeatedProduce) for path in kept) == is_built
+            with called_files() as files:
+                assert await places(client, 13, topic_id, 0, 0) == [(0, 1), (0, 2)]
+            assert GENERAL_PATH not in files
 
     asyncio.run(run())
 

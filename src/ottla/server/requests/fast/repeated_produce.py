@@ -36,7 +36,6 @@ from ottla.protocol.wire.messages.produce_response import (
 from ottla.protocol.wire.primitives import Reader
 from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.batches.origin import Origin
-from ottla.server.core.log.config import FOREVER
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.state_machine.now import Now
 from ottla.server.network.pause_reasons import PauseReason
@@ -262,7 +261,7 @@ class RepeatedProduce:
 
     def repeat(self, data: memoryview, start: int) -> Repeat | None:
         """Return the repeat at `start`, or None if it is incomplete or must take the general path."""
-        if self.partition.leader is None or self.partition.log.config.flush_messages != FOREVER:
+        if self.partition.leader is None:
             return None
         if self._authorizer is not None and self._authorizer.version != self._acl_version:
             return None
@@ -381,8 +380,6 @@ def remember(frame: memoryview, request: ProduceRequest, context: RequestContext
         topic.name, topic.topic_id, topic.partition_data[0].index
     )
     if partition is None or is_internal(partition.topic_partition.topic):
-        return None
-    if partition.log.config.flush_messages != FOREVER:
         return None
 
     transactional_id = request.transactional_id
