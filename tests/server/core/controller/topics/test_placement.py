@@ -123,12 +123,15 @@ def test_placement_fails_with_too_few_brokers(fenced: list[bool], factor: int, m
     assert (refusal.value.code, refusal.value.message) == (ErrorCode.INVALID_REPLICATION_FACTOR, message)
 
 
-def test_shutting_down_or_fully_cordoned_brokers_are_not_usable() -> None:
+def test_a_stopping_broker_counts_as_fenced_and_a_fully_cordoned_one_is_not_usable() -> None:
     cluster = Cluster(30).start_brokers(1, 2, 3)
     cluster.create_topic("foo", [[1, 2]])
     cluster.heartbeat(1, want_shut_down=True)
     cluster.heartbeat(2, cordoned_log_dirs=[directory(2)])
-    assert [broker.id for broker in usable_brokers(cluster.image.brokers)] == [3]
+    assert usable_brokers(cluster.image.brokers) == [
+        UsableBroker(1, None, True),
+        UsableBroker(3, None, False),
+    ]
 
 
 @pytest.mark.needs("kafka")

@@ -68,11 +68,7 @@ def check_manual_assignment(
 
 def _new_partition(context: ControllerContext, replicas: Sequence[int]) -> PartitionRegistration:
     isr = _active_replicas(context, replicas)
-    if not isr:
-        raise ApiError(
-            ErrorCode.INVALID_REPLICATION_FACTOR,
-            "All brokers are currently fenced or in controlled shutdown.",
-        )
+    assert isr, "the first replica is placed on an active broker"
     return _partition(context, replicas, isr)
 
 

@@ -23,15 +23,15 @@ class UsableBroker(NamedTuple):
 
 
 def usable_brokers(brokers: BrokersImage) -> list[UsableBroker]:
-    """Return the brokers on which new replicas may be placed.
+    """Return the brokers on which new replicas may be placed: those with a directory that isn't cordoned.
 
-    This excludes brokers that are in controlled shutdown and brokers whose directories are all cordoned. Once
-    a broker has finished shutting down, it counts as an ordinary fenced broker and is included again.
+    A broker that is shutting down counts as fenced. Kafka leaves it out instead, so three brokers can't
+    create a topic with three replicas during a rolling restart.
     """
     return [
-        UsableBroker(broker.id, broker.rack, broker.fenced)
+        UsableBroker(broker.id, broker.rack, broker.fenced or broker.in_controlled_shutdown)
         for broker in brokers.sorted()
-        if (broker.fenced or not broker.in_controlled_shutdown) and broker.has_uncordoned_directory
+        if broker.has_uncordoned_directory
     ]
 
 
