@@ -16,14 +16,16 @@ from tests.support.oracle.apache_kafka import KAFKA_LIB
 from bench.frames import fetch_frame, produce_frame
 from bench.load import load
 from bench.nodes import ROOT, Nodes
+from ottla.server.config.defaults import WITHOUT_FSYNC
 
 BUILT = ROOT / "build/bench"
 SETTINGS = {
     "group.consumer.assignment.interval.ms": "0",
     "group.initial.rebalance.delay.ms": "1000",
     "log.segment.delete.delay.ms": "100",
+    **WITHOUT_FSYNC,
 }
-"""Shorter delays than Kafka's defaults, for rebalances and file deletion."""
+"""Shorter delays for rebalances and file deletion, and no fsync unless a case turns it on."""
 SERVER_FLAGS = (
     "-Xms1G -Xmx1G -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 "
     "-XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true"

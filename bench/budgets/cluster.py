@@ -26,7 +26,6 @@ _PRODUCTION = parse_properties((ROOT / "deploy/docker/production/node.properties
 _AS_IN_PRODUCTION = (
     "default.replication.factor",
     "min.insync.replicas",
-    "log.flush.interval.messages",
     "authorizer.class.name",
 )
 _SETTINGS = {name: _PRODUCTION[name] for name in _AS_IN_PRODUCTION} | {

@@ -18,6 +18,7 @@ from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsRequest,
     ListOffsetsTopic,
 )
+from ottla.server.config.defaults import WITHOUT_FSYNC
 from ottla.server.core.groups.records import encode_record
 from ottla.server.core.log.batches.origin import Origin
 from ottla.server.runtime.partitions.partition import Partition
@@ -27,6 +28,7 @@ from tests.server.core.groups.test_overwritten_offsets import commit
 from tests.sim.small_cluster import SmallCluster
 
 SETTINGS = {
+    **WITHOUT_FSYNC,  # `fill` appends thousands of batches in one step, and none should wait
     "log.dirs": "/one,/two",
     "log.retention.ms": "-1",
     "log.retention.check.interval.ms": "500",

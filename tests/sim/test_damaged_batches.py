@@ -1,5 +1,6 @@
 """Tests that a corrupt batch affects only consumers of its own partition."""
 
+import asyncio
 import logging
 from typing import Any
 
@@ -42,6 +43,7 @@ def responses(request: Message, version: int, *, byte: int, bit: int) -> dict[in
             for number in range(3):
                 batch = build_batch([Record(0, 1_000 + number, None, b"%d" % number)])
                 partition.append(batch, machine.clock.now(), Origin.CLIENT, 1)
+        await asyncio.sleep(1)  # for the fsync
         machine.disk.flip("/data/t-0/00000000000000000000.log", len(batch) + byte, bit)
         client = SimClient("reader")
         response = await client.ask(request, version)

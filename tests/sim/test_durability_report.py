@@ -9,6 +9,7 @@ from ottla.overview.cluster.durability import fetch_durability
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.state import Durability
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.server.config.defaults import WITHOUT_FSYNC
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
 
@@ -21,10 +22,11 @@ def test_a_cluster_is_durable_if_all_brokers_fsync_and_no_topic_opts_out() -> No
             await asyncio.sleep(1)  # virtual time, for all brokers to get the change
             return await fetch_durability(admin, await fetch_cluster(admin))
 
+        brokers = ConfigResource(ConfigResourceType.BROKER, "")
+        assert await durability() == Durability([], [])
+        await alter_configs(admin, brokers, WITHOUT_FSYNC)
         assert await durability() == Durability([2, 3, 4], [])
-        await alter_configs(
-            admin, ConfigResource(ConfigResourceType.BROKER, ""), {"log.flush.interval.messages": 1}
-        )
+        await alter_configs(admin, brokers, deleted=list(WITHOUT_FSYNC))
         assert await durability() == Durability([], [])
         await alter_configs(admin, ORDERS.topic, {"flush.messages": 100})
         assert await durability() == Durability([], [ORDERS.topic])

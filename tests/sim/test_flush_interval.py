@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from ottla.server.config.defaults import WITHOUT_FSYNC
 from tests.sim.one_node import OneNode, on_one_node, produce_request
 from tests.sim.small_cluster import replica_at
 
@@ -17,4 +18,6 @@ def test_records_are_flushed_after_the_flush_interval_without_another_write() ->
         await asyncio.sleep(7)
         assert segment.durable == segment.content
 
-    on_one_node(check, {"log.flush.interval.ms": "5000", "log.flush.scheduler.interval.ms": "1000"})
+    on_one_node(
+        check, {**WITHOUT_FSYNC, "log.flush.interval.ms": "5000", "log.flush.scheduler.interval.ms": "1000"}
+    )

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from ottla.protocol.errors import ErrorCode
+from ottla.server.config.defaults import WITHOUT_FSYNC
 from ottla.server.requests.fast import gathered_produce
 from tests.server.requests.node_in_process import Client
 from tests.sim.one_node import OneNode, on_one_node, produce_request
@@ -57,5 +58,5 @@ def test_a_bug_in_a_combined_write_closes_its_connections_but_not_the_node(
             assert await reconnected.produce(produce_request()) == [(ErrorCode.NONE, 2)]
 
     monkeypatch.setattr(gathered_produce, "append_run", crash)
-    on_one_node(check)
+    on_one_node(check, dict(WITHOUT_FSYNC))
     assert "ValueError: a bug" in caplog.text

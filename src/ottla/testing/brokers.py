@@ -17,6 +17,7 @@ from ottla.extras import MissingExtra, check_server_is_installed
 from ottla.host.entropy import SystemEntropy
 from ottla.host.windows import require_unix
 from ottla.ottla_command import ottla_command
+from ottla.server.config.defaults import WITHOUT_FSYNC
 from ottla.server.config.definitions import AUTHORIZER, BROKER, OWN_BROKER
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.server.node.configuration.support import check_node_supported
@@ -87,7 +88,9 @@ def _supervised_node(config: Mapping[str, Setting]) -> Iterator[tuple["_Supervis
 
     with TemporaryDirectory(prefix="ottla-") as directory:
         ports = choose_ports(0)
-        node_settings = node_config(single_node_properties(directory, ports) | overrides)
+        node_settings = node_config(
+            {**single_node_properties(directory, ports), **WITHOUT_FSYNC, **overrides}
+        )
         check_node_supported(node_settings)
 
         disk = LocalDisk(_cannot_remove, divide_open_files(_LOG_FILES_MAX))

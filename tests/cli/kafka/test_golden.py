@@ -19,6 +19,9 @@ from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
 
 _SETTINGS_OF_APACHE_NODE = ("group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3")
+_FSYNC_DEFAULT = (
+    "flush.messages={0} sensitive=false synonyms={{DEFAULT_CONFIG:log.flush.interval.messages={0}}}"
+)
 _FEATURE = re.compile(r"^Feature: (\S+)", re.MULTILINE)
 _UNSUPPORTED = re.compile(r"^\t(\w+\(\d+\)): UNSUPPORTED", re.MULTILINE)
 
@@ -78,15 +81,15 @@ def _differences(step: Step, directory: Path, variables: dict[str, str], stack: 
         )
     elif step.kind == "$":
         ours = our_tools.output_of(step.words(variables), step.stdin, variables)
-        expected = _without_unsupported(step.expected, ours)
+        expected = _adapted(step.expected, ours)
         if ours != expected:
             yield f"{step.kind} {step.text}"
             yield from unified_diff(_lines(expected), _lines(ours), "Apache Kafka", "Ottla", lineterm="", n=1)
 
 
-def _without_unsupported(expected: Output, ours: Output) -> Output:
-    """Adapt Kafka's output to the APIs and features that Ottla does not support."""
-    out = expected.out
+def _adapted(expected: Output, ours: Output) -> Output:
+    """Adapt Kafka's output to Ottla's default for fsync, and to the APIs and features that it lacks."""
+    out = expected.out.replace(_FSYNC_DEFAULT.format(2**63 - 1), _FSYNC_DEFAULT.format(1))
     if "Feature: " in out and expected.code == 0:
         supported = set(_FEATURE.findall(ours.out))
         lines = (line for line in out.splitlines(keepends=True) if set(_FEATURE.findall(line)) <= supported)

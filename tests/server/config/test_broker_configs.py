@@ -49,7 +49,7 @@ def test_dynamic_broker_configurations_override_dynamic_defaults_and_the_file() 
 def test_a_dynamic_configuration_overrides_its_synonyms_in_other_units() -> None:
     configs = broker(log_retention_minutes="5")
     configs.update_broker({"log.retention.ms": "1000"})
-    assert topic_defaults(configs.values) == {"retention.ms": "1000"}
+    assert topic_defaults(configs.values)["retention.ms"] == "1000"
     assert not configs.values.is_given("log.retention.minutes")
 
 

@@ -16,6 +16,7 @@ from ottla.server.config.topic_defaults import topic_defaults
 from ottla.server.config.topic_rules import check_topic
 from tests.server.config.conftest import Ask
 from tests.server.config.strategies import texts_for
+from tests.support.kafka_defaults import KAFKA_DEFAULTS
 
 MINIMAL = {
     "process.roles": "broker",
@@ -80,6 +81,7 @@ def test_kafka_accepts_the_same_topic_configurations(
 @pytest.mark.needs("kafka")
 @pytest.mark.parametrize("broker", BROKERS)
 def test_topic_defaults_match_kafka(kafka: Ask, broker: dict[str, str]) -> None:
+    broker = KAFKA_DEFAULTS | broker
     told: Mapping[str, str] = kafka("topic defaults", broker=MINIMAL | broker)
     ours = topic_defaults(BrokerValues(broker))
     assert told == {name: ours.get(name, TOPIC[name].default) for name in told}

@@ -10,11 +10,14 @@ HOUR_MS = 3_600_000
 
 
 def defaults(**given: str) -> dict[str, str]:
-    return topic_defaults(BrokerValues({name.replace("_", "."): value for name, value in given.items()}))
+    """Return the topic defaults that these broker settings change."""
+    values = BrokerValues({name.replace("_", "."): value for name, value in given.items()})
+    return dict(topic_defaults(values).items() - topic_defaults(BrokerValues({})).items())
 
 
-def test_settings_not_set_on_the_broker_have_no_broker_default() -> None:
-    assert defaults() == {}
+def test_fsync_is_the_only_topic_default_that_differs_from_kafka_and_the_broker_can_turn_it_off() -> None:
+    assert topic_defaults(BrokerValues({})) == {"flush.messages": "1"}
+    assert defaults(log_flush_interval_messages="100") == {"flush.messages": "100"}
 
 
 @pytest.mark.parametrize(

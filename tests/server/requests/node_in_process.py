@@ -31,6 +31,7 @@ from ottla.protocol.wire.messages.produce_request import (
     TopicProduceData,
 )
 from ottla.protocol.wire.primitives import Reader
+from ottla.server.config.defaults import WITHOUT_FSYNC
 from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.first_start.quick_start import (
     choose_ports,
@@ -161,7 +162,7 @@ async def a_node(**overrides: str) -> AsyncIterator[RunningNode]:
     with TemporaryDirectory(prefix="ottla-", ignore_cleanup_errors=True) as directory:
         ports = choose_ports(0)
         given = {key.replace("_", "."): value for key, value in overrides.items()}
-        node = new_node(single_node_properties(directory, ports) | given)
+        node = new_node({**single_node_properties(directory, ports), **WITHOUT_FSYNC, **given})
         try:
             await node.start()
             yield RunningNode(node, ports.broker)

@@ -31,6 +31,7 @@ from tests.sim.scenarios.workloads.read_committed_consumer import ReadCommittedC
 from tests.sim.scenarios.workloads.topic_churn import TopicChurn
 from tests.sim.scenarios.workloads.topic_setup import create_coordinator, create_topic
 from tests.sim.scenarios.workloads.transaction_writer import TransactionWriter
+from tests.support.kafka_defaults import KAFKA_DEFAULTS
 
 GROUPS = ("readers", "others")
 TEAM = "team"
@@ -42,6 +43,7 @@ _FORGOTTEN_WITHIN_S = 15.0
 It is longer than any request may wait, and longer than a member's session and rebalance timeout.
 """
 _SETTINGS = {
+    **KAFKA_DEFAULTS,  # one of the topics turns fsync on
     "log.cleaner.backoff.ms": "700",
     "log.cleaner.dedupe.buffer.size": "1048577",
     "log.retention.check.interval.ms": "1500",

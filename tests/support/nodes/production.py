@@ -82,6 +82,7 @@ def _node_settings(certificates: Certificates) -> dict[str, str]:
     """Return the settings for production, with these certificates."""
     advised = parse_properties(_PROPERTIES.read_bytes())
     return {key: value for key, value in advised.items() if key not in _ONLY_IN_CONTAINERS} | {
+        "log.flush.interval.messages": "1",  # Apache Kafka has another default
         "ssl.keystore.type": "PEM",
         "ssl.keystore.location": str(certificates.server),
         "ssl.truststore.type": "PEM",

@@ -51,7 +51,7 @@ class ChaosCluster:
 
 
 @contextmanager
-def chaos_cluster(directory: Path, *, is_durable: bool = False) -> Iterator[ChaosCluster]:
+def chaos_cluster(directory: Path) -> Iterator[ChaosCluster]:
     """Start a cluster, and kill it at the end."""
     nodes, proxies = OurCluster(directory, controllers=3, brokers=3), Proxies()
     brokers = [node_id for node_id in nodes.nodes if node_id < 100]
@@ -64,7 +64,6 @@ def chaos_cluster(directory: Path, *, is_durable: bool = False) -> Iterator[Chao
         assert node.properties is not None
         with node.properties.open("a") as properties:
             properties.write(f"advertised.listeners=PLAINTEXT://127.0.0.1:{proxy_port}\n")
-            properties.write("log.flush.interval.messages=1\n" if is_durable else "")
     cluster = ChaosCluster(nodes, proxies, proxy_ports)
     try:
         nodes.start()

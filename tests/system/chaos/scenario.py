@@ -33,7 +33,7 @@ def run(
 ) -> Outcome:
     """Run the scenario. The seed determines the faults, but not their effects. Raises Violation."""
     random, faults = Random(seed), 0
-    with chaos_cluster(directory, is_durable=fault == "cut-all-power") as cluster:
+    with chaos_cluster(directory) as cluster:
         admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
         topic = NewTopic(TOPIC, PARTITIONS, 3, config={"min.insync.replicas": "2"})
         admin.create_topics([topic])[TOPIC].result(30)

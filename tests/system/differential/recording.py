@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
+from tests.support.kafka_defaults import KAFKA_DEFAULTS
 from tests.system.differential.recorder import Recorder
 from tests.system.differential.sections import (
     administration,
@@ -58,6 +59,7 @@ SECTIONS: dict[str, Callable[[Recorder], None]] = {
 }
 AFTER_RESTART: dict[str, Callable[[Recorder], None]] = {"epochs_after_restart": after_restart.epochs}
 SETTINGS = {
+    **KAFKA_DEFAULTS,
     "log.retention.ms": "-1",  # the records have timestamps of 2023
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.kafka_defaults import KAFKA_DEFAULTS
 from tests.support.nodes.our_cluster import our_cluster
 from tests.support.oracle.apache_kafka import java
 from tests.support.paths import ROOT
@@ -19,6 +20,7 @@ pytestmark = pytest.mark.needs("kafka")
 RUNNER = ROOT / "tests/support/java/Sequences.java"
 NODES = 3
 PROPERTIES = {
+    **KAFKA_DEFAULTS,
     "auto.create.topics.enable": "false",
     "min.insync.replicas": "2",
     "transaction.state.log.num.partitions": "3",

@@ -62,7 +62,7 @@ def _service_port_option(name: str, text: str) -> Decorator:
 @_service_port_option("--registry-port", "Schema registry port (8081).")
 @_service_port_option("--metrics-port", "Port for /metrics, /health and /ready (9404; none with --secure).")
 @click.option("--secure", is_flag=True, help="Require TLS and SASL. Clients use DIRECTORY/client.properties.")
-@click.option("--temporary", is_flag=True, help="Use a temporary directory that is deleted at shutdown.")
+@click.option("--temporary", is_flag=True, help="Skip fsync, and delete the data at shutdown.")
 @click.option(
     "--nodes",
     type=click.IntRange(1, 9),
@@ -159,6 +159,7 @@ def _start(arguments: StartArguments) -> None:
         run_node(config, on_started=on_started, properties_file=arguments.properties_file)
         return
 
+    from ottla.server.config.defaults import WITHOUT_FSYNC
     from ottla.server.node.first_start.quick_start import (
         choose_ports,
         format_on_first_use,
@@ -167,6 +168,9 @@ def _start(arguments: StartArguments) -> None:
     )
 
     directory = _directory(arguments)
+    user_settings = with_overrides(environment, arguments.overrides)
+    if arguments.temporary:
+        user_settings = {**WITHOUT_FSYNC, **user_settings}
     try:
         if arguments.nodes > 1:
             from ottla.server.node.local_cluster.processes import run_cluster
@@ -175,7 +179,7 @@ def _start(arguments: StartArguments) -> None:
                 directory,
                 arguments.nodes,
                 arguments.port,
-                arguments.overrides,
+                [f"{key}={value}" for key, value in user_settings.items()],
                 arguments.log_format,
                 lambda addresses: _open_services(arguments, addresses, directory),
                 metrics_port=_metrics_port(arguments),
@@ -186,9 +190,7 @@ def _start(arguments: StartArguments) -> None:
         properties = single_node_properties(directory, ports) | metrics_properties(_metrics_port(arguments))
         if arguments.secure:
             properties |= _set_up_security(directory, ports)
-        config = node_config(
-            _with_user_settings(properties, with_overrides(environment, arguments.overrides))
-        )
+        config = node_config(_with_user_settings(properties, user_settings))
         run_node(config, prepare=format_on_first_use, on_started=on_started)
     finally:
         if arguments.temporary:

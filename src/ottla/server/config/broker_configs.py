@@ -1,7 +1,7 @@
 """A running broker's layered configuration.
 
 From highest to lowest priority, the layers are this broker's dynamic configuration, the cluster-wide dynamic
-defaults, the static configuration (server.properties), and Kafka's defaults. `check` validates a proposed
+defaults, the static configuration (server.properties), and the defaults. `check` validates a proposed
 change, and `values` holds the merged result.
 """
 

@@ -1,4 +1,4 @@
-"""A broker's effective configuration: the configured values, with Kafka's defaults for the rest."""
+"""A broker's effective configuration: the configured values, with the defaults for the rest."""
 
 from collections.abc import Mapping
 from typing import cast

@@ -8,6 +8,7 @@ from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.validators import ensure_valid
 from ottla.config.value_types import Value, format_value, parse_type
 from ottla.server.config import authorizer_keys, kafka_definitions
+from ottla.server.config.defaults import SAFE_DEFAULTS
 from ottla.server.config.kafka_definitions import INTERNAL, REQUIRED, Row
 
 KAFKA_SERIES: Final = KAFKA_VERSION.rpartition(".")[0]
@@ -65,6 +66,8 @@ class Definitions:
 
     def __init__(self, *tables: tuple[Row, ...]) -> None:
         self._rows = {row[0]: row for table in tables for row in table}
+        for name in SAFE_DEFAULTS.keys() & self._rows.keys():
+            self._rows[name] = self[name]._replace(default=SAFE_DEFAULTS[name])
 
     def __iter__(self) -> Iterator[ConfigKey]:
         return (ConfigKey(*row) for row in self._rows.values())

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from ottla.config.value_types import format_value
 from ottla.java.hash_order import hash_order
 from ottla.server.config.broker_configs import BrokerConfigs
+from ottla.server.config.defaults import default_replication_factor
 from ottla.server.config.definitions import (
     BROKER,
     CLIENT_METRICS,
@@ -21,6 +22,8 @@ from ottla.server.config.group_rules import group_defaults
 from ottla.server.config.kafka_definitions import GROUP_SYNONYMS, TOPIC_SYNONYMS
 from ottla.server.config.synonyms import synonyms
 from ottla.server.config.topic_defaults import topic_defaults
+
+_REPLICAS = "default.replication.factor"
 
 
 class ConfigSource(IntEnum):
@@ -60,10 +63,19 @@ class DescribedConfig(NamedTuple):
     synonyms: tuple[Synonym, ...]
 
 
-def describe_broker(configs: BrokerConfigs) -> list[DescribedConfig]:
-    """Describe this broker's entire configuration."""
-    shown = _ordered_names(BROKER, configs.values.given)
-    return [_broker_entry(configs, name, _broker_value(configs, name), all_layers=True) for name in shown]
+def describe_broker(configs: BrokerConfigs, broker_count: int) -> list[DescribedConfig]:
+    """Describe this broker's entire configuration, in a cluster with `broker_count` registered brokers."""
+    entries = {
+        name: _broker_entry(configs, name, _broker_value(configs, name), all_layers=True)
+        for name in _ordered_names(BROKER, configs.values.given)
+    }
+
+    # Clients such as Debezium request this many replicas for their own topics, so it must be attainable.
+    if not configs.values.is_given(_REPLICAS):
+        factor = str(default_replication_factor(broker_count))
+        layers = (Synonym(_REPLICAS, factor, ConfigSource.DEFAULT),)
+        entries[_REPLICAS] = entries[_REPLICAS]._replace(value=factor, synonyms=layers)
+    return list(entries.values())
 
 
 def describe_all_brokers(configs: BrokerConfigs) -> list[DescribedConfig]:

@@ -4,12 +4,13 @@ from collections.abc import Mapping
 
 from ottla.config.value_types import format_value
 from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.defaults import SAFE_DEFAULTS
 from ottla.server.config.kafka_definitions import TOPIC_SYNONYMS
 
 
 def topic_defaults(values: BrokerValues) -> dict[str, str]:
-    """Return the topic defaults that the broker's configuration sets, keyed by topic setting name."""
-    defaults = {}
+    """Return the topic defaults that differ from Kafka's on this broker, keyed by topic setting name."""
+    defaults = {name: value for name, value in SAFE_DEFAULTS.items() if name in TOPIC_SYNONYMS}
     for topic_name in TOPIC_SYNONYMS:
         synonym = given_synonym(topic_name, values.given)
         if synonym is not None:

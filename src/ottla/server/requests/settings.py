@@ -11,7 +11,8 @@ class BrokerSettings(NamedTuple):
     fetch_max_bytes: int = 55 * 1024 * 1024
     auto_create_topics_enable: bool = True
     num_partitions: int = 1
-    default_replication_factor: int = 1
+    default_replication_factor: int = -1
+    """The configured value, or -1 to let the controller decide."""
     offsets_topic_num_partitions: int = 50
     offsets_topic_replication_factor: int = 3
     partitions_per_response_max: int = 2_000

@@ -14,7 +14,7 @@ CONFIG = SharesConfig(
 
 
 def test_a_group_inherits_the_broker_settings_by_default() -> None:
-    expected = ShareGroupSettings(DeliverySettings(30, 4, 200), "latest", read_committed=False)
+    expected = ShareGroupSettings(DeliverySettings(30, 4, 200), "earliest", read_committed=True)
     assert ShareGroupSettings.of(CONFIG, {}) == expected
 
 
@@ -24,11 +24,11 @@ def test_a_group_can_override_the_broker_settings() -> None:
         "share.delivery.count.limit": "5",
         "share.partition.max.record.locks": "150",
         "share.renew.acknowledge.enable": "false",
-        "share.auto.offset.reset": "earliest",
-        "share.isolation.level": "read_committed",
+        "share.auto.offset.reset": "latest",
+        "share.isolation.level": "read_uncommitted",
     }
     delivery = DeliverySettings(20, 5, 150, renew_acknowledge_enable=False)
-    expected = ShareGroupSettings(delivery, "earliest", read_committed=True)
+    expected = ShareGroupSettings(delivery, "latest", read_committed=False)
     assert ShareGroupSettings.of(CONFIG, overrides) == expected
 
 

@@ -34,6 +34,7 @@ from tests.sim.scenarios.cluster.transfer_producers import LEDGER, TransferProdu
 from tests.sim.scenarios.failures import failures_as_violations
 from tests.sim.scenarios.faults import within
 from tests.sim.scenarios.outcome import Outcome
+from tests.support.kafka_defaults import KAFKA_DEFAULTS
 
 _BROKERS = 3
 ORDER_PARTITIONS = tuple(TopicPartition(ORDERS, index) for index in range(2))
@@ -56,7 +57,6 @@ _SETTINGS = {
 }
 _STOPPED_NAME_S = 3.0
 """With every fifth seed, the lookup of a stopped node's name fails after this time."""
-_FLUSHED = {"log.flush.interval.messages": "1"}
 _FOLLOWER_READS = {"replica.selector.class": RACK_AWARE}
 """With odd seeds, consumers without a group read from the replica in their rack (KIP-392)."""
 _COMPACTED = {
@@ -89,7 +89,7 @@ class ClusterOptions:
     plan: tuple[Fault, ...] | None = None
     """Faults to inject instead of random ones."""
     flushes: bool | None = None
-    """Whether brokers flush each batch before they acknowledge it. None for a random choice."""
+    """Whether brokers have Ottla's defaults and flush each batch, or Kafka's. None for a random choice."""
     timeline: Timeline | None = None
     """Records the simulation for a drawing."""
 
@@ -109,7 +109,9 @@ class ClusterRun:
         self._world = world = SimWorld(seed)
         drawn = world.random.random() < 0.5
         self._flushes = drawn if options.flushes is None else options.flushes
-        settings = _SETTINGS | (_FLUSHED if self._flushes else {}) | (_FOLLOWER_READS if seed % 2 else {})
+        settings = (
+            _SETTINGS | ({} if self._flushes else KAFKA_DEFAULTS) | (_FOLLOWER_READS if seed % 2 else {})
+        )
         self._members = self._create_members(settings)
         if seed % 5 == 0:
             world.network.names.stopped_host_s = _STOPPED_NAME_S

@@ -62,7 +62,8 @@ class ControllerConfig(NamedTuple):
     supported_features: Mapping[str, VersionRange] = SUPPORTED
     """The feature levels that may be finalized. Unlisted features support only level 0."""
     delete_topic_enable: bool = True
-    default_replication_factor: int = 1
+    default_replication_factor: int = -1
+    """The configured value, or -1 to let the number of brokers decide."""
     num_partitions: int = 1
     min_insync_replicas: int = 1
     unclean_leader_election_enable: bool = False

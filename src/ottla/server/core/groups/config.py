@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from ottla.server.config.defaults import SAFE_DEFAULTS
+
 
 class GroupSetting(NamedTuple):
     """A setting that each group can override."""
@@ -101,7 +103,7 @@ class GroupsConfig:
     group_share_initialize_retry_interval_ms: int = 30_000
     offset_metadata_max_bytes: int = 4_096
     """Maximum length of an offset's metadata. As in Kafka, this is in UTF-16 code units, not bytes."""
-    offsets_retention_minutes: int = 7 * 24 * 60
+    offsets_retention_minutes: int = int(SAFE_DEFAULTS["offsets.retention.minutes"])
     offsets_retention_check_interval_ms: int = 600_000
     offsets_commit_timeout_ms: int = 5_000
     """How long a response may wait for its records to be committed."""

@@ -1,9 +1,9 @@
 """Share group configuration: the broker's defaults and limits, and each group's settings."""
 
 from collections.abc import Mapping
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-_LATEST: Final = "latest"
+from ottla.server.config.defaults import SAFE_DEFAULTS
 
 
 class DeliverySettings(NamedTuple):
@@ -57,6 +57,7 @@ class ShareGroupSettings(NamedTuple):
         cls, config: SharesConfig, overrides: Mapping[str, str], *, supports_dead_letters: bool = False
     ) -> "ShareGroupSettings":
         """Build a group's settings from the broker's configuration and the group's dynamic overrides."""
+        configs = {**SAFE_DEFAULTS, **overrides}
         topic = overrides.get("errors.deadletterqueue.topic.name", "") if supports_dead_letters else ""
         return cls(
             DeliverySettings(
@@ -66,8 +67,8 @@ class ShareGroupSettings(NamedTuple):
                 overrides.get("share.renew.acknowledge.enable", "true") == "true",
                 bool(topic),
             ),
-            overrides.get("share.auto.offset.reset", _LATEST),
-            overrides.get("share.isolation.level") == "read_committed",
+            configs["share.auto.offset.reset"],
+            configs["share.isolation.level"] == "read_committed",
             topic,
             overrides.get("errors.deadletterqueue.copy.record.enable") == "true",
         )

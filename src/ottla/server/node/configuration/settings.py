@@ -32,7 +32,7 @@ def broker_settings(values: BrokerValues) -> BrokerSettings:
         fetch_max_bytes=values.number("fetch.max.bytes"),
         auto_create_topics_enable=values.flag("auto.create.topics.enable"),
         num_partitions=values.number("num.partitions"),
-        default_replication_factor=values.number("default.replication.factor"),
+        default_replication_factor=_replication_factor(values),
         offsets_topic_num_partitions=values.number("offsets.topic.num.partitions"),
         offsets_topic_replication_factor=values.number("offsets.topic.replication.factor"),
         partitions_per_response_max=values.number("max.request.partition.size.limit"),
@@ -277,7 +277,7 @@ def controller_config(
         rules=rules,
         quorum=quorum,
         delete_topic_enable=values.flag("delete.topic.enable"),
-        default_replication_factor=values.number("default.replication.factor"),
+        default_replication_factor=_replication_factor(values),
         num_partitions=values.number("num.partitions"),
         min_insync_replicas=values.number("min.insync.replicas"),
         unclean_leader_election_enable=values.flag("unclean.leader.election.enable"),
@@ -291,3 +291,9 @@ def controller_config(
         delegation_token_expiry_time_ms=values.number("delegation.token.expiry.time.ms"),
         delegation_token_expiry_check_interval_ms=values.number("delegation.token.expiry.check.interval.ms"),
     )
+
+
+def _replication_factor(values: BrokerValues) -> int:
+    """Return `default.replication.factor`, or -1 if it isn't set."""
+    name = "default.replication.factor"
+    return values.number(name) if values.is_given(name) else -1

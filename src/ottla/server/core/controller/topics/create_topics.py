@@ -16,11 +16,13 @@ from ottla.protocol.wire.messages.create_topics_response import (
     CreateTopicsResponse,
 )
 from ottla.protocol.wire.messages.topic_record import TopicRecord
+from ottla.server.config.defaults import default_replication_factor
 from ottla.server.core.controller.alter_configs import Alteration, alter_config_records
 from ottla.server.core.controller.context import ControllerContext, check_record_limit, message_of
 from ottla.server.core.controller.topic_configs import broker_overrides, cluster_overrides
 from ottla.server.core.controller.topics.assignment import manual_partition, placed_partitions
 from ottla.server.core.controller.topics.mutation_quota import MutationCounter, no_quota
+from ottla.server.core.controller.topics.placement import usable_brokers
 from ottla.server.core.metadata.configs import AlterConfigOp
 from ottla.server.core.metadata.partitions import PartitionRegistration, record_of
 from ottla.server.core.metadata.record import MetadataRecord
@@ -231,6 +233,8 @@ def _place(context: ControllerContext, topic: CreatableTopic) -> list[PartitionR
     config = context.config
     count = config.num_partitions if topic.num_partitions == -1 else topic.num_partitions
     factor = config.default_replication_factor if topic.replication_factor == -1 else topic.replication_factor
+    if factor == -1:
+        factor = default_replication_factor(len(usable_brokers(context.image.brokers)))
     try:
         return placed_partitions(context, count, factor)
     except ApiError as refusal:

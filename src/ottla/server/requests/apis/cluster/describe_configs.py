@@ -109,7 +109,7 @@ def _configs_of(resource: ConfigResource, context: RequestContext) -> Sequence[D
             return describe_all_brokers(configs)
         case ConfigResourceType.BROKER:
             _check_broker_id(name, context, "expected {} or empty string, but received {}")
-            return describe_broker(configs)
+            return describe_broker(configs, len(context.image.brokers.brokers))
         case ConfigResourceType.BROKER_LOGGER:
             _check_not_empty(name, "Broker id must not be empty")
             _check_broker_id(name, context, "expected {} but received {}")
