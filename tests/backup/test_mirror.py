@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from ottla.backup.copying.series_history import describe_holes
 from ottla.backup.copying.status import StatusReporter
 from ottla.backup.errors import BackupError, ClusterReplaced
 from ottla.backup.mirror.hand_over import HandOver
@@ -254,6 +255,18 @@ def test_missing_history_is_not_mistaken_for_expired_history_after_a_restore(los
         assert "lacks history of vitals-0 between the offsets 0" in point.restore_point.omissions[-1]
 
     check()
+
+
+@with_history
+async def test_a_point_that_does_not_know_the_transactions_open_in_its_history_is_reported(
+    site: TieredSite,
+) -> None:
+    point = await site.back_up()
+    assert not list(describe_holes(point, {}))
+
+    point.copy_of(VITALS).lacks_producers = True
+    (omission,) = describe_holes(point, {})
+    assert "which transactions were open" in omission
 
 
 @with_history

@@ -218,6 +218,11 @@ def describe_holes(manifest: Manifest, holes_by_copy: dict[int, list[Span]]) -> 
                 f"The backup lacks history of {partition} between the offsets {holes[0].start} and "
                 f"{holes[-1].end - 1}, which is not in the mirror."
             )
+        elif copy.has_history and copy.lacks_producers:  # the segment arrived late, and couldn't be read yet
+            yield (
+                f"The backup lacks history of {partition}: it doesn't know yet which transactions were open "
+                f"at offset {copy.start_offset}, so their aborted records would be restored as committed."
+            )
 
 
 def _holes(copies: Iterable[RemoteSegmentMetadata], prefix: RemotePrefix, start: int) -> list[Span]:
