@@ -116,6 +116,7 @@ def _upload(
                 max_timestamp=time_ms,
                 epochs=(EpochStart(epoch, offset),),
                 has_aborts=False,
+                last_write_ms=time_ms,
             )
 
             indexes = layout.Indexes(

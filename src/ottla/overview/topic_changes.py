@@ -80,12 +80,23 @@ class TopicPlanner:
             return change._replace(records_deleted=None if warnings else 0)
 
         if (count := await self._count_expired(after)) is None:
-            effect = Text("Can't determine how many records exceed the retention limits.")
+            effects.append(Text("Can't determine how many records exceed the retention limits."))
         else:
-            effect = Text(
-                "Retention will delete about {count} of {total} records.", count=count, total=self._records
+            effects.append(
+                Text(
+                    "Retention will delete about {count} of {total} records.",
+                    count=count,
+                    total=self._records,
+                )
             )
-        return change._replace(effects=[*effects, effect], records_deleted=count)
+        if count and _limit(after["retention.ms"]) < inf:
+            effects.append(
+                Text(
+                    "Records that were imported with old timestamps first stay for retention.ms after the "
+                    "import, or for a week if that is shorter."
+                )
+            )
+        return change._replace(effects=effects, records_deleted=count)
 
     async def plan_add_partitions(self, added: int) -> TopicChange:
         before = len(self._partitions)

@@ -39,6 +39,8 @@ class Inode:
     cold_end: int = 0
     """The bytes below this position are not in the page cache."""
     cached_until_s: float = 0.0
+    modified_ms: int | None = None
+    """The wall-clock time of the last write, or None if the writer had no clock."""
 
     def write(self, position: int, data: bytes) -> None:
         if position > len(self.content):

@@ -104,7 +104,9 @@ class SimMachine:
 
         self.was_killed = False
         self._world.network.power_on(self.host)
-        self.mount = Mount(self.disk, self._is_serving, self._world.blocking_calls.append)
+        self.mount = Mount(
+            self.disk, self._is_serving, self._world.blocking_calls.append, lambda: self.clock.now().wall_ms
+        )
         platform = Platform(
             self.mount,
             self.entropy,

@@ -28,11 +28,14 @@ class Mount:
         disk: SimDisk,
         is_serving: Callable[[], bool] = lambda: False,
         on_blocking: Callable[[str], None] = lambda call: None,
+        wall_ms: Callable[[], int | None] = lambda: None,
     ) -> None:
         """Mount `disk` for a new process.
 
         While `is_serving` returns true, `on_blocking` is called with a description of each blocking call.
+        `wall_ms` is the clock that sets the files' modification times.
         """
+        self.wall_ms = wall_ms
         self._is_serving = is_serving
         self._on_blocking = on_blocking
         self.cache_only = CacheOnly()
@@ -164,9 +167,10 @@ class MountedFile:
 
     def write(self, position: int, data: Buffer) -> None:
         self._disk.write(self.path, position, bytes(data))
+        self._inode.modified_ms = self._mount.wall_ms()
 
     def writev(self, position: int, parts: Sequence[Buffer]) -> None:
-        self._disk.write(self.path, position, b"".join(parts))
+        self.write(position, b"".join(parts))
 
     def read(self, position: int, size: int) -> bytes:
         self._disk.maybe_fail("read", self.path)
@@ -196,10 +200,11 @@ class MountedFile:
         self._disk.truncate(self.path, size)
 
     def modified_ms(self) -> int | None:
-        return None
+        return self._inode.modified_ms
 
     def set_modified(self, ms: int) -> None:
         self._disk.trace.note("set time", self.path, ms)
+        self._inode.modified_ms = ms
 
     def sync(self) -> None:
         self._mount.blocks("syncs", self.path)

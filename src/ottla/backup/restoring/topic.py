@@ -49,7 +49,7 @@ class RestoredTopic:
     """The error message for each group whose offsets couldn't be set."""
     has_expired_records: bool = False
     """Whether any records are older than `retention.ms`, in which case the brokers will delete them
-    immediately."""
+    within a week."""
 
 
 class TopicRestore:

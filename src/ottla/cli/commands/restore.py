@@ -235,7 +235,8 @@ def _topic_lines(result: RestoredTopic) -> Iterator[str]:
     if result.has_expired_records:
         yield (
             "Its oldest records are past the retention period, so the brokers will delete them within "
-            "minutes. To keep them, delete the topic, and restore it with --keep-expired."
+            "a week, or sooner if the retention is shorter. To keep them, delete the topic, and restore it "
+            "with --keep-expired."
         )
     for group in result.positions:
         yield _group_line(result, group)

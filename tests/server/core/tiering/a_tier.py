@@ -67,6 +67,7 @@ class Store:
                 max_timestamp=segment.largest_timestamp,
                 epochs=tuple(log.epochs.between(segment.base_offset, end)),
                 has_aborts=bool(aborts),
+                last_write_ms=segment.last_write_ms,
                 state=state,
             )
             self._content[copy.id] = Indexes(offsets, times, b"", b"", b"".join(aborts)), log_file

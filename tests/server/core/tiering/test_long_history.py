@@ -31,6 +31,7 @@ def a_copy(base: int, end: int, timestamp: int, epoch: int = 0) -> RemoteSegment
         max_timestamp=timestamp,
         epochs=(EpochStart(epoch, base),),
         has_aborts=False,
+        last_write_ms=timestamp,
         state=CopyState.FINISHED,
     )
 

@@ -47,6 +47,7 @@ from ottla.server.core.log.segments.retention import (
     before_start,
     deletable_segments,
     local_rules,
+    must_roll_to_expire,
     rules,
 )
 from ottla.server.core.log.segments.segment import (
@@ -564,6 +565,9 @@ class PartitionLog(ReadableLog):
                 self._delete(to_delete, now)
                 assert self.log_start_offset <= high_watermark, "retention deletes only committed records"
                 deletions.append(Deletion(reason, [segment.base_offset for segment in to_delete]))
+
+        if must_roll_to_expire(self.segments.active, self.config, now.wall_ms):
+            self.roll(now)
         return deletions
 
     def delete_copied(self, copied_end: int, now: Now) -> list[Deletion]:

@@ -5,6 +5,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.segments.retention import has_expired
 from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
@@ -60,7 +61,7 @@ def start_after_retention(log: PartitionLog, history: History, high_watermark: i
     size += sum(part.size for part in _parts(log, history.local_spans))
 
     for part, _ in pairwise(_parts(log, history.spans.all)):
-        is_expired = 0 <= config.retention_ms < now_ms - part.max_timestamp
+        is_expired = has_expired(part, config.retention_ms, now_ms)
         size -= part.size
         if not (config.deletes and (is_expired or 0 <= config.retention_bytes <= size)):
             break
@@ -102,7 +103,8 @@ def deletable_remote_segments(history: History, log_start: int) -> list[RemoteSe
 class _Part(NamedTuple):
     end_offset: int
     size: int
-    max_timestamp: int
+    largest_timestamp: int
+    last_write_ms: int
     is_copied: bool
 
 
@@ -112,12 +114,12 @@ def _parts(log: PartitionLog, spans: Sequence[Span]) -> Iterator[_Part]:
     for span in spans:
         if span.start > max(position, log.local_start_offset):
             break
-        if span.copy is not None:
-            yield _Part(span.end, span.size, span.copy.max_timestamp, is_copied=True)
+        if (copy := span.copy) is not None:
+            yield _Part(span.end, span.size, copy.max_timestamp, copy.last_write_ms, is_copied=True)
         position = span.end
 
     ends = [*log.segments.base_offsets[1:], log.log_end_offset]
     for segment, end in zip(log.segments, ends, strict=True):
         if end > position or segment is log.segments.active:
             size = estimate_bytes_from(segment.size, segment.base_offset, end, position)
-            yield _Part(end, size, segment.largest_timestamp, is_copied=False)
+            yield _Part(end, size, segment.largest_timestamp, segment.last_write_ms, is_copied=False)

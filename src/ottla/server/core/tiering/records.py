@@ -53,6 +53,8 @@ class RemoteSegmentMetadata(NamedTuple):
     max_timestamp: int
     epochs: tuple[EpochStart, ...]
     has_aborts: bool
+    last_write_ms: int
+    """When the local segment was last appended to. If the record doesn't say, the upload time is used."""
     state: CopyState = CopyState.STARTED
 
 
@@ -73,6 +75,7 @@ def start_record(copy: RemoteSegmentMetadata, broker: int, now_ms: int) -> Messa
         segment_size_in_bytes=copy.size,
         remote_log_segment_state=CopyState.STARTED,
         txn_index_empty=not copy.has_aborts,
+        last_write_ms=copy.last_write_ms,
     )
 
 
@@ -105,4 +108,5 @@ def copy_of(record: added.RemoteLogSegmentMetadataRecord) -> RemoteSegmentMetada
         max_timestamp=record.max_timestamp_ms,
         epochs=tuple(sorted(epochs)),
         has_aborts=not record.txn_index_empty,
+        last_write_ms=record.last_write_ms if record.last_write_ms >= 0 else record.event_timestamp_ms,
     )

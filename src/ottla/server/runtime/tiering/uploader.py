@@ -103,6 +103,7 @@ class Uploader:
             max_timestamp=segment.largest_timestamp,
             epochs=tuple(epochs),
             has_aborts=bool(indexes.transaction),
+            last_write_ms=segment.last_write_ms,
         )
         return copy, indexes
 

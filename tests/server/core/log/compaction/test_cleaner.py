@@ -267,15 +267,18 @@ def test_offsets_missing_from_the_end_of_a_segment_count_as_cleaned() -> None:
     assert compact(log).end_offset == 2**40
 
 
-def test_only_an_emptied_segment_is_dated_back_so_that_timestamp_lookups_skip_it() -> None:
+def test_an_emptied_segment_is_dated_back_for_lookups_and_the_others_keep_their_last_write() -> None:
     log = a_log(disk := MemoryDisk(), segment_bytes=160, **COMPACT)
     for _ in range(2):
         put_pairs(log, (b"a", bytes(50)))
 
+    emptied, kept = (segment.file.path for segment in log.segments)
+    disk.modified_ms[kept] = 1_234
+
     compact(rolled(log))
 
     assert log.segments.first.size == 0
-    assert disk.modified_ms == {f"{log.segments.first.file.path}.cleaned": 0}
+    assert disk.modified_ms == {f"{emptied}.cleaned": 0, f"{kept}.cleaned": 1_234, kept: 1_234}
 
 
 def test_keys_of_any_length_are_distinguished() -> None:

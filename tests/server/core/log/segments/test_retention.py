@@ -78,6 +78,7 @@ def test_segments_after_an_empty_one_are_deleted_too() -> None:
     disk = MemoryDisk()
     log = of_segments(3, disk)
     disk.files[log.segments.first.file.path].clear()
+    disk.modified_ms = dict.fromkeys(disk.files, at().wall_ms)
     again, _ = opened(disk, clean=True, now=at(8 * DAY_MS), retention_ms=7 * DAY_MS)
     assert [deletion.base_offsets for deletion in gone(again, 8 * DAY_MS)] == [[0, 1, 2]]
 

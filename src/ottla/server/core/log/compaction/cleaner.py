@@ -213,6 +213,8 @@ class _Round:
                 # Apache Kafka treats an empty segment's modification time as its largest timestamp, so a
                 # lookup for an earlier time would stop at this segment and find nothing.
                 cleaned.file.set_modified(0)
+            else:  # otherwise each round would count as a write, and postpone retention
+                cleaned.file.set_modified(max(segment.last_write_ms for segment in group if segment.size))
 
             # Sync before the swap, since recovery trusts `.swap` files. The log can change during the sync,
             # so check the log again afterwards, and don't yield between that check and the swap.

@@ -2,11 +2,14 @@
 
 from collections.abc import Callable
 from enum import Enum
-from typing import NamedTuple
+from typing import Final, NamedTuple, Protocol
 
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.log.segments.segments import Segments
+
+_WRITE_RETENTION_MS_MAX: Final = 7 * 24 * 60 * 60 * 1000
+"""The longest time for which a write protects a segment whose records are past `retention.ms`."""
 
 
 class Reason(Enum):
@@ -24,6 +27,16 @@ class Deletion(NamedTuple):
 
     reason: Reason
     base_offsets: list[int]
+
+
+class Aging(Protocol):
+    """A local or remote segment's two wall-clock times, which together decide when it expires."""
+
+    @property
+    def largest_timestamp(self) -> int: ...
+
+    @property
+    def last_write_ms(self) -> int: ...
 
 
 RetentionRule = Callable[[Segment, Segment | None], bool]
@@ -69,9 +82,31 @@ def size_retention_rule(retention_bytes: int, size: int) -> RetentionRule:
     return breached
 
 
+def has_expired(segment: Aging, retention_ms: int, now_ms: int) -> bool:
+    """Return whether a segment is past `retention.ms`, by its records' timestamps and by its last write.
+
+    Kafka only looks at the timestamps, so it deletes imported records before anyone can read them.
+    """
+    if not 0 <= retention_ms < now_ms - segment.largest_timestamp:
+        return False
+    # A write far in the future was made by a wrong clock, and must not keep the segment until then.
+    return abs(now_ms - segment.last_write_ms) > min(retention_ms, _WRITE_RETENTION_MS_MAX)
+
+
+def must_roll_to_expire(active: Segment, config: LogConfig, now_ms: int) -> bool:
+    """Return whether the active segment is due to roll by the clock, and only new writes are keeping it.
+
+    Appends measure `segment.ms` by record timestamps, so they never roll a segment for a producer whose clock
+    stands still.
+    """
+    if not (config.deletes and active.size and 0 <= config.retention_ms < now_ms - active.largest_timestamp):
+        return False
+    return now_ms - active.in_use_since_ms > config.roll_after_ms
+
+
 def time_retention_rule(retention_ms: int, now_ms: int) -> RetentionRule:
     """Return the rule for segments that are too old, or that compaction has emptied."""
-    return lambda segment, following: not segment.size or now_ms - segment.largest_timestamp > retention_ms
+    return lambda segment, following: not segment.size or has_expired(segment, retention_ms, now_ms)
 
 
 def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tuple[Reason, RetentionRule]]:

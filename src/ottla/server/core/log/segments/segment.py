@@ -203,7 +203,7 @@ class Segment:
     def largest_timestamp(self) -> int:
         """The timestamp for retention: the largest record timestamp, or else the time of the last write."""
         timestamp = self.largest.timestamp
-        return timestamp if timestamp >= 0 else self._last_write_ms()
+        return timestamp if timestamp >= 0 else self.last_write_ms
 
     def local_age_ms(self, now_ms: int) -> int:
         """Return the segment's age for `local.retention.ms`.
@@ -211,9 +211,11 @@ class Segment:
         If the segment's timestamp is in the future, the age is measured from the last write instead.
         """
         timestamp = self.largest_timestamp
-        return now_ms - (timestamp if timestamp <= now_ms else self._last_write_ms())
+        return now_ms - (timestamp if timestamp <= now_ms else self.last_write_ms)
 
-    def _last_write_ms(self) -> int:
+    @property
+    def last_write_ms(self) -> int:
+        """The wall-clock time of the last append, which is the log file's modification time."""
         modified_ms = self.file.modified_ms() if self.size else None
         return self.created_ms if modified_ms is None else modified_ms
 
