@@ -1,6 +1,7 @@
 """CPU time and latency for individual request types, sent by the native load generator."""
 
 from collections.abc import Callable
+from contextlib import closing
 from functools import partial
 
 from bench.cases.case import Case
@@ -58,6 +59,23 @@ def _fetch(contender: Contender, size: int, concurrency: tuple[int, int]) -> Fig
         return load(nodes, fetch_frame(topic), *concurrency, _seconds(contender, size))
 
 
+def _fetch_backlog(contender: Contender, size: int, *, is_verified: bool) -> Figures:
+    """Fetch a mebibyte of batches repeatedly. A node verifies them only if it hasn't just written them."""
+    with contender.new() as nodes:
+        nodes.start()
+        nodes.create(["backlog"])
+        nodes.append("backlog", size)
+        with closing(nodes.client()) as client:
+            for _ in range(MIB // size):
+                client.exchange(produce_frame("backlog", size))
+
+        if is_verified:
+            nodes.stop()
+            nodes.start()
+            nodes.append("backlog", size)  # waits until the partition has a leader
+        return load(nodes, fetch_frame("backlog"), 1, 1, contender.scale)
+
+
 def _commit(contender: Contender, concurrency: tuple[int, int]) -> Figures:
     nodes = contender.shared()
     with nodes.topic() as topic:
@@ -89,6 +107,15 @@ CASES = [
     with_syncs(Case("produce 100 B, 64 connections", partial(_produce, size=100, concurrency=(64, 1)))),
     Case("produce 1 MiB into pages that exist", _produce_into_pages),
     *_rows("fetch", _fetch),
+    *(
+        Case(
+            f"fetch a backlog of {size} batches, {'verified' if is_verified else 'just written'}",
+            partial(_fetch_backlog, size=_SIZES[size], is_verified=is_verified),
+            on=(Contender,),
+        )
+        for size in ("100 B", "16 KiB")
+        for is_verified in (False, True)
+    ),
     _COMMIT,
     with_syncs(_COMMIT),
 ]

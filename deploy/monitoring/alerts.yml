@@ -84,7 +84,7 @@ groups:
           summary: "A replica that wasn't known to be in sync has become the leader. Records may have been lost."
           description: >-
             If all replicas had crashed, the previous leader was re-elected. It has every acknowledged record, unless it
-            lost its disk or lost power without log.flush.interval.messages=1. After any other unclean election, the new
+            lost its disk or lost power with fsync turned off. After any other unclean election, the new
             leader may be missing acknowledged records, and will reuse their offsets. Copy the old leader's log
             directories before you start it, because it deletes those records when it rejoins. Set
             unclean.leader.election.enable=false on topics that must not lose records.
@@ -124,6 +124,18 @@ groups:
           description: >-
             The broker's log identifies the partition. If the partition has no leader, `ottla status` explains how to
             elect an intact replica. Check the broker's disk. This alert clears after an hour.
+
+      - alert: OttlaReplicaDamaged
+        expr: ottla_log_damaged_offset
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The replica of {{ $labels.topic }}-{{ $labels.partition }} on {{ $labels.instance }} is damaged at offset
+            {{ $value | printf "%.0f" }}.
+          description: >-
+            Consumers can't read past that offset from this broker. If `ottla status` confirms that another replica is
+            in sync, stop this broker, remove the partition's directory, and start the broker, which copies the
+            partition again. Otherwise, restore the topic from a backup. Check the broker's disk.
 
       - alert: OttlaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0

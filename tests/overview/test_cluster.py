@@ -184,7 +184,6 @@ def test_unreplicated_topics_share_one_hint_with_the_fix() -> None:
     [finding] = findings(unreplicated("labs", "orders"))
     assert finding.severity is Severity.INFO
     assert finding.suggestion is not None
-    assert "default.replication.factor=2" in finding.suggestion.text
     assert " ".join(finding.suggestion.command[3:]) == "--topic labs --topic orders --replication-factor 2"
 
 

@@ -15,6 +15,7 @@ from ottla.client.core.cluster_view import NodeAddress, PartitionView, metadata_
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, AuthenticationFailed, ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 Result = TypeVar("Result")
@@ -47,6 +48,11 @@ async def call_once(cluster: Cluster, call: Call[Result], timeout_s: float = _AN
         raise CallTimedOut(f"The broker did not respond. Call: {call.name}") from error
     except RetriableError as error:
         raise ApiError(error.code, error.message) from None
+
+
+def with_extensions(call: Call[Result], request: Message) -> Call[tuple[Result, Any]]:
+    """Return `call` with a request that asks for Ottla's tagged fields. Its result includes the response."""
+    return Call(call.name, call.to, request, lambda response: (call.read(response), response))
 
 
 async def call_or_none(cluster: Cluster, call: Call[Result], timeout_s: float = _ANSWER_S) -> Result | None:

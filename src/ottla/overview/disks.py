@@ -9,12 +9,13 @@ from ottla.client.administering.topic_descriptions import fetch_topic_descriptio
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
-from ottla.overview.brokers import FAILURES, call_once
+from ottla.overview.brokers import FAILURES, call_once, with_extensions
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text
 from ottla.protocol.disk_reserve import reserve_bytes
 from ottla.protocol.errors import ApiError, AuthorizationFailed, UnknownTopicOrPartition
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
 
 _NEARLY_FULL: Final = 0.9
 
@@ -29,6 +30,8 @@ class Disk(NamedTuple):
     usable_bytes: int | None
     sizes: Mapping[TopicPartition, int]
     """Each replica's size in bytes."""
+    damaged: Mapping[TopicPartition, int] = {}
+    """For each damaged replica, the offset at which a read failed. Apache Kafka doesn't report these."""
 
     @property
     def is_low_on_space(self) -> bool:
@@ -131,7 +134,8 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
 
 
 async def _describe_disks(cluster: Cluster, broker: int) -> list[Disk]:
-    directories = await call_once(cluster, describe_log_dirs(broker))
+    request = DescribeLogDirsRequest(topics=None, include_damage=True)
+    directories, response = await call_once(cluster, with_extensions(describe_log_dirs(broker), request))
     return [
         Disk(
             broker,
@@ -142,6 +146,12 @@ async def _describe_disks(cluster: Cluster, broker: int) -> list[Disk]:
             sizes={
                 name: replica.size for name, replica in directory.replicas.items() if not replica.is_future
             },
+            damaged={
+                TopicPartition(topic.name, replica.partition_index): replica.damaged_offset
+                for topic in result.topics
+                for replica in topic.partitions
+                if replica.damaged_offset >= 0
+            },
         )
-        for directory in directories
+        for directory, result in zip(directories, response.results, strict=True)
     ]

@@ -88,8 +88,8 @@ def _a_batch_has_the_next_leader_epoch() -> Plant:
 def _an_offset_is_skipped() -> Plant:
     advance = PartitionLog._advance
 
-    def further(self: PartitionLog, end: int, segment: Segment, staged: Any) -> None:
-        advance(self, end + 1 if end % 50 == 0 else end, segment, staged)
+    def further(self: PartitionLog, end: int, *arguments: Any) -> None:
+        advance(self, end + 1 if end % 50 == 0 else end, *arguments)
 
     return instead(PartitionLog, "_advance", further)
 

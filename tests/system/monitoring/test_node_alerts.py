@@ -81,6 +81,26 @@ def test_a_truncated_log_raises_an_alert(tmp_path: Path) -> None:
         assert b"it ends at offset 0, but had been flushed up to offset 1" in node.output_since_start
 
 
+def test_a_damaged_batch_raises_an_alert_once_a_consumer_reaches_it(tmp_path: Path) -> None:
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    with (
+        ottla_node(tmp_path / "node", overrides=[f"ottla.metrics.listener={address}"]) as node,
+        watching(tmp_path, [address]) as prometheus,
+    ):
+        with Producer(bootstrap_servers=node.bootstrap) as producer:
+            for dose in (b"10 mg", b"20 mg"):
+                producer.send("a", dose)
+        node.stop()
+        (segment,) = tmp_path.glob("**/a-0/*.log")
+        segment.write_bytes(segment.read_bytes().replace(b"10 mg", b"90 mg"))
+        node.start()
+        prometheus.expect_none_of("OttlaReplicaDamaged")
+
+        assert node.process is not None
+        assert not Served(node.port, node.process).fetch("a")
+        prometheus.expect("OttlaReplicaDamaged")
+
+
 def test_a_certificate_raises_an_alert_from_a_month_before_expiry_until_it_is_renewed(
     tmp_path: Path,
 ) -> None:

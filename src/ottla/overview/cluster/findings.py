@@ -7,6 +7,7 @@ based on the controller's own report.
 from collections.abc import Iterator
 
 from ottla.overview import disks
+from ottla.overview.cluster.damage import damage_findings
 from ottla.overview.cluster.high_watermarks import WATCH_S
 from ottla.overview.cluster.offline import offline_findings
 from ottla.overview.cluster.setup import setup_findings
@@ -30,6 +31,7 @@ def findings(state: ClusterState) -> list[Finding]:
     problems = [*_nodes(state), *_cut_off_brokers(state), *_controllers(state), *_partitions(state)]
     problems += [
         *_disks(state.disk_survey),
+        *damage_findings(state),
         *_writes(state, state.writes),
         *setup_findings(state),
         *_topics(state),
@@ -42,7 +44,7 @@ def findings(state: ClusterState) -> list[Finding]:
 
 
 def topic_findings(state: ClusterState, topic: str) -> list[Finding]:
-    """Return a topic's problems that don't show up in its metadata: full disks and hanging writes."""
+    """Return a topic's problems that don't show up in its metadata, such as full disks or damage."""
     names = {name for name in state.partitions if name.topic == topic}
     brokers = {broker for name in names for broker in state.partitions[name].replicas}
 
@@ -55,7 +57,8 @@ def topic_findings(state: ClusterState, topic: str) -> list[Finding]:
         unknown=sorted(names.intersection(state.writes.unknown)),
     )
 
-    return sorted([*_disks(survey), *_writes(state, writes)], key=lambda finding: finding.severity)
+    problems = [*_disks(survey), *damage_findings(state, topic), *_writes(state, writes)]
+    return sorted(problems, key=lambda finding: finding.severity)
 
 
 def unchecked(state: ClusterState) -> list[Text]:
@@ -333,7 +336,7 @@ def _topics(state: ClusterState) -> Iterator[Finding]:
 
 
 def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
-    """Find topics that have a single replica, such as auto-created topics.
+    """Find topics that have a single replica, such as those created before the other brokers were added.
 
     They are only reported if there are enough brokers to add more replicas.
     """
@@ -348,13 +351,9 @@ def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
         "A single broker failure would take partitions of {topics} offline: they have only one replica.",
         topics=join_truncated(topics, most=_NAMED_TOPICS_MAX),
     )
-    advice = Text(
-        "For new topics, start each node with default.replication.factor={factor}. To add replicas:",
-        factor=factor,
-    )
     options = [word for topic in topics[:_NAMED_TOPICS_MAX] for word in ("--topic", topic)]
     rebalance = command("rebalance", state.bootstrap, *options, "--replication-factor", factor)
-    yield Finding(Severity.INFO, problem, Suggestion(advice, rebalance))
+    yield Finding(Severity.INFO, problem, Suggestion(Text("To add replicas:"), rebalance))
 
 
 def _remote_log_metadata(state: ClusterState) -> Iterator[Finding]:

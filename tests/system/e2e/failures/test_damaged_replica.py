@@ -46,26 +46,39 @@ def first_value(bootstrap: str) -> bytes | None:
         return wait_until(consumer.poll)[0].value
 
 
-def first_of_librdkafka(bootstrap: str, settings: dict[str, str]) -> bytes | str | None:
+def first_of_librdkafka(bootstrap: str) -> bytes | str | None:
     """Return the first value, or the name of the error."""
-    consumer = confluent_kafka.Consumer({"bootstrap.servers": bootstrap, "group.id": "unused", **settings})
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": bootstrap, "group.id": "unused"})
     consumer.assign([confluent_kafka.TopicPartition("orders", 0, 0)])
     (message,) = consumer.consume(1, 30)
     consumer.close()
     return error.name() if (error := message.error()) else message.value()
 
 
-def test_a_corrupt_replica_is_detected_by_crc_checks_and_repaired_by_deleting_it(tmp_path: Path) -> None:
+def test_a_corrupt_record_reaches_no_consumer_and_status_shows_the_repair(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2) as cluster:
         damaged, intact = cluster.nodes_with("broker")
         orders = Replicated(damaged.bootstrap)
         orders.create([1, 2])
         orders.produce([20])
+        orders.produce([21])
+        damaged.stop()  # a broker trusts what it has just written
         flip_a_bit(damaged)
-        assert first_of_librdkafka(cluster.bootstrap, {}) == b"30"
-        assert first_of_librdkafka(cluster.bootstrap, {"check.crcs": "true"}) == "_BAD_MSG"
-        with pytest.raises(ApiError, match=r"`ottla status`.* seek past"):
+        damaged.start()
+        wait_until(lambda: orders.isr, equals=[1, 2])
+        elect(cluster.bootstrap, "preferred")
+        wait_until(lambda: orders.leader, equals=1)
+
+        assert first_of_librdkafka(cluster.bootstrap) == "INVALID_MSG"
+        with pytest.raises(ApiError, match=r"orders-0.*`ottla status`.* seek past"):
             first_value(cluster.bootstrap)
+        assert damaged.output_since_start.count(b"ERROR") == 1
+        assert run(["status", cluster.bootstrap]) == 3
+        status = " ".join(capsys.readouterr().out.split())
+        assert "The replica of orders-0 on broker 1 is damaged at offset 0" in status
+        assert "Stop broker 1" in status
 
         damaged.stop()
         assert first_value(intact.bootstrap) == b"20"

@@ -231,7 +231,7 @@ class PartitionLog(ReadableLog):
             self._state.stage(staged, data, 0, header, first, origin, transaction_version)
 
         segment.append(data, len(data), last, header.max_timestamp)
-        self._advance(last + 1, segment, staged)
+        self._advance(last + 1, segment, staged, now)
         append_time = now.wall_ms if config.message_timestamp_type == LOG_APPEND_TIME else NO_TIMESTAMP
         return _new(Appended, (first, last, header.max_timestamp, append_time, self.log_start_offset, False))
 
@@ -283,7 +283,7 @@ class PartitionLog(ReadableLog):
             if leader_epoch != self.epochs.latest:
                 self.epochs.assign(leader_epoch, offsets[0])
             segment.append_run(batches[: len(offsets)], summaries)
-            self._advance(end, segment, staged)
+            self._advance(end, segment, staged, now)
         return offsets
 
     def append_as_follower(
@@ -334,7 +334,7 @@ class PartitionLog(ReadableLog):
 
         staged = self._stage_assigned(data, accepted, origin)
         segment.append_run([memoryview(data)[:size]], [summary_of(header) for _, header in accepted])
-        self._advance(last + 1, segment, staged)
+        self._advance(last + 1, segment, staged, now)
         return Appended(Offset(first), Offset(last), newest, NO_TIMESTAMP, self.log_start_offset)
 
     def _stage_assigned(
@@ -347,9 +347,11 @@ class PartitionLog(ReadableLog):
                 self._state.stage(staged, data, position, header, header.base_offset, origin)
         return staged
 
-    def _advance(self, end: int, segment: Segment, staged: PendingProducerUpdates | None) -> None:
+    def _advance(self, end: int, segment: Segment, staged: PendingProducerUpdates | None, now: Now) -> None:
         """Move the end of the log to `end` after a write."""
         assert end > self.log_end_offset, "every append makes the log longer"
+        if now.mono_ms >= self.recent_appends.next_mark_ms:
+            self.recent_appends.mark(self.log_end_offset, now.mono_ms)
         self.log_end_offset = Offset(end)
         if staged is not None:
             self._producers.appended(staged, segment)

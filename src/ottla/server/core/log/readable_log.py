@@ -23,6 +23,7 @@ from ottla.server.core.log.producers.producer_log import ProducerLog
 from ottla.server.core.log.segments.read_plan import OffsetOutOfRange, Slice, plan_read
 from ottla.server.core.log.segments.segments import ReadableSegments, Segments
 from ottla.server.core.log.segments.transaction_index import IndexDamaged
+from ottla.server.core.log.segments.verification import RecentAppends, Verified, verify
 
 T = TypeVar("T")
 UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)
@@ -55,6 +56,8 @@ class ReadableLog(ABC):
         self.log_end_offset = Offset(log_end_offset)
         self._producers = producers
         self._state = producers.state
+        self.recent_appends = RecentAppends()
+        self._damaged_offset: int | None = None
 
     @property
     @abstractmethod
@@ -88,6 +91,33 @@ class ReadableLog(ABC):
         return plan_read(
             self.readable, start_offset, max_bytes, end_offset, self.log_end_offset, min_one_message
         )
+
+    def verify(self, found: Slice, start: Offset, batches_max: int) -> Verified:
+        """Shorten the result of a read at `start` to its intact batches. See `verification.verify`."""
+        verified = verify(self.readable, found, start, self.log_end_offset, batches_max)
+        if self._damaged_offset is not None and start <= self._damaged_offset < verified.slice.next_offset:
+            self._damaged_offset = None  # the damage was only in the page cache, or the file was replaced
+        return verified
+
+    @property
+    def damaged_offset(self) -> int | None:
+        """The offset at which a read found this replica damaged, as long as that offset is on its disk."""
+        offset = self._damaged_offset
+        return (
+            offset if offset is not None and self.local_start_offset <= offset < self.log_end_offset else None
+        )
+
+    def note_damage(self, offset: int) -> bool:
+        """Remember that a read at `offset` has failed. Return whether that is news.
+
+        Damage in tiered storage isn't remembered, because repairing this replica wouldn't fix it.
+        """
+        if offset < self.local_start_offset:
+            return True
+        if self.damaged_offset is not None:
+            return False
+        self._damaged_offset = offset
+        return True
 
     def read_when_cached(self, read: Callable[[], T]) -> DiskSteps[T]:
         """Call `read` once workers have cached the bytes it needs. Raises LogGone or OSError."""

@@ -17,6 +17,7 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
     replicas = partial(_replication_factor, broker)
     topics = list(broker.partitions.traffic)  # listing all partitions at once would take too long
     held = list[Partition]()
+    damaged = list[tuple[Labels, float]]()
     leaders = under_replicated = under_min_isr = uncleanable = 0
 
     async for batch in slices.batches(
@@ -25,6 +26,8 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
         partitions += batch
         for partition in batch:
             uncleanable += partition.log.is_uncleanable and partition.log.config.compacts
+            if (offset := partition.log.damaged_offset) is not None:
+                damaged.append((_labels(partition), offset))
             if partition.leader is not None:
                 leaders += 1
                 under_replicated += len(partition.leader.isr) < replicas(partition)
@@ -69,6 +72,7 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
             "Replicas that are no longer compacted because they contain a corrupt batch.",
             uncleanable,
         ),
+        gauge("ottla_log_damaged_offset", "The offset at which a read found a replica damaged.", damaged),
         gauge("kafka_log_log_size", "Bytes of a replica.", samples(lambda partition: partition.log.size)),
     ]
 
@@ -78,8 +82,12 @@ def _samples(
 ) -> Iterator[tuple[Labels, float]]:
     for partition in partitions:
         if not partition.is_offline and not partition.log.is_deleted:
-            topic, index = partition.topic_partition
-            yield {"topic": topic, "partition": index}, read(partition)
+            yield _labels(partition), read(partition)
+
+
+def _labels(partition: Partition) -> Labels:
+    topic, index = partition.topic_partition
+    return {"topic": topic, "partition": index}
 
 
 def _replication_factor(broker: Broker, partition: Partition) -> int:

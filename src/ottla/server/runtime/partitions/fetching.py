@@ -1,7 +1,8 @@
 """Serves fetch requests according to `replication/fetch_plan.py`, waiting for enough bytes.
 
-A read only locates slices of segment files. The bytes themselves are read once, when the response is written.
-A fetch session only reads the partitions that may have changed, so idle partitions cost nothing.
+A read only locates slices of segment files. The bytes themselves are read when the response is written, and
+also beforehand if a consumer's records are old enough to need verifying (`log/segments/verification.py`). A
+fetch session only reads the partitions that may have changed, so idle partitions cost nothing.
 
 Records that aren't in the page cache are skipped until a worker has loaded them. If a consumer's fetch finds
 no other records, it waits for that worker even beyond its `max_wait_ms`. When the records come from an object
@@ -9,7 +10,6 @@ store, the fetch waits no longer than `max_wait_ms` or `remote.fetch.max.wait.ms
 """
 
 import asyncio
-import logging
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
 
@@ -19,6 +19,7 @@ from ottla.protocol.ids import Offset
 from ottla.protocol.uuid import ZERO
 from ottla.server.core.log.partition_log import OffsetOutOfRange
 from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.log.segments.verification import batches_per_partition
 from ottla.server.core.replication.fetch_plan import (
     FetchingFollower,
     FetchParams,
@@ -35,8 +36,6 @@ from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
 from ottla.server.runtime.response_memory import ResponseMemory
-
-_log = logging.getLogger("kafka.server.ReplicaManager")
 
 
 class PendingFetch:
@@ -91,6 +90,10 @@ class PendingFetch:
         self._is_scheduled = self._is_over = self._is_overdue = False
         self._is_loading = False
         """Whether every record found by the last read is still waiting to be loaded into the page cache."""
+        self._partition_count = 0
+        """How many partitions the current read covers."""
+        self._is_full = False
+        """Whether the last read left out records, because verifying them would have taken too long."""
         self._remote_deadline: Deadline | None = None
         self._has_waited_for_store = False
 
@@ -200,6 +203,8 @@ class PendingFetch:
                 return True
             size += result.size
 
+        if self._is_full:
+            return True
         if self._is_overdue and self._params.follower is not None:
             # The follower's next fetch proves that it is alive, even if this disk hangs (`hanging_disk.py`).
             return True
@@ -216,12 +221,14 @@ class PendingFetch:
         results = []
         bytes_left = self._params.max_bytes
         is_first = True
-        self._is_loading = False
+        self._is_loading = self._is_full = False
         memory = self._memory
         if memory is not None and memory.fetch_bytes_max < bytes_left and self._params.follower is None:
             bytes_left = memory.fetch_bytes_max
 
-        for requested in self._requested if session is None else session.due_partitions():
+        due = self._requested if session is None else session.due_partitions()
+        self._partition_count = len(due)
+        for requested in due:
             result = self._read_one(requested, bytes_left, is_first, now, has_arrived)
             if result.size:
                 bytes_left = bytes_left - result.size
@@ -263,7 +270,8 @@ class PendingFetch:
                 result.is_throttled = throttle is not None
             end = read_end(replica, log, params, throttle, now.mono_ms)
             if end is not None:
-                self._read_records(partition, result, end, min(requested.max_bytes, bytes_left), is_first)
+                max_bytes = min(requested.max_bytes, bytes_left)
+                self._read_records(partition, result, end, max_bytes, is_first, now)
 
         if not result.error:
             result.high_watermark = replica.high_watermark
@@ -290,7 +298,7 @@ class PendingFetch:
             partition.watch(session, partial(session.notify, requested.key), appends=True)
 
     def _read_records(
-        self, partition: Partition, result: FetchResult, end: Offset, max_bytes: int, is_first: bool
+        self, partition: Partition, result: FetchResult, end: Offset, max_bytes: int, is_first: bool, now: Now
     ) -> None:
         """Locate the records below `end` and store them in `result`, or set its error."""
         log = partition.log
@@ -298,18 +306,22 @@ class PendingFetch:
         try:
             with log.cache_only:
                 found = log.read(offset, max_bytes, end_offset=end, min_one_message=is_first)
+                if found.length:
+                    found.segment.file.require_cached(found.position, found.length)
+                is_consumer = self._params.follower is None
+                if is_consumer and offset < end and not log.recent_appends.include(offset, now.mono_ms):
+                    batches_max = batches_per_partition(self._partition_count)
+                    found, batch_count = log.verify(found, offset, batches_max)
+                    self._is_full |= batch_count == batches_max
                 if self._params.read_committed:
                     result.aborted = log.aborted_transactions(offset, found.next_offset)
+
             if found.length:
-                found.segment.file.require_cached(found.position, found.length)
                 result.slice = found
                 result.size = found.length
-                result.traffic = partition.traffic if self._params.follower is None else None
+                result.traffic = partition.traffic if is_consumer else None
         except ColdRead as cold:
-            is_remote = isinstance(cold, RemoteRead)
-            self._is_loading |= not (is_remote and self._has_waited_for_store)
-            if isinstance(cold, RemoteRead) and self._remote_deadline is None:
-                self._remote_deadline = self._deadlines.after(cold.wait_ms_max, self._stop_waiting_for_store)
+            self._wait_for(cold)
             if is_first or max_bytes > 0:
                 partition.load(cold)
         except OffsetOutOfRange:
@@ -318,16 +330,15 @@ class PendingFetch:
             partition.disk_failed("reading records of", error)
             result.error = ErrorCode.KAFKA_STORAGE_ERROR
         except UNREADABLE as damage:
-            follower = self._params.follower
-            _log.error(
-                "Error processing fetch with max size %d from %s on partition %s: %s",
-                max_bytes,
-                "consumer" if follower is None else f"replica [{follower.broker}]",
-                partition.topic_partition,
-                damage,
-            )
+            partition.report_damage(offset, damage)
             result.error = ErrorCode.CORRUPT_MESSAGE
-            partition.traffic.failed_fetches += 1
+
+    def _wait_for(self, cold: ColdRead) -> None:
+        """Hold the response while records are loaded, but only for a limited time if they are remote."""
+        is_remote = isinstance(cold, RemoteRead)
+        self._is_loading |= not (is_remote and self._has_waited_for_store)
+        if isinstance(cold, RemoteRead) and self._remote_deadline is None:
+            self._remote_deadline = self._deadlines.after(cold.wait_ms_max, self._stop_waiting_for_store)
 
 
 def count_sent(results: Sequence[FetchResult]) -> None:

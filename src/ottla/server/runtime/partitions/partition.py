@@ -370,6 +370,17 @@ class Partition:
         """Take the log directory offline, because `operation` has failed."""
         self._host.disk_failed(self, operation, error)
 
+    def report_damage(self, offset: int, damage: Exception) -> None:
+        """Report that the records at `offset` are unreadable. Readers retry, so this logs only once."""
+        self.traffic.failed_fetches += 1
+        if self.log.note_damage(offset):
+            _log.error(
+                "Error processing fetch at offset %d on partition %s: %s. Run `ottla status` for the repair.",
+                offset,
+                self.topic_partition,
+                damage,
+            )
+
     def take_offline(self, now: Now) -> None:
         """Stop reading and writing, because the log directory has failed."""
         self.is_offline = True

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.batch import BatchHeader, validate
 from ottla.protocol.records.records import find_spans, record_bytes
 from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log.offset_lookup import LogGone
@@ -49,6 +49,7 @@ def _batches(log: ReadableLog, offsets: range, end: Offset) -> Iterator[tuple[Ba
 def _originals(
     header: BatchHeader, batch: bytes, offsets: range, allowance: WorkBudget
 ) -> dict[int, Original]:
+    validate(batch, 0, header)  # the copy would get a new, valid checksum
     data = record_bytes(batch, 0, header, allowance)
     return {
         offset: Original(span.key_in(data), span.value_in(data))

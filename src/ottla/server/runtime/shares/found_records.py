@@ -1,10 +1,12 @@
 """The log batches read for a share group, and the records in them that a member has acquired."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, Self
 
 from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.segments.read_plan import Slice
+from ottla.server.core.log.segments.segment import BatchAt
 from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import StateBatch
 from ottla.server.runtime.shares.batch_gaps import may_have_gaps
@@ -41,7 +43,6 @@ class FoundRecords(NamedTuple):
         `transactions` lists the producer id and first offset of each aborted transaction. Raises ColdRead,
         OSError or any error in `UNREADABLE`.
         """
-        end = found.position + found.length
         batches: list[LogBatch] = []
         positions = [found.position]
         aborted = []
@@ -50,7 +51,7 @@ class FoundRecords(NamedTuple):
         aborting: set[int] = set()
         """Producers whose transaction will be aborted by a later marker."""
 
-        for position, header in found.segment.batches_from(found.position, end):
+        for position, header in _readable_batches(found):
             batch = LogBatch(header.base_offset, header.last_offset)
             batches.append(batch)
             positions.append(position + header.size)
@@ -88,3 +89,14 @@ class FoundRecords(NamedTuple):
             acquired=list(acquired),
             data=self.slice.file.read(self.positions[low], self.positions[high] - self.positions[low]),
         )
+
+
+def _readable_batches(found: Slice) -> Iterator[BatchAt]:
+    """Yield the batches before the first corrupt header. Raises CorruptBatch if there are none."""
+    batch = None
+    try:
+        for batch in found.segment.batches_from(found.position, found.position + found.length):
+            yield batch
+    except CorruptBatch:
+        if batch is None:
+            raise

@@ -86,10 +86,9 @@ class PendingShareFetch:
             return
 
         found = self._find()
-        has_failed = any(leader.failure is not None for leader in self._leaders)
-        if has_failed or (
-            found and sum(records.size for records in found.values()) >= self._params.min_bytes
-        ):
+        sizes = [records.size for records in found.values() if isinstance(records, FoundRecords)]
+        has_failed = len(sizes) < len(found) or any(leader.failure is not None for leader in self._leaders)
+        if has_failed or (sizes and sum(sizes) >= self._params.min_bytes):
             results = self._acquire(found)
             if has_failed or any(
                 result.found is not None or result.failure is not None for result in results
@@ -106,8 +105,8 @@ class PendingShareFetch:
         self.cancel()
         self._fetched.settle(results)
 
-    def _find(self) -> dict[SharePartitionLeader, FoundRecords]:
-        """Return the records that the member can acquire.
+    def _find(self) -> dict[SharePartitionLeader, FoundRecords | PartitionFailure]:
+        """Return the records that the member can acquire, or the reason why they can't be read.
 
         Each partition gets an equal share of the byte limit.
         """
@@ -115,7 +114,9 @@ class PendingShareFetch:
         found = {leader: leader.find(max_bytes, self._params.max_records) for leader in self._leaders}
         return {leader: records for leader, records in found.items() if records is not None}
 
-    def _acquire(self, found: dict[SharePartitionLeader, FoundRecords]) -> list[ShareFetched]:
+    def _acquire(
+        self, found: dict[SharePartitionLeader, FoundRecords | PartitionFailure]
+    ) -> list[ShareFetched]:
         results = []
         params = self._params
         wanted = self._params.max_records
@@ -123,6 +124,9 @@ class PendingShareFetch:
             records = found.get(leader)
             if records is not None and (error := self._check_permission(leader.key)):
                 results.append(refused(leader.key, error))
+                continue
+            if isinstance(records, PartitionFailure):
+                results.append(ShareFetched(leader.key, records))
                 continue
 
             if records is not None and wanted > 0:

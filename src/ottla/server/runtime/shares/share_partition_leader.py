@@ -22,6 +22,7 @@ from ottla.protocol.wire.messages import (
 from ottla.protocol.wire.messages.write_share_group_state_request import StateBatch
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.log.segments.verification import batches_per_partition
 from ottla.server.core.shares.config import ShareGroupSettings
 from ottla.server.core.shares.coordinator.read import ReadState
 from ottla.server.core.shares.coordinator.state import UNKNOWN, decode_batches, encode_batches
@@ -128,8 +129,11 @@ class SharePartitionLeader:
 
     # Delivering
 
-    def find(self, max_bytes: int, max_records: int) -> FoundRecords | None:
-        """Return records that a member can acquire, or None if there aren't any right now."""
+    def find(self, max_bytes: int, max_records: int) -> FoundRecords | PartitionFailure | None:
+        """Return records that a member can acquire, or None if there aren't any right now.
+
+        Damage only fails this request, so that members can still acknowledge the records before it.
+        """
         state = self._state
         settings = self._settings()
         if state is None or self.failure is not None:
@@ -151,18 +155,25 @@ class SharePartitionLeader:
         try:
             with log.cache_only:
                 found = log.read(offset, max_bytes, end_offset=end, min_one_message=True)
-                return FoundRecords.read(
-                    found,
-                    window_end=state.end_offset,
-                    max_records=max_records,
-                    transactions=log.aborted_transactions(offset, found.next_offset)
-                    if settings.read_committed
-                    else (),
+                aborted = (
+                    log.aborted_transactions(offset, found.next_offset) if settings.read_committed else ()
                 )
+                records = FoundRecords.read(found, state.end_offset, max_records, transactions=aborted)
+
+                # Verify recent records too: a member that rejects a damaged batch uses up its deliveries. The
+                # slice can be much larger than the records that this request takes.
+                taken = found._replace(length=0 if records is None else records.size)
+                intact, _ = log.verify(taken, offset, batches_per_partition(1))
+                if intact == taken:
+                    return records
+                return FoundRecords.read(intact, state.end_offset, max_records, transactions=aborted)
         except ColdRead as cold:
             partition.load(cold)
-        except (OSError, *UNREADABLE) as error:
+        except OSError as error:
             self._close_unreadable(error)
+        except UNREADABLE as damage:
+            partition.report_damage(offset, damage)
+            return PartitionFailure(ErrorCode.CORRUPT_MESSAGE, f"The records at offset {offset} are corrupt.")
         return None
 
     def _close_unreadable(self, error: Exception) -> None:

@@ -4,10 +4,12 @@ Planning a read may look at batch headers, but never at records. A read that can
 stops at an index entry, so that the next read doesn't need a search.
 """
 
+from contextlib import suppress
 from typing import NamedTuple
 
 from ottla.host.ports import File
 from ottla.protocol.ids import Offset
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.log.segments.segments import ReadableSegments
 
@@ -90,7 +92,8 @@ def _slice_within(
 
     cut = segment.index.position_at_or_below(position + max_bytes)
     if cut > position:
-        return _slice_up_to(segment, position, cut)
+        with suppress(CorruptBatch):  # the batches before the damage can still be read
+            return _slice_up_to(segment, position, cut)
     return _slice_batch_by_batch(segment, position, start, max_bytes, min_one_message)
 
 
@@ -108,13 +111,17 @@ def _slice_batch_by_batch(
     """Find the batches that fit by reading each header, because this range has no index entry."""
     length = 0
     next_offset = start
-    for batch_position, header in segment.batches_from(position):
-        if batch_position + header.size > position + max_bytes and (length or not min_one_message):
-            break
-        length = batch_position + header.size - position
-        next_offset = header.last_offset + 1
-        if length >= max_bytes:
-            break
+    try:
+        for batch_position, header in segment.batches_from(position):
+            if batch_position + header.size > position + max_bytes and (length or not min_one_message):
+                break
+            length = batch_position + header.size - position
+            next_offset = header.last_offset + 1
+            if length >= max_bytes:
+                break
+    except CorruptBatch:
+        if not length:  # otherwise, the next read starts at the damage and reports it
+            raise
 
     if length:
         segment.cache_position(next_offset, position + length)

@@ -1,7 +1,7 @@
 """DescribeLogDirs (key 35): describe this broker's log directories and the partitions in them.
 
 Versions: 1 to 5. Version 3 adds a top-level error, v4 the volume's size (KIP-827), and v5 cordoned
-directories (KIP-1066).
+directories (KIP-1066). Ottla's clients can use a tagged field to ask which replicas are damaged.
 
 Errors, per directory: KAFKA_STORAGE_ERROR if it can't be read.
 
@@ -38,7 +38,7 @@ def describe_log_dirs(
         requested = {(topic.topic, index) for topic in request.topics for index in topic.partitions}
 
     results = [
-        _usage(directory).then(partial(_directory, directory, requested, context))
+        _usage(directory).then(partial(_directory, directory, request, requested, context))
         for directory in context.broker.directories.all()
     ]
     return gather_deferreds(results).then(lambda described: DescribeLogDirsResponse(results=described))
@@ -52,6 +52,7 @@ def _usage(directory: LogDirectory) -> Deferred[tuple[int, int] | None]:
 
 def _directory(
     directory: LogDirectory,
+    request: DescribeLogDirsRequest,
     requested: set[tuple[str, int]] | None,
     context: RequestContext,
     usage: tuple[int, int] | None,
@@ -61,7 +62,7 @@ def _directory(
 
     total, usable = usage
     sizes = directory.sizes(requested)
-    topics = _topics(sizes, context)
+    topics = _topics(sizes, context, include_damage=request.include_damage)
     for partition, future in directory.futures.items():
         if requested is None or partition in requested:
             topics.append(_copy(partition, future, context))
@@ -86,19 +87,15 @@ def _copy(
     return DescribeLogDirsTopic(name=topic_partition.topic, partitions=[described])
 
 
-def _topics(sizes: Mapping[TopicPartition, int], context: RequestContext) -> list[DescribeLogDirsTopic]:
+def _topics(
+    sizes: Mapping[TopicPartition, int], context: RequestContext, *, include_damage: bool
+) -> list[DescribeLogDirsTopic]:
     topics: dict[str, DescribeLogDirsTopic] = {}
-    for partition, size in sizes.items():
-        topic = topics.setdefault(partition.topic, DescribeLogDirsTopic(name=partition.topic))
-        topic.partitions.append(
-            DescribeLogDirsPartition(
-                partition_index=partition.partition, partition_size=size, offset_lag=_lag(partition, context)
-            )
-        )
+    for (name, index), size in sizes.items():
+        described = DescribeLogDirsPartition(partition_index=index, partition_size=size, offset_lag=-1)
+        if (partition := context.broker.partitions.find(name, index)) is not None:
+            described.offset_lag = max(partition.high_watermark - partition.log.log_end_offset, 0)
+            if include_damage and (offset := partition.log.damaged_offset) is not None:
+                described.damaged_offset = offset
+        topics.setdefault(name, DescribeLogDirsTopic(name=name)).partitions.append(described)
     return list(topics.values())
-
-
-def _lag(topic_partition: TopicPartition, context: RequestContext) -> int:
-    """Return how many committed records the log is missing: 0 on a leader, or -1 if unknown."""
-    partition = context.broker.partitions.find(*topic_partition)
-    return -1 if partition is None else max(partition.high_watermark - partition.log.log_end_offset, 0)
