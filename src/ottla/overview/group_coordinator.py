@@ -24,10 +24,12 @@ from ottla.client.core.admin.share_groups import (
 from ottla.client.core.admin.streams_groups import DescribedStreamsGroup, Tasks, describe_streams_group
 from ottla.client.core.call import Call, Node, RetriableError
 from ottla.client.core.consumer.protocol import decode_subscription
-from ottla.overview.brokers import FAILURES, call_once
+from ottla.overview.brokers import FAILURES, call_once, with_extensions
 from ottla.protocol.errors import ApiError, KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.member_epochs import LEAVING_FOR_RESTART
+from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
+from ottla.protocol.wire.messages.list_groups_response import ListedGroup
 from ottla.protocol.wire.primitives import ProtocolError
 
 Result = TypeVar("Result")
@@ -76,6 +78,10 @@ class CoordinatedGroup(NamedTuple):
     members: tuple[Member, ...] | None
     positions: Mapping[TopicPartition, Position]
     error: KafkaError | None
+    is_abandoned: bool = False
+    """Whether the group has had no members and no commits for a week. Apache Kafka deletes such groups."""
+    abandoned_topics: frozenset[str] = frozenset()
+    """Topics in which the group has offsets, but which it has not read for a week."""
 
 
 @dataclass(frozen=True)
@@ -92,7 +98,11 @@ class _Api(Generic[Result]):
 
 async def groups_of(cluster: Cluster, node: int, name: str | None) -> list[CoordinatedGroup]:
     """Fetch a coordinator's groups, or just the named one. Raises the same errors as `call_once`."""
-    listed = [group for group in await call_once(cluster, list_groups(node)) if name in (None, group.id)]
+    request = ListGroupsRequest(include_last_rebalance=True, include_abandoned=True)
+    listings, response = await call_once(cluster, with_extensions(list_groups(node), request))
+    entries = {entry.group_id: entry for entry in response.groups}
+    listed = [group for group in listings if name in (None, group.id)]
+
     members: dict[str, tuple[Member, ...] | KafkaError] = {}
     positions: dict[str, dict[TopicPartition, Position] | KafkaError] = {}
     for kind, (members_api, positions_api) in _APIS.items():
@@ -104,7 +114,10 @@ async def groups_of(cluster: Cluster, node: int, name: str | None) -> list[Coord
         fetched = await _call_for_all(cluster, node, positions_api, [group.id for group in groups])
         positions |= fetched
 
-    return [_group(group, node, members.get(group.id), positions.get(group.id, {})) for group in listed]
+    return [
+        _group(group, entries[group.id], node, members.get(group.id), positions.get(group.id, {}))
+        for group in listed
+    ]
 
 
 def has_consumers(listing: GroupListing) -> bool:
@@ -115,6 +128,7 @@ def has_consumers(listing: GroupListing) -> bool:
 
 def _group(
     listing: GroupListing,
+    entry: ListedGroup,
     node: int,
     members: tuple[Member, ...] | KafkaError | None,
     positions: dict[TopicPartition, Position] | KafkaError,
@@ -125,6 +139,8 @@ def _group(
         members=None if isinstance(members, KafkaError) else members,
         positions={} if isinstance(positions, KafkaError) else positions,
         error=next((result for result in (members, positions) if isinstance(result, KafkaError)), None),
+        is_abandoned=entry.is_abandoned,
+        abandoned_topics=frozenset(entry.abandoned_topics),
     )
 
 

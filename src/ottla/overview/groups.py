@@ -104,6 +104,9 @@ class GroupProgress(NamedTuple):
     waits: tuple[WaitReport, ...] = ()
     is_forbidden: bool = False
     """Whether `error` was caused by a missing permission."""
+    is_abandoned: bool = False
+    abandoned_topics: frozenset[str] = frozenset()
+    """See `CoordinatedGroup` for this field and the previous one."""
 
     @property
     def is_stalled(self) -> bool:
@@ -285,6 +288,8 @@ def _group(
         coordinator=group.coordinator,
         error=None if group.error is None else str(group.error),
         is_forbidden=isinstance(group.error, AuthorizationFailed),
+        is_abandoned=group.is_abandoned,
+        abandoned_topics=group.abandoned_topics,
     )
 
 

@@ -107,7 +107,7 @@ def replay_everything(machine: Any, written: list[bytearray]) -> Any:
             is_committed = control_type(record) is ControlType.COMMIT
             state = machine.replay_marker(state, header.producer_id, record.offset, is_committed=is_committed)
         else:
-            state = machine.replay(state, record.key, record.value, record.offset, header.producer_id)
+            state = machine.replay(state, record.key, record.value, record.offset, header.producer_id, 0)
     return state
 
 

@@ -182,9 +182,11 @@ def _replicas(snapshot: Snapshot) -> Iterator[Family]:
 def _group_samples(
     snapshot: Snapshot, label: str, read: Callable[[PartitionProgress], float | None]
 ) -> Samples:
+    """Yield a sample for each group and partition. Abandoned ones are omitted, so that their alerts end."""
     for name, group in snapshot.groups.items():
         for (topic, partition), progress in group.partitions.items():
-            if (value := read(progress)) is not None:
+            is_abandoned = group.is_abandoned or topic in group.abandoned_topics
+            if not is_abandoned and (value := read(progress)) is not None:
                 yield {label: name, "topic": topic, "partition": partition}, value
 
 

@@ -7,6 +7,7 @@ from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
     SHOWN_PARTITIONS,
     GroupFacts,
+    describe_positions,
     group_explanation,
     suggest_listing_members,
     suggest_topic_status,
@@ -29,6 +30,20 @@ def explain_undescribed(facts: GroupFacts) -> Explanation:
         Suggestion(Text("To see what is wrong:"), command("status", facts.bootstrap)),
     )
     return explanation._replace(evidence=(error,))
+
+
+def explain_abandoned(facts: GroupFacts) -> Explanation:
+    answer = Text("It has had no members for more than a week. Its offsets are kept, but raise no alerts.")
+    name = facts.group.listing.id
+    escape = ("--",) if name.startswith("-") else ()
+    delete = Suggestion(
+        Text("If it won't be used again, delete it:"),
+        ("groups", *command("delete", facts.bootstrap, *escape, name)),
+    )
+    lagging = [name for name, progress in facts.group.partitions.items() if progress.lag]
+    return group_explanation(
+        facts, "abandoned", Severity.INFO, answer, describe_positions(facts, lagging), delete
+    )
 
 
 def group_causes(facts: GroupFacts) -> Iterator[Explanation]:

@@ -8,7 +8,7 @@ from typing import Final
 
 from ottla.client.core.admin.groups import GroupState
 from ottla.overview.explanations.explanation import Explanation
-from ottla.overview.explanations.group_causes import explain_undescribed, group_causes
+from ottla.overview.explanations.group_causes import explain_abandoned, explain_undescribed, group_causes
 from ottla.overview.explanations.group_facts import GroupFacts, Partitions
 from ottla.overview.explanations.log_causes import (
     explain_beyond_end,
@@ -41,6 +41,8 @@ def explain_progress(facts: GroupFacts) -> list[Explanation]:
         return [explain_undescribed(facts)]
     if group.members is None:
         return []
+    if group.is_abandoned:
+        return [explain_abandoned(facts)]
 
     explanations = list(group_causes(facts))
     explanations += (explain_wait(facts, report) for report in group.waits)

@@ -10,6 +10,7 @@ from ottla.overview.text import Text
 
 _SHOWN_GROUPS: Final = 5
 _COMMON: Final = {
+    "abandoned": Text("They have had no members for more than a week."),
     "no-members": Text("They have no members."),
     "partition-offline": Text("Partitions that they read have no responding leader."),
     "commits-refused": Text(
@@ -38,6 +39,7 @@ def merge_by_cause(by_group: Mapping[str, Iterable[Explanation]], bootstrap: str
 def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
     groups = list(alike)
     worst = sort_by_severity(alike.values())[0]
+    explain = Suggestion(Text("To explain one of them:"), status_command(bootstrap, "group", groups[0]))
     return Explanation(
         worst.cause,
         worst.severity,
@@ -47,7 +49,7 @@ def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
             Text("{group}: {answer}", group=group, answer=alike[group].answer)
             for group in groups[:_SHOWN_GROUPS]
         ),
-        (Suggestion(Text("To explain one of them:"), status_command(bootstrap, "group", groups[0])),),
+        (*worst.suggestions, explain) if worst.cause == "abandoned" else (explain,),
     )
 
 

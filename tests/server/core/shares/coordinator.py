@@ -77,7 +77,7 @@ class Coordinator:
     def _load(self) -> None:
         self.state = self.machine.initial_state(self.log_start)
         for offset, (key, value) in list(enumerate(self.log))[self.log_start :]:
-            self.state = self.machine.replay(self.state, key, value, offset, -1)
+            self.state = self.machine.replay(self.state, key, value, offset, -1, 0)
         self.timers: dict[Hashable, Timer] = {}
         self._take_over(self.machine.start(self.state, Now(self.now_ms, self.now_ms)))
 

@@ -71,7 +71,7 @@ class Coordinator:
         """Replace the coordinator by one that has only replayed the log."""
         self.state = self.machine.initial_state(0)
         for offset, (key, value) in enumerate(self.log):
-            self.state = self.machine.replay(self.state, key, value, offset, -1)
+            self.state = self.machine.replay(self.state, key, value, offset, -1, 0)
         self.timers, self.markers = {}, []
         context = self.machine.start(self.state, Now(self.now_ms, self.now_ms))
         self.soft = context.soft

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError
+from ottla.server.core.groups.abandoned import Abandoned, find_abandoned
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.last_rebalance import LastRebalance
-from ottla.server.core.groups.state import GroupsState, SoftState
 from ottla.server.core.groups.types.group import ListableGroup
 from ottla.server.core.state_machine.decision import CommandRefused
 
@@ -23,6 +23,7 @@ class ListedGroup(NamedTuple):
     state: str
     type: str
     last_rebalance: LastRebalance | None = None
+    abandoned: Abandoned = Abandoned()
 
 
 class GroupFilter:
@@ -44,16 +45,19 @@ class GroupFilter:
 class ListGroups:
     """List all groups in id order. The result is lazy, so the caller can pause between groups."""
 
+    finds_abandoned: bool = False
+
     def decide(self, context: GroupsContext) -> Iterator[ListedGroup] | CommandRefused:
-        return _listed(context.state, context.soft)
+        return _listed(context, finds_abandoned=self.finds_abandoned)
 
     def refused(self, error: ApiError) -> Iterator[ListedGroup] | CommandRefused:
         return CommandRefused.with_error(error)
 
 
-def _listed(state: GroupsState, soft: SoftState) -> Iterator[ListedGroup]:
-    """Yield the groups. `state` and `soft` are immutable, so later commands do not change the result."""
-    for group_id, durable in state.groups.sorted_items():
+def _listed(context: GroupsContext, *, finds_abandoned: bool) -> Iterator[ListedGroup]:
+    """Yield the groups. Each command has its own context, so later commands do not change the result."""
+    soft = context.soft
+    for group_id, durable in context.state.groups.sorted_items():
         group: ListableGroup = soft.groups.get(group_id, durable)
         yield ListedGroup(
             id=group_id,
@@ -61,4 +65,5 @@ def _listed(state: GroupsState, soft: SoftState) -> Iterator[ListedGroup]:
             state=group.state_name,
             type=group.type,
             last_rebalance=soft.rebalances.get(group_id),
+            abandoned=find_abandoned(context, group_id) if finds_abandoned else Abandoned(),
         )

@@ -1,12 +1,16 @@
 """The group coordinator as a replicated state machine. The commands live in separate modules."""
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import reduce
 from typing import Any, Final, NamedTuple
 
 from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, Ticket
+from ottla.protocol.wire.messages.consumer_group_metadata_key import ConsumerGroupMetadataKey
 from ottla.protocol.wire.messages.offset_commit_key import OffsetCommitKey
 from ottla.protocol.wire.messages.offset_commit_value import OffsetCommitValue
+from ottla.protocol.wire.messages.share_group_metadata_key import ShareGroupMetadataKey
+from ottla.protocol.wire.messages.streams_group_metadata_key import StreamsGroupMetadataKey
 from ottla.server.core.groups.apply import apply, apply_marker, skip_to
 from ottla.server.core.groups.classic.rebalance import prepare_rebalance, renew_session
 from ottla.server.core.groups.classic_request import IN_CONSUMER_GROUPS, RequestToConsumerGroup
@@ -25,6 +29,9 @@ from ottla.server.core.groups.types.streams import StreamsGroup
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.state_machine.decision import NO_TICKET, Command, Event
 from ottla.server.core.state_machine.now import Now
+
+_EPOCH_KEYS: Final = (ConsumerGroupMetadataKey, ShareGroupMetadataKey, StreamsGroupMetadataKey)
+"""The records that are written whenever a member joins or leaves, but don't contain the time."""
 
 
 class GroupMachine(NamedTuple):
@@ -49,13 +56,22 @@ class GroupMachine(NamedTuple):
         return GroupsState(next_offset=offset)
 
     def replay(
-        self, state: GroupsState, key: bytes, value: bytes | None, offset: int, producer_id: int
+        self, state: GroupsState, key: bytes, value: bytes | None, offset: int, producer_id: int, time_ms: int
     ) -> GroupsState:
         """Decode and apply a record that was read from the log."""
         record = decode_record(key, value)
         if producer_id != NO_PRODUCER.id:
             record = record._replace(producer=ProducerIdAndEpoch(producer_id, 0))
-        return apply(state, record, offset)
+        state = apply(state, record, offset)
+
+        if value is not None and isinstance(record.key, _EPOCH_KEYS):
+            group_id = record.key.group_id
+            group = state.groups[group_id]
+            assert not isinstance(group, GroupMetadata), "the record has made this a group of its own type"
+            state = state._replace(
+                groups=state.groups.set(group_id, replace(group, loaded_change_ms=time_ms))
+            )
+        return state
 
     def replay_marker(
         self, state: GroupsState, producer_id: int, offset: int, *, is_committed: bool

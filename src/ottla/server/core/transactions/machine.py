@@ -52,10 +52,16 @@ class TransactionMachine(NamedTuple):
         return TransactionsState()
 
     def replay(
-        self, state: TransactionsState, key: bytes, value: bytes | None, offset: int, producer_id: int
+        self,
+        state: TransactionsState,
+        key: bytes,
+        value: bytes | None,
+        offset: int,
+        producer_id: int,
+        time_ms: int,
     ) -> TransactionsState:
         """Decode and apply a record that was read from the log."""
-        del offset, producer_id
+        del offset, producer_id, time_ms
         return apply(state, decode_record(key, value))
 
     def replay_marker(

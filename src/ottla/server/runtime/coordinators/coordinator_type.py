@@ -33,8 +33,13 @@ class CoordinatorMachine(Machine[State, SoftState, Record], Protocol[State, Soft
     def initial_state(self, offset: int) -> State:
         """Return the state before the first record, which is at `offset` or later."""
 
-    def replay(self, state: State, key: bytes, value: bytes | None, offset: int, producer_id: int) -> State:
-        """Apply a record from the log. Raises IllegalReplay, UnsupportedVersion or ProtocolError."""
+    def replay(
+        self, state: State, key: bytes, value: bytes | None, offset: int, producer_id: int, time_ms: int
+    ) -> State:
+        """Apply a record that was written at `time_ms`.
+
+        Raises IllegalReplay, UnsupportedVersion or ProtocolError.
+        """
 
     def replay_marker(self, state: State, producer_id: int, offset: int, *, is_committed: bool) -> State:
         """Apply the marker that commits or aborts a producer's transaction."""

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any, Generic, TypeVar
 
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.batch import NO_TIMESTAMP, BatchHeader, batches
+from ottla.protocol.records.batch import BatchHeader, batches
 from ottla.protocol.records.control import ControlType, control_type
 from ottla.protocol.records.invalid_record import (
     CorruptBatch,
@@ -115,7 +115,7 @@ class CoordinatorLoader(Generic[State]):
     def _replay_all(self, records: list[Queued], committed_end: int) -> Iterator[None]:
         for count, (header, offset, key, value) in enumerate(records, 1):
             try:
-                self.state = self._replay(header, Record(offset, NO_TIMESTAMP, key, value))
+                self.state = self._replay(header, Record(offset, header.max_timestamp, key, value))
             except UnknownRecordType:
                 self.unknown_count += 1
             if offset < committed_end:
@@ -128,7 +128,12 @@ class CoordinatorLoader(Generic[State]):
     def _replay(self, header: BatchHeader, record: Record) -> State:
         if not header.is_control:
             return self._machine.replay(
-                self.state, record.key or b"", record.value, record.offset, header.producer_id
+                self.state,
+                record.key or b"",
+                record.value,
+                record.offset,
+                header.producer_id,
+                record.timestamp,
             )
 
         kind = control_type(record)

@@ -1,6 +1,6 @@
 """The durable state that is common to groups with server-side assignment."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Generic, Self, TypeVar
 
 from ottla.server.core.groups.modern.member_assignment import (
@@ -27,6 +27,8 @@ class ModernGroup(Generic[Subscription]):
     """The group epoch for which the target assignments were computed."""
     target_since_ms: int = 0
     """Wall-clock time of the last target assignment, or 0 if the next assignment need not wait."""
+    loaded_change_ms: int = field(default=0, compare=False)
+    """When the group epoch had last changed at the time of loading. This is the timestamp of its record."""
     members: PersistentMap[str, Subscription] = _EMPTY
     """The metadata and subscription of each member, by member id."""
     targets: PersistentMap[str, Partitions] = _EMPTY

@@ -286,6 +286,10 @@ class ClassicGroup(NamedTuple):
         """
         return self.state_since_ms if self.is_empty and self.protocol_type is not None else None
 
+    @property
+    def loaded_change_ms(self) -> int:
+        return self.state_since_ms or 0
+
     def is_subscribed_to(self, topic: str) -> bool:
         """Return whether the group reads `topic`.
 

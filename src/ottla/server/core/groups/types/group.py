@@ -48,6 +48,10 @@ class Group(ListableGroup, Protocol):
     def empty_since_ms(self) -> int | None:
         """The wall-clock time from which retention is measured, or None to use each offset's commit time."""
 
+    @property
+    def loaded_change_ms(self) -> int:
+        """The wall-clock time of the last membership change that was loaded from the log, or 0 if unknown."""
+
     def is_subscribed_to(self, topic: str) -> bool: ...
 
     def session_after_commit(self, member_id: str) -> int | None:

@@ -1,6 +1,6 @@
 """Streams groups, in which the coordinator assigns a Kafka Streams application's tasks (KIP-1071)."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self
 
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -75,6 +75,8 @@ class StreamsGroup:
     """The group epoch for which the target assignments were computed."""
     target_since_ms: int = 0
     """Wall-clock time of the last target assignment, or 0 if the next assignment need not wait."""
+    loaded_change_ms: int = field(default=0, compare=False)
+    """When the group epoch had last changed at the time of loading. This is the timestamp of its record."""
     topology: Topology | None = None
     members: PersistentMap[str, StreamsMember] = _EMPTY
     targets: PersistentMap[str, Tasks] = _EMPTY

@@ -34,10 +34,10 @@ class ShareMachine(NamedTuple):
         return ShareState(next_offset=offset)
 
     def replay(
-        self, state: ShareState, key: bytes, value: bytes | None, offset: int, producer_id: int
+        self, state: ShareState, key: bytes, value: bytes | None, offset: int, producer_id: int, time_ms: int
     ) -> ShareState:
         """Decode and apply a record that was read from the log."""
-        del producer_id
+        del producer_id, time_ms
         return apply(state, decode_record(key, value), offset)
 
     def replay_marker(

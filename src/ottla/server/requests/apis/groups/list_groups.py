@@ -2,7 +2,7 @@
 
 Versions: v3 adds the flexible encoding, v4 returns group states and can filter by them (KIP-518), and v5 also
 returns group types (KIP-848). Ottla's clients can use tagged fields to ask for each group's last rebalance,
-and for the earlier rebalances of selected groups.
+for the earlier rebalances of selected groups, and for the groups and offsets that have been abandoned.
 
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
 
@@ -27,7 +27,7 @@ from ottla.server.requests.steps import Steps
 def list_groups(
     request: ListGroupsRequest, context: RequestContext
 ) -> Steps[ListGroupsResponse] | Deferred[ListGroupsResponse]:
-    shard_results = context.broker.groups.read_all(ListGroups())
+    shard_results = context.broker.groups.read_all(ListGroups(finds_abandoned=request.include_abandoned))
     return context.pipeline.steps_after(
         shard_results, lambda results: _response(results, request, context), context
     )
@@ -69,4 +69,6 @@ def _group(group: groups.ListedGroup, request: ListGroupsRequest, with_earlier: 
         last_rebalance_reason="" if last is None else last.reason,
         earlier_rebalances_ms=[since_ms for since_ms, _ in earlier],
         earlier_rebalance_reasons=[reason for _, reason in earlier],
+        is_abandoned=group.abandoned.is_group,
+        abandoned_topics=list(group.abandoned.topics),
     )
