@@ -13,9 +13,11 @@ from confluent_kafka import Consumer, Producer
 
 from ottla.client import Producer as OurProducer
 from ottla.client import Topic
+from ottla.client.blocking import Admin
 from ottla.client.schemas import JsonSchema, SchemaRegistry
 from ottla.protocol.errors import ApiError
 from ottla.testing import Kafka, broker
+from ottla.testing.brokers import broker_process
 from tests.client.schemas.schema_registry import schema_registry
 from tests.support.waiting import wait_until
 
@@ -235,3 +237,14 @@ def test_read_does_not_lose_records_that_arrive_in_the_same_poll_as_the_metadata
     monkeypatch.setattr("ottla.testing.kafka._POLL_MS", 20_000)  # long enough for one poll to fetch both
     kafka.produce(kafka_topic, b"72")
     assert [record.value for record in kafka.read(kafka_topic)] == [b"72"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("start", [broker, broker_process])
+@pytest.mark.parametrize(("config", "expected"), [({}, 2**63 - 1), ({"log_flush_interval_messages": 1}, 1)])
+def test_a_test_broker_skips_fsync_unless_the_test_asks_for_it(
+    start: Any, config: dict[str, int], expected: int
+) -> None:
+    with start(**config) as kafka, Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        (entries,) = admin.describe_configs([kafka.topic()]).values()
+    assert {entry.name: entry.value for entry in entries}["flush.messages"] == str(expected)
