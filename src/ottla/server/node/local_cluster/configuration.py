@@ -124,7 +124,7 @@ def prepare(nodes: Sequence[LocalNode]) -> None:
     for node in nodes:
         now_ms = Clock().now().wall_ms
         node.directory.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
-        node.properties.write_bytes(format_properties(node.settings, now_ms))
+        disk.replace(str(node.properties), format_properties(node.settings, now_ms))
         format_node(node_config(node.settings), options, disk, entropy, now_ms, lambda line: None)
 
 
