@@ -24,12 +24,14 @@ from ottla.cli.toolkit.migration.advice import (
     unused_data_advice,
 )
 from ottla.cli.toolkit.migration.data import (
+    APACHE_DEFAULT,
     IMAGE_VOLUME,
     cluster_id_in,
     default_log_dir,
     find_orphaned_data,
     has_volume,
     new_volume_advice,
+    other_node_advice,
     write_access_advice,
 )
 from ottla.config.config_exception import ConfigException
@@ -57,7 +59,6 @@ _CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"
 _ASSIGNMENT = re.compile(r"[A-Za-z_][A-Za-z0-9_]*=")
 _SECRETS = Path("/etc/kafka/secrets")
 """The directory containing the files named by KAFKA_SSL_* variables, as in Kafka's image."""
-_TMP = Path("/tmp")  # noqa: S108
 _WAIT_FOR_CONTROLLERS = b"initial.broker.registration.timeout.ms=2147483647\n"
 
 
@@ -248,12 +249,11 @@ def _format(config: NodeConfig, cluster_id: str, disk: LocalDisk) -> None:
     try:
         format_node(config, options, disk, SystemEntropy(), Clock().now().wall_ms, click.echo)
     except (StorageError, OSError) as error:
-        lines = [str(error), *write_access_advice(config.log_dirs)]
-        stored_id = cluster_id_in([config.metadata_log_dir, *config.log_dirs])
-        if stored_id not in (None, cluster_id):
-            lines.append(
-                f"For a new cluster, mount a new volume. To use this data, set CLUSTER_ID={stored_id}"
-            )
+        lines = [
+            str(error),
+            *write_access_advice(config.log_dirs),
+            *other_node_advice([config.metadata_log_dir, *config.log_dirs], cluster_id, config.node_id),
+        ]
         raise CannotSetUp("\n".join(lines)) from error
 
 
@@ -300,9 +300,9 @@ def _check_volumes(config: NodeConfig) -> None:
     for directory in directories:
         if not has_volume(directory):
             click.echo(
-                f"WARNING: {directory} has no volume, so its data is lost when the container is removed. "
-                "Mount a named volume there, or set KAFKA_LOG_DIRS to the path of your volume. "
-                "To keep the present data, first copy it to that volume."
+                f"WARNING: {directory} has no named volume, so its data is lost when the container is "
+                "removed, as by `docker compose down`. Mount a named volume there, or set KAFKA_LOG_DIRS to "
+                "the path of your volume. To keep the present data, first copy it to that volume."
             )
 
     for directory in find_orphaned_data(directories):
@@ -347,10 +347,11 @@ def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, s
         directory = default_log_dir()
         if advice := unused_data_advice(directory, configured):
             raise CannotSetUp(advice)
-        if directory:
-            defaults += f"log.dirs={directory}\n".encode()
-        elif not os.access(_TMP, os.W_OK):
-            defaults += f"log.dirs={IMAGE_VOLUME}\n".encode()
+        if directory or "log.dirs" not in parse_properties(defaults):
+            defaults += f"log.dirs={directory or IMAGE_VOLUME}\n".encode()
+    elif "process.roles" not in configured and cluster_id_in([APACHE_DEFAULT]):
+        # Ottla 0.1 ignored `log.dir` without roles, so this data belongs to the node. `log.dirs` still wins.
+        defaults += f"log.dirs={APACHE_DEFAULT}\n".encode()
 
     files.config.write_bytes(GENERATED + _WAIT_FOR_CONTROLLERS + defaults + content)
 

@@ -21,6 +21,8 @@ ip -6 address flush dev lo  # as in Docker, where localhost still resolves to ::
 hostname kafka
 mount --bind hosts /etc/hosts
 mount -t tmpfs none /var/lib
+layer=/var/lib/$(printf %064d 1)  # named like an anonymous volume, so that it doesn't count as the user's
+mkdir $layer && mount --bind $layer /var/lib
 mkdir -p "${0%:ro}" && mount --bind volume "${0%:ro}"
 case "$0" in *:ro) mount -o remount,bind,ro "${0%:ro}";; esac
 if [ "${0%:ro}" != /var/lib/kafka/data ]; then

@@ -53,6 +53,19 @@ def test_variables_override_a_mounted_file(tmp_path: Path) -> None:
     assert properties.index("num.partitions=2") < properties.index("num.partitions=5")
 
 
+def test_the_data_directory_is_the_image_volume_unless_a_file_or_a_variable_names_one(tmp_path: Path) -> None:
+    def log_dirs(*arguments: str) -> str | None:
+        configured(tmp_path, *arguments)
+        return read_properties_file(str(tmp_path / "server.properties")).get("log.dirs")
+
+    (tmp_path / "own").write_text((ROOT / "deploy/docker/server.properties").read_text() + "log.dirs=/own")
+    assert log_dirs() == log_dirs("KAFKA_PROCESS_ROLES=broker") == "/var/lib/kafka/data"
+    assert log_dirs(f"--mounted={tmp_path}/own") == log_dirs(f"--defaults={tmp_path}/own") == "/own"
+    assert log_dirs("KAFKA_LOG_DIRS=/own") == "/own"
+    assert log_dirs("KAFKA_PROCESS_ROLES=broker", "KAFKA_LOG_DIR=/own") is None
+    assert log_dirs("KAFKA_LOG_DIR=/own") is None
+
+
 def test_listeners_are_derived_from_advertised_listeners(tmp_path: Path) -> None:
     _, properties = configured(
         tmp_path,

@@ -28,6 +28,8 @@ CASES: dict[str, dict[str, Any]] = yaml.safe_load(Path(__file__).with_name("envi
 SECRET = "the-secret"
 NEW_VOLUME = "mount a new volume at /var/lib/kafka/data."
 VOLUME = {"KAFKA_LOG_DIRS": "/var/lib/kafka/data"}
+NO_DATA_VOLUME = "/var/lib/scripts"
+"""A mount point where no image keeps data, so the node has only its anonymous volume."""
 
 
 @pytest.fixture(autouse=True, scope="module")
@@ -111,6 +113,48 @@ def test_a_different_cluster_id_is_rejected_with_a_suggested_fix(tmp_path: Path)
     (tmp_path / "volume/meta.properties").write_text("version=1\nnode.id=1\ncluster.id=old\n")
     with isolated_container(tmp_path, {}) as container:
         assert container.output.endswith("set CLUSTER_ID=old\n")
+        assert "--renew-anon-volumes" not in container.output
+
+
+@pytest.mark.parametrize(
+    "variables", [{}, CASES["confluent with KRaft"]["environment"]], ids=["without_roles", "with_roles"]
+)
+def test_a_recreated_container_finds_its_data_on_the_anonymous_volume(
+    variables: dict[str, str], tmp_path: Path
+) -> None:
+    with isolated_container(tmp_path, variables, volume_at=NO_DATA_VOLUME) as container:
+        assert "/var/lib/kafka/data has no named volume" in container.output
+        assert "`docker compose down`" in container.output
+    with isolated_container(tmp_path, variables, volume_at=NO_DATA_VOLUME) as container:
+        assert "already formatted" in container.output
+    assert list(tmp_path.glob("*/_data/meta.properties"))
+
+
+@pytest.mark.parametrize(
+    ("changed", "remedy"),
+    [
+        ({"CLUSTER_ID": "MkU3OEVBNTcwNTJENDM2Qg"}, "set CLUSTER_ID=5L6g3nShT-eMCtK--X86sw"),
+        ({"KAFKA_NODE_ID": "2"}, "set KAFKA_NODE_ID=1"),
+    ],
+)
+def test_a_changed_id_that_meets_data_on_the_anonymous_volume_is_told_to_renew_it(
+    changed: dict[str, str], remedy: str, tmp_path: Path
+) -> None:
+    with isolated_container(tmp_path, {}, volume_at=NO_DATA_VOLUME):
+        pass
+    with isolated_container(tmp_path, changed, volume_at=NO_DATA_VOLUME) as container:
+        assert container.process.poll() == 1
+        assert "--force-recreate --renew-anon-volumes" in container.output
+        assert container.output.endswith(f"{remedy}\n")
+
+
+def test_data_on_a_named_volume_is_preferred_to_data_on_the_anonymous_volume(tmp_path: Path) -> None:
+    with isolated_container(tmp_path, {}, volume_at="/var/lib/kafka") as container:
+        container.serve_a_producer_and_a_group(["localhost:9092"])
+    with isolated_container(tmp_path, {}, volume_at=NO_DATA_VOLUME):
+        pass
+    with isolated_container(tmp_path, {}, volume_at="/var/lib/kafka") as container:
+        assert "bed 7" in container.run_python("-m", "ottla", "tail", "admissions-0", "--no-follow").stdout
 
 
 def test_the_default_registry_is_ignored_if_it_refuses_the_connection(tmp_path: Path) -> None:
@@ -178,7 +222,7 @@ def test_data_on_an_anonymous_volume_stays_in_use_with_a_warning(tmp_path: Path)
     variables = CASES["confluent with KRaft"]["environment"]
     for log_dirs in (VOLUME, {}):
         with isolated_container(tmp_path, variables | log_dirs, volume_at="/var/lib/kafka") as container:
-            assert "/var/lib/kafka/data has no volume" in container.output
+            assert "/var/lib/kafka/data has no named volume" in container.output
     assert not list(tmp_path.glob("volume/**/meta.properties"))
 
 

@@ -20,16 +20,20 @@ from ottla.server.node.storage.meta_properties import (
 IMAGE_VOLUME: Final = "/var/lib/kafka/data"
 """The image's data volume. It is always writable, because the container engine creates an anonymous volume if
 nothing is mounted there."""
+APACHE_DEFAULT: Final = "/tmp/kraft-combined-logs"  # noqa: S108
+"""The directory that Apache's image, and Ottla 0.1, use for a node without roles."""
 _USUAL_DIRECTORIES: Final = (
     IMAGE_VOLUME,  # Confluent's image
     "/bitnami/kafka/data",
     # For a volume mounted at /var/lib/kafka, whose `data` directory is hidden by the anonymous volume.
     "/var/lib/kafka/kafka-logs",
     "/tmp/kafka-logs",  # noqa: S108  # Apache's image with roles
-    "/tmp/kraft-combined-logs",  # noqa: S108  # Apache's image without roles
+    APACHE_DEFAULT,
 )
 _ANONYMOUS_VOLUME: Final = re.compile(r"/[0-9a-f]{64}(/_data)?$")
 """Matches an anonymous volume, which is named by a random id and is orphaned by `docker compose down`."""
+_RENEW_VOLUMES: Final = "docker compose up -d --force-recreate --renew-anon-volumes --no-deps SERVICE"
+"""Compose only renews the volumes of containers that it recreates. Other services must keep theirs."""
 
 
 def has_volume(directory: str) -> bool:
@@ -47,8 +51,10 @@ def default_log_dir() -> str | None:
 
     If none holds data, return the first one that is on a volume. If none is on a volume, return None.
     """
-    with_data = next(filter(_meta_properties, _USUAL_DIRECTORIES), None)
-    return with_data or next(filter(has_volume, _USUAL_DIRECTORIES), None)
+    # An anonymous volume comes last, because its data may be from a startup before the user's was mounted.
+    directories = sorted(_USUAL_DIRECTORIES, key=lambda path: path == IMAGE_VOLUME and not has_volume(path))
+    with_data = next(filter(_meta_properties, directories), None)
+    return with_data or next(filter(has_volume, directories), None)
 
 
 def cluster_id_in(directories: Collection[str]) -> str | None:
@@ -56,6 +62,26 @@ def cluster_id_in(directories: Collection[str]) -> str | None:
     if _zookeeper_data(directories):
         return None
     return next((meta.cluster_id for meta in map(_meta_properties, directories) if meta), None)
+
+
+def other_node_advice(directories: Collection[str], cluster_id: str, node_id: int) -> list[str]:
+    """Return advice if a node's directories hold the data of another cluster, or of another node."""
+    if _zookeeper_data(directories):
+        return []
+
+    for directory in directories:
+        if (meta := _meta_properties(directory)) is None:
+            continue
+        if meta.cluster_id not in (None, cluster_id):
+            variable = f"CLUSTER_ID={meta.cluster_id}"
+        elif meta.node_id not in (None, node_id):
+            variable = f"KAFKA_NODE_ID={meta.node_id}"
+        else:
+            continue
+
+        remedy = "mount a new volume" if has_volume(directory) else f"run `{_RENEW_VOLUMES}` for this service"
+        return [f"To start without data, {remedy}. To use this data, set {variable}"]
+    return []
 
 
 def find_orphaned_data(log_dirs: Iterable[str], near: Iterable[str] = _USUAL_DIRECTORIES) -> list[str]:
