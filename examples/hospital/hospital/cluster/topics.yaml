@@ -38,7 +38,8 @@ topics:
   board-dead-letters: {<<: *topic, config: *week}
   connect-dead-letters: {<<: *topic, config: *week}
 
-# The brokers track a share group's position, so its settings are stored on the brokers too.
+# The brokers track a share group's position, so its settings are stored on the brokers too. These are Ottla's
+# defaults, but not Apache Kafka's.
 groups:
   pharmacy:
     config: {share.auto.offset.reset: earliest, share.isolation.level: read_committed}

@@ -14,16 +14,11 @@ _SHARED: Final = {
     "auto.create.topics.enable": "false",
     "default.replication.factor": "3",
     "min.insync.replicas": "2",
-    # Fsync before acknowledging, so that no record is lost even if every node loses power.
-    "log.flush.interval.messages": "1",
     # Small segments speed up coordinator failover. Other topics keep the 1 GiB default, which suits tiered
     # storage.
     "offsets.topic.segment.bytes": "16777216",
     "transaction.state.log.segment.bytes": "16777216",
     "share.coordinator.state.topic.segment.bytes": "16777216",
-    # By default, Kafka deletes a group's offsets once it has been empty for a week, and billing would then
-    # bill everyone again.
-    "offsets.retention.minutes": str(2**31 - 1),
     # Kafka's defaults use more partitions and longer delays than one ward needs.
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",

@@ -1,8 +1,7 @@
 """Billing: issues exactly one bill per admission, no matter what crashes.
 
 Each bill is written in the same transaction as the consumer's offset in `admissions`, so neither can exist
-without the other. The brokers must retain that offset for as long as billing could be down: see
-`offsets.retention.minutes`.
+without the other.
 """
 
 import asyncio
