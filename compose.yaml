@@ -2,12 +2,13 @@
 # 49092, and other containers connect to broker-1:19092, broker-2:19092 and broker-3:19092. Each node also serves
 # /metrics on port 9404, which only containers can reach: see deploy/monitoring/.
 #
-# This file defines no volumes, so `docker-compose down` deletes the data, although `stop` and `start` preserve it. To
-# keep the data in volumes, add deploy/compose.durable.yaml.
+# Nothing requires a login, so the ports are only reachable from this machine. Each node keeps its data in a volume:
+# `docker-compose down` preserves it, and `docker-compose down --volumes` deletes it.
 
 # Don't set `image:` here, because Docker fails when it builds the same tag for several services at once.
 x-node: &node
   build: .
+  restart: unless-stopped
 
 x-variables: &variables
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT
@@ -15,6 +16,14 @@ x-variables: &variables
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
   KAFKA_OTTLA_METRICS_LISTENER: ":9404"
+  KAFKA_LOG_DIRS: /var/lib/kafka/data
+  # min.insync.replicas stays at 1, so that a topic with two replicas accepts writes while a broker is down.
+  KAFKA_DEFAULT_REPLICATION_FACTOR: 3
+  # Smaller segments speed up crash recovery and coordinator failover.
+  KAFKA_LOG_SEGMENT_BYTES: 134217728
+  KAFKA_OFFSETS_TOPIC_SEGMENT_BYTES: 16777216
+  KAFKA_TRANSACTION_STATE_LOG_SEGMENT_BYTES: 16777216
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES: 16777216
 
 x-controller: &controller
   <<: *variables
@@ -32,6 +41,7 @@ services:
     <<: *node
     container_name: controller-1
     hostname: controller-1
+    volumes: ["controller-1:/var/lib/kafka/data"]
     environment:
       <<: *controller
       KAFKA_NODE_ID: 1
@@ -40,6 +50,7 @@ services:
     <<: *node
     container_name: controller-2
     hostname: controller-2
+    volumes: ["controller-2:/var/lib/kafka/data"]
     environment:
       <<: *controller
       KAFKA_NODE_ID: 2
@@ -48,6 +59,7 @@ services:
     <<: *node
     container_name: controller-3
     hostname: controller-3
+    volumes: ["controller-3:/var/lib/kafka/data"]
     environment:
       <<: *controller
       KAFKA_NODE_ID: 3
@@ -56,7 +68,8 @@ services:
     <<: *node
     container_name: broker-1
     hostname: broker-1
-    ports: ["29092:9092"]
+    volumes: ["broker-1:/var/lib/kafka/data"]
+    ports: ["127.0.0.1:29092:9092"]
     depends_on: [controller-1, controller-2, controller-3]
     environment:
       <<: *broker
@@ -67,7 +80,8 @@ services:
     <<: *node
     container_name: broker-2
     hostname: broker-2
-    ports: ["39092:9092"]
+    volumes: ["broker-2:/var/lib/kafka/data"]
+    ports: ["127.0.0.1:39092:9092"]
     depends_on: [controller-1, controller-2, controller-3]
     environment:
       <<: *broker
@@ -78,7 +92,8 @@ services:
     <<: *node
     container_name: broker-3
     hostname: broker-3
-    ports: ["49092:9092"]
+    volumes: ["broker-3:/var/lib/kafka/data"]
+    ports: ["127.0.0.1:49092:9092"]
     depends_on: [controller-1, controller-2, controller-3]
     environment:
       <<: *broker
@@ -88,7 +103,7 @@ services:
   # This container does nothing. It starts last, so that `docker-compose up -d` doesn't return until every broker is
   # ready.
   ready:
-    <<: *node
+    build: .
     command: [sleep, infinity]
     stop_signal: SIGKILL
     healthcheck: {disable: true}
@@ -96,3 +111,11 @@ services:
       broker-1: {condition: service_healthy}
       broker-2: {condition: service_healthy}
       broker-3: {condition: service_healthy}
+
+volumes:
+  controller-1:
+  controller-2:
+  controller-3:
+  broker-1:
+  broker-2:
+  broker-3:

@@ -2,7 +2,7 @@
 # reachable from this machine. See README.md for commands that break it.
 
 include:
-  - path: [../../compose.yaml, ../../deploy/compose.durable.yaml, compose/cluster.yaml]
+  - path: [../../compose.yaml, compose/cluster.yaml]
 
 x-variables: &variables
   KAFKA_BOOTSTRAP_SERVERS: &brokers broker-1:19092,broker-2:19092,broker-3:19092

@@ -130,7 +130,7 @@ def test_all_roles_start_in_any_order_as_any_user(root: str) -> None:
 def test_a_node_warns_if_it_has_no_named_volume(variable: str) -> None:
     with container(f"--env={variable}", "ottla") as name:
         expect_healthy(name)
-        assert "has no volume" in run("docker", "logs", name)
+        assert "has no named volume" in run("docker", "logs", name)
 
 
 @pytest.mark.usefixtures("image")
@@ -168,7 +168,7 @@ def test_a_new_container_finds_its_topics_on_a_volume_at_a_conventional_path(pat
             with container(f"--volume={volume}:{path}", "ottla") as name:
                 expect_healthy(name)
                 run("docker", "exec", name, *topics, action)
-                assert "has no volume" not in run("docker", "logs", name)
+                assert "has no named volume" not in run("docker", "logs", name)
     finally:
         run("docker", "volume", "rm", volume)
 
@@ -290,18 +290,8 @@ def composed(tmp_path: Path) -> Iterator[Path]:
     for port, free in zip(("29092", "39092", "49092"), free_ports(3), strict=True):
         text = text.replace(port, str(free))
     (tmp_path / "compose.yaml").write_text(text)
-    (tmp_path / "deploy").symlink_to(ROOT / "deploy")
     yield tmp_path
-    run(
-        "docker-compose",
-        "-f",
-        "compose.yaml",
-        "-f",
-        "deploy/compose.durable.yaml",
-        "down",
-        "--volumes",
-        within=tmp_path,
-    )
+    run("docker-compose", "down", "--volumes", within=tmp_path)
 
 
 @pytest.mark.needs("docker-compose")
@@ -309,8 +299,30 @@ def test_pasted_compose_commands_work_even_if_two_brokers_start_late(composed: P
     late = "{command: [sh, -c, 'sleep 25; exec /etc/kafka/docker/run']}"
     (composed / "compose.override.yaml").write_text(f"services: {{broker-2: {late}, broker-3: {late}}}")
     runner = PageRunner(composed, lambda text: text, timeout_s=600)
-    run_docker_blocks([*README, *blocks(ROOT / "docs/operations/starting.md")], runner)
+    run_docker_blocks(README, runner)
     wait_until(lambda: run("docker-compose", "ps", within=composed).count("(healthy)"), equals=6)
+
+
+@pytest.mark.needs("docker-compose")
+def test_the_readme_topic_survives_a_killed_broker_and_the_removal_of_all_containers(composed: Path) -> None:
+    topic = "--bootstrap-server broker-1:19092,broker-2:19092,broker-3:19092 --topic ejemplo"
+
+    def write_and_read(keys: str, total: int) -> list[str]:
+        lines = "".join(f"{key}\\t{key}\\n" for key in keys)
+        producer = f"kafka-console-producer.sh {topic} --reader-property parse.key=true --sync"
+        shell(f"printf '{lines}' | docker exec -i broker-1 {producer}", composed)
+        consumer = f"kafka-console-consumer.sh {topic} --from-beginning --max-messages {total}"
+        return sorted(run("docker", "exec", "broker-1", *consumer.split()).split())
+
+    run_docker_blocks(README, PageRunner(composed, lambda text: text, timeout_s=600))
+    assert run("docker", "port", "broker-1").startswith("9092/tcp -> 127.0.0.1:")
+
+    run("docker", "kill", "broker-2")
+    assert write_and_read("abcdefg", total=8) == [*"abcdefg", "hola"]  # these keys reach all partitions
+
+    run("docker-compose", "down", within=composed)
+    run("docker-compose", "up", "-d", within=composed)
+    assert write_and_read("z", total=9) == [*"abcdefg", "hola", "z"]
 
 
 @pytest.mark.needs("docker-compose")

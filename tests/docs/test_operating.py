@@ -116,7 +116,7 @@ def test_all_production_setups_use_the_same_small_segments() -> None:
 
     for name, size in sizes.items():
         variable = "KAFKA_" + name.upper().replace(".", "_")
-        assert f"{variable}: {size}\n" in (ROOT / "deploy/compose.durable.yaml").read_text()
+        assert f"{variable}: {size}\n" in (ROOT / "compose.yaml").read_text()
         assert f"\n{name}={size}\n" in (ROOT / "docs/operations/systemd.md").read_text()
 
 

@@ -42,7 +42,6 @@ TRANSLATED = {
 RUN_BY_OTHER_TESTS = {
     "docs/guide.md",
     "docs/installation.md",
-    "docs/operations/starting.md",
     "docs/connectors/tutorial.md",
     "docs/connectors/cdc.md",
     "docs/connectors/files.md",

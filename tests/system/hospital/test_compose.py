@@ -16,9 +16,10 @@ from tests.system.e2e.containers.composed import ComposedCluster, composed
 from tests.system.hospital.running import EXAMPLE, is_served
 
 
-def test_only_this_machine_can_reach_the_published_ports() -> None:
-    ports = [port for each in read_services([EXAMPLE / "compose.yaml"]).values() for port in each["ports"]]
-    assert {port.split(":")[0] for port in ports} == {"127.0.0.1"}
+def test_the_controllers_require_two_replicas_in_sync() -> None:
+    services = read_services([EXAMPLE / "compose.yaml"])
+    for number in (1, 2, 3):
+        assert services[f"controller-{number}"]["environment"]["KAFKA_MIN_INSYNC_REPLICAS"] == 2
 
 
 def test_no_two_services_build_the_same_image_tag() -> None:

@@ -7,23 +7,12 @@ from typing import Any
 import yaml
 
 
-class _Override(list[Any]):
-    """A list with the tag `!override`. Other lists of ports and volumes are added to earlier ones."""
-
-
-class _Loader(yaml.SafeLoader):
-    pass
-
-
-_Loader.add_constructor("!override", lambda loader, node: _Override(loader.construct_sequence(node)))  # type: ignore[arg-type]
-
-
 def read_services(files: Sequence[Path]) -> dict[str, Any]:
     """Return the merged services. All paths are relative to the first file, as with `docker compose -f`."""
     services: dict[str, Any] = {}
     folder = files[0].parent
     for file in files:
-        content = yaml.load(file.read_text(), _Loader)
+        content = yaml.safe_load(file.read_text())
         for included in content.get("include", ()):
             services |= read_services([folder / path for path in included["path"]])
         for name, service in content["services"].items():
@@ -35,5 +24,5 @@ def _merge(old: dict[str, Any], new: dict[str, Any], folder: Path) -> dict[str, 
     merged = old | new | {"environment": old.get("environment", {}) | new.get("environment", {})}
     for key in ("ports", "volumes"):
         added = [f"{folder}/{each[2:]}" if each.startswith("./") else each for each in new.get(key, ())]
-        merged[key] = added if isinstance(new.get(key), _Override) else old.get(key, []) + added
+        merged[key] = old.get(key, []) + added
     return merged

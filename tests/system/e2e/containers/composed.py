@@ -146,8 +146,6 @@ class ComposedCluster:
         for prefix in [key.removesuffix("_PORT") for key in given if key.endswith("_PORT")]:
             address = self._localized(name, f"{given[f'{prefix}_HOST']}:{given[f'{prefix}_PORT']}")
             variables[f"{prefix}_HOST"], variables[f"{prefix}_PORT"] = address.split(":")
-        if self._is_node(name):
-            variables.setdefault("KAFKA_LOG_DIRS", str(self.directory / name / "data"))
         if self._image(name) == "postgres":
             variables["PGPORT"] = str(self._ports[name, 5432])
         commands = [ROOT / "bin", Path(sys.executable).parent, os.environ["PATH"], programs() or ROOT / "bin"]

@@ -12,6 +12,7 @@ import pytest
 from tests.support.console import Visitor
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
+from tests.system.e2e.containers.compose_files import read_services
 from tests.system.e2e.containers.composed import ComposedCluster, composed
 
 BROKERS = ("broker-1", "broker-2", "broker-3")
@@ -63,8 +64,6 @@ def test_the_readme_streams_example_and_a_share_consumer_work(
     )
     for topic in ("lines", "totals"):
         tool("kafka-topics", "--bootstrap-server", servers, "--create", "--topic", topic)
-    earliest = ("--add-config", "share.auto.offset.reset=earliest")
-    tool("kafka-configs", "--bootstrap-server", servers, "--alter", "--group", "workers", *earliest)
     tool("kafka-console-producer", "--bootstrap-server", servers, "--topic", "lines", stdin="Hello\n")
     command = [sys.executable, "-c", example.replace("localhost:9092", servers) + "app.main()"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "src"), "TMPDIR": str(tmp_path)}
@@ -103,16 +102,24 @@ def test_no_record_is_lost_when_a_controller_and_a_broker_are_killed(cluster: Co
     assert sorted(read.split()) == ["ana", "luis"]
 
 
-def test_the_durable_cluster_keeps_its_data_when_its_containers_are_deleted(tmp_path: Path) -> None:
-    with composed(tmp_path, "deploy/compose.durable.yaml") as cluster:
+def test_the_cluster_keeps_its_data_when_its_containers_are_deleted(tmp_path: Path) -> None:
+    with composed(tmp_path) as cluster:
         bootstrap = ("--bootstrap-server", ",".join(cluster.address(name, 19092) for name in BROKERS))
         topic = ("--topic", "pacientes")
         tool("kafka-topics", *bootstrap, "--create", *topic)
         described = tool("kafka-topics", *bootstrap, "--describe", *topic)
         assert "ReplicationFactor: 3" in described
-        assert "min.insync.replicas=2" in described
+        assert "min.insync.replicas=1" in described
         tool("kafka-console-producer", *bootstrap, *topic, stdin="ana\n")
         cluster.down()
         cluster.up()
         read = tool("kafka-console-consumer", *bootstrap, *topic, "--from-beginning", "--max-messages", "1")
         assert read.split() == ["ana"]
+
+
+@pytest.mark.parametrize(
+    "files", ["compose.yaml deploy/compose.console.yaml", "examples/hospital/compose.yaml"]
+)
+def test_only_this_machine_can_reach_the_ports_that_need_no_login(files: str) -> None:
+    services = read_services([ROOT / file for file in files.split()]).values()
+    assert {port.split(":")[0] for service in services for port in service["ports"]} == {"127.0.0.1"}
