@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import dataclass, field
 from datetime import timedelta
+from math import inf
 from random import Random
 from typing import Any
 
@@ -11,6 +12,11 @@ import pytest
 from ottla.client import Producer
 from ottla.sim.streams.process import ProcessFault, SimProcess
 from ottla.streams import App, Context, StateStore, Topic
+from ottla.streams.runtime import idle_checks
+from ottla.streams.runtime.upstream import Upstream
+from ottla.streams.tasks import clock
+from ottla.streams.tasks.task import StreamTask
+from ottla.streams.topology.timers import WallTimers
 from tests.streams.comparison.timings import block
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
@@ -84,10 +90,7 @@ class Ward:
             await self.node.producer.send(EVENTS, "seen", key=patient)
 
 
-@pytest.mark.parametrize(
-    "seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(4, 40))]
-)
-def test_exactly_the_unseen_patients_are_reported_once(seed: int) -> None:
+def compare_with_model(seed: int) -> None:
     random = Random(seed)
     app = triage(has_repartition=bool(seed % 2))
     ahead_s = [0.0]
@@ -97,7 +100,7 @@ def test_exactly_the_unseen_patients_are_reported_once(seed: int) -> None:
         for _ in range(2):
             await asyncio.sleep(random.uniform(0, 8))
             fault = random.choice([*ProcessFault, None])
-            lasts_s = random.choice([0.5, 3, 30])
+            lasts_s = random.choice([0.5, 3, 30, 90])
             if fault is None:
                 process.is_paused = True
                 await asyncio.sleep(70)  # longer than stall_timeout_ms
@@ -133,6 +136,40 @@ def test_exactly_the_unseen_patients_are_reported_once(seed: int) -> None:
         assert sorted(patient for patient, _ in await node.read(ALARMS)) == sorted(ward.unseen)
 
     with_a_node(check, seed=seed)
+
+
+@pytest.mark.parametrize(
+    "seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(4, 60))]
+)
+def test_exactly_the_unseen_patients_are_reported_once(seed: int) -> None:
+    compare_with_model(seed)
+
+
+async def wait_for_nothing(self: Upstream, subtopologies: object) -> None:
+    pass
+
+
+@pytest.mark.parametrize(
+    ("owner", "name", "bug"),
+    [
+        pytest.param(Upstream, "wait_for", wait_for_nothing, id="earlier tasks are ignored"),
+        pytest.param(StreamTask, "note_batch", lambda *_: None, id="the first backlog has today's time"),
+        pytest.param(clock, "_first_timer_ms", lambda now_ms, _: now_ms, id="the time isn't restored"),
+        pytest.param(WallTimers, "shift", lambda *_: None, id="timers ignore a clock that is set back"),
+        pytest.param(idle_checks, "_UPDATE_GAP_S_MAX", inf, id="a pause counts as a stall"),
+    ],
+)
+@pytest.mark.slow
+def test_the_model_finds_a_planted_bug(
+    monkeypatch: pytest.MonkeyPatch, owner: object, name: str, bug: object
+) -> None:
+    def compare_many() -> None:
+        for seed in range(60):
+            compare_with_model(seed)
+
+    monkeypatch.setattr(owner, name, bug)
+    with pytest.raises(AssertionError, match="patient-"):
+        compare_many()
 
 
 async def seconds_until_alarm(node: SimulatedNode, patient: str, limit_s: float) -> float:
