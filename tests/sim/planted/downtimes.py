@@ -28,7 +28,7 @@ def _joins_do_not_wait_for_hidden_rows() -> Plant:
 
 
 def _split_keys_go_unnoticed() -> Plant:
-    return instead(SplitKeyCheck, "check", lambda self, records: None)
+    return instead(SplitKeyCheck, "_is_split", lambda self, record: False)
 
 
 def _late_records_vanish() -> Plant:

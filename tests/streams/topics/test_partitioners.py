@@ -1,5 +1,6 @@
 """Tests that an application stops or warns if producers put equal keys in different partitions."""
 
+import asyncio
 from collections.abc import Callable, Iterable
 from itertools import product
 from zlib import crc32
@@ -125,9 +126,13 @@ def test_a_key_that_is_written_to_every_partition_on_purpose_does_not_stop_the_a
         app = App("ward", bootstrap_servers=SERVERS)
         count(app)
         await node.create(PULSES.name, partitions=3)
-        await node.start(app)
+        process = await node.start(app)
         for key, partition in product(map(str, range(20)), range(3)):
-            await node.producer.enqueue(PULSES, 1, key=key, partition=partition)
+            await node.producer.send(PULSES, 1, key=key, partition=partition)
+            await asyncio.sleep(0.05)
         await node.settle()
+        assert [sum(count for _, count in task.stores["beats"].items()) for task in process.runner.tasks] == [
+            20
+        ] * 3
 
     with_a_node(check)

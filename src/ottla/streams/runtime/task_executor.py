@@ -232,9 +232,9 @@ class TaskExecutor:
             return True
         self._metrics.measure("poll", self._now_s() - began_s)
 
+        await self._split_keys.check(records, self._consumer.poll)
         self._ends.after_poll(self._feeders)
         self._partitioners.check(records)
-        self._split_keys.check(records)
         moved = self._reader.distribute(records, self._feeders)
         self._changed_tasks |= {task: None for task in moved if not task.pipeline.is_halted}
         for feeder in self._turns:

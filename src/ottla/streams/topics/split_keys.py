@@ -6,7 +6,8 @@ as long as they write different keys, so only a key in both of its partitions pr
 A process sees only its own partitions. `partitioner_check.py` needs less evidence, and so only warns.
 """
 
-from collections.abc import Sequence
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
 from itertools import groupby
 from typing import Final
 from zlib import crc32
@@ -19,8 +20,11 @@ from ottla.streams.topology.graph import Topology, TopologyError
 
 _REMEMBERED_KEYS: Final = 10_000
 """Half of them are the first keys, which may recur after a long time, and half are the newest ones."""
+_CONFIRMATION_S: Final = 1
+"""How long a key that seems split has to appear in a third partition."""
+_POLL_MS: Final = 100
 _SPLIT: Final = (
-    "The key at offset {offset} of {topic}-{partition} is also in another partition of {topics}, so its "
+    "The key at {place} is also in another partition of {topics}, so its "
     "results would be wrong. Some producers hash keys as librdkafka does, and others as Java and Ottla do. "
     "In producers that use librdkafka, such as confluent-kafka, set partitioner=murmur2_random. To correct "
     "the records that they have already written, call `repartition` on each of these inputs first."
@@ -40,11 +44,34 @@ class SplitKeyCheck:
         for topics in _topics_sharing_state(topology):
             self._groups |= dict.fromkeys(topics, (topics, {}))
 
-    def check(self, records: Sequence[RawRecord]) -> None:
-        """Check the records from one poll, before they are processed. Raises TopologyError."""
+    async def check(self, records: list[RawRecord], poll: Callable[..., Awaitable[list[RawRecord]]]) -> None:
+        """Check the records from one poll, before they are processed. Raises TopologyError.
+
+        A producer may write a key to every partition on purpose. While a key seems split, this method
+        therefore polls for a moment longer, and appends what it gets to `records`.
+        """
         if not self._groups:
             return
 
+        now_s = asyncio.get_running_loop().time
+        deadline_s = now_s() + _CONFIRMATION_S
+        suspects = self._remember(records)
+        while suspects := list(filter(self._is_split, suspects)):
+            if now_s() >= deadline_s:
+                first = suspects[0]
+                topics = " or ".join(sorted(self._groups[first.topic][0]))
+                place = f"offset {first.offset} of {first.topic}-{first.partition}"
+                raise TopologyError(_SPLIT.format(place=place, topics=topics))
+            await asyncio.sleep(_POLL_MS / 1000)  # a backlog must not be read into memory at full speed
+            more = await poll(timeout_ms=_POLL_MS)
+            suspects += self._remember(more)
+            records += more
+
+        for _, partitions in self._groups.values():
+            _forget_middle(partitions)
+
+    def _remember(self, records: Sequence[RawRecord]) -> list[RawRecord]:
+        """Remember the records' partitions, and return the records that add a partition to a known key."""
         repeated = []
         for (topic, partition), run in groupby(records, partition_of):
             if topic not in self._groups:
@@ -55,23 +82,17 @@ class SplitKeyCheck:
                 if not partitions.setdefault(hash(record.key), bit) & bit:
                     partitions[hash(record.key)] |= bit
                     repeated.append(record)
+        return repeated
 
-        # Decide only now, because a producer may have written a key to all partitions on purpose.
-        for record in repeated:
-            self._check_key(record)
-        for _, partitions in self._groups.values():
-            _forget_middle(partitions)
-
-    def _check_key(self, record: RawRecord) -> None:
-        topics, partitions = self._groups[record.topic]
+    def _is_split(self, record: RawRecord) -> bool:
+        """Return whether a record's key has appeared in exactly its murmur2 and its CRC32 partition."""
+        _, partitions = self._groups[record.topic]
         count = len(self._view.partitions_of(record.topic))
         if not record.key or not count:
-            return
+            return False
 
         by_murmur2, by_crc32 = key_hash(record.key) % count, crc32(record.key) % count
-        if partitions[hash(record.key)] == (1 << by_murmur2) | (1 << by_crc32):
-            place = {"topic": record.topic, "partition": record.partition, "offset": record.offset}
-            raise TopologyError(_SPLIT.format(**place, topics=" or ".join(sorted(topics))))
+        return partitions[hash(record.key)] == (1 << by_murmur2) | (1 << by_crc32)
 
 
 def _forget_middle(partitions: dict[int, int]) -> None:
