@@ -77,7 +77,6 @@ def test_a_share_consumer_raises_an_error_instead_of_retrying(kafka: Kafka) -> N
     run(work)
 
 
-@pytest.mark.parametrize("kafka", ["value"], indirect=True)
 def test_a_share_consumer_finishes_the_records_before_the_damage_and_then_fails(kafka: Kafka) -> None:
     handled: list[bytes] = []
 
