@@ -1,18 +1,23 @@
 """Tests that an application detects recreated topics and lost records, and never skips a new record."""
 
-from collections.abc import Callable
+import asyncio
+from collections.abc import Callable, Mapping
 from datetime import timedelta
 from typing import Any
 
 import pytest
 
-from ottla.client import Producer
+from ottla.client import Admin, Producer, TopicPartition
 from ottla.client.connecting.cluster import cluster_of
+from ottla.sim.loop import context_of
 from ottla.streams import App, Topic, TopologyError
+from ottla.streams.group.tasks import TaskId
+from ottla.streams.topics.start_offsets import StartOffsets
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 pytestmark = pytest.mark.integration
 
+LIST_OFFSETS = 2
 BEDS, PULSES, OUT = (Topic(name, key=str, value=int) for name in ("beds", "pulses", "out"))
 
 
@@ -81,6 +86,37 @@ def test_input_that_expires_before_it_is_read_stops_the_application(*, is_runnin
         node.world.network.restore(process.routes_to("node"))
         with pytest.raises(TopologyError, match=r"may have missed.*1 to 2 of pulses-0.*ward --shift-by 0"):
             await (node.settle() if is_running else node.start(create(count)))
+
+    with_a_node(check)
+
+
+def test_records_that_a_tasks_next_owner_has_purged_do_not_stop_a_slow_former_owner() -> None:
+    partition, app = TopicPartition(PULSES.name, 0), create(merge)
+    routes = [("node", "slow"), ("slow", "node")]
+
+    async def find() -> Mapping[TopicPartition, int]:
+        async with Admin(bootstrap_servers=SERVERS) as admin:
+            offsets = StartOffsets(cluster_of(admin), app.topology, reset=None, committed={})
+            return (await offsets.find(TaskId(0, 0), [partition], [])).offsets
+
+    async def check(node: SimulatedNode) -> None:
+        def hold_first_lookup(_: object, frame: bytes) -> None:
+            if int.from_bytes(frame[4:6]) == LIST_OFFSETS and not is_held.is_set():
+                node.world.network.cut(routes)
+                is_held.set()
+
+        await node.create(PULSES.name)
+        await node.send(PULSES, a=1, b=1)
+        async with Admin(bootstrap_servers=SERVERS) as admin:
+            await admin.alter_group_offsets("ward", {partition: 1})
+            is_held = asyncio.Event()
+            node.world.network.on_write = hold_first_lookup
+            finding = asyncio.create_task(find(), context=context_of("slow"))
+            await is_held.wait()
+            await admin.alter_group_offsets("ward", {partition: 2})
+        await node.expire(PULSES.name, before=2)
+        node.world.network.restore(routes)
+        assert await finding == {partition: 2}
 
     with_a_node(check)
 

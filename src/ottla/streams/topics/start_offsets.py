@@ -310,10 +310,21 @@ class StartOffsets:
 
         The coordinator must confirm the topic ids, because a single broker may still report a deleted topic.
         """
+        was_behind: dict[TopicPartition, int] = {}
         while True:
             commits, ids = await start_positions(self._cluster, self._topology.application_id, partitions)
             offset_ranges = await find_offset_ranges(self._cluster, partitions)
-            if all(
+
+            # If this process has lost the task between the two lookups, the next owner may have committed
+            # and purged more records. So a commit only counts as behind the log if it is seen twice.
+            behind = {
+                partition: commit.offset
+                for partition, commit in commits.items()
+                if commit.offset < offset_ranges[partition].start
+            }
+            is_confirmed = behind.items() <= was_behind.items()
+            was_behind = behind
+            if is_confirmed and all(
                 offset_range.topic_id == ids[partition.topic]
                 for partition, offset_range in offset_ranges.items()
             ):

@@ -58,6 +58,7 @@ class GroupConsumers:
         consumer = Consumer(
             [partition.topic for partition in self._group.committed],
             group_id=GROUP,
+            auto_offset_reset="earliest",  # retention may overtake the group
             enable_auto_commit=False,
             allow_auto_create_topics=False,
             session_timeout_ms=6_000,

@@ -39,7 +39,10 @@ class PartitionReader:
         """Whether producers have finished."""
 
     async def run(self) -> None:
-        consumer = Consumer((), allow_auto_create_topics=False, **self._settings)
+        # Retention may overtake a slow reader.
+        consumer = Consumer(
+            (), auto_offset_reset="earliest", allow_auto_create_topics=False, **self._settings
+        )
         await consumer.start(wait=False)
         consumer.assign(self._partitions)
         while not self.stopping:

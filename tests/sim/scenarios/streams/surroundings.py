@@ -113,7 +113,12 @@ class SurroundingsRun:
             await self._producer.send(
                 _BEDS, bed, key=patient, timestamp_ms=int(self._world.wall_s() * 1000) - 1
             )
-        app = App("ward", transaction_timeout_ms=self._random.choice([2_000, 10_000]), **_SERVERS)
+        app = App(
+            "ward",
+            transaction_timeout_ms=self._random.choice([2_000, 10_000]),
+            auto_offset_reset="earliest",  # continue after its input has been deleted
+            **_SERVERS,
+        )
         beds = app.table(_BEDS, name="beds")
         joined = app.stream(_BEATS).left_join(
             beds, lambda number, bed: (1, number if bed else -number), value=tuple[int, int]
