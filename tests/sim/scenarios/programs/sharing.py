@@ -30,7 +30,10 @@ class SharingProgram(Program):
     async def run(self) -> None:
         await self._create_input()
         group = ConfigResource(ConfigResourceType.GROUP, self._name)
-        await self._admin.alter_configs(group, {"share.auto.offset.reset": "earliest"})
+        # With the brokers' queue, `process` raises a handler's error, and releases its record.
+        queue = f"dlq.{self._name}"
+        await self._admin.create_topic(queue, 1, configs={"errors.deadletterqueue.group.enable": True})
+        await self._admin.alter_configs(group, {"errors.deadletterqueue.topic.name": queue})
         self._handled: set[int] = set()
         self._postponed: set[int] = set()
         """Records that were released or renewed once."""
@@ -112,7 +115,5 @@ class SharingProgram(Program):
 
     async def _process(self) -> None:
         with suppress(TimeoutError):
-            async with asyncio.timeout(self._random.uniform(0.01, 0.05)):
-                await self._consumer.process(
-                    self._handle, concurrency=2, retry_delays_ms=(), dead_letter_topic="failed"
-                )
+            async with asyncio.timeout(self._random.uniform(0.01, 0.08)):
+                await self._consumer.process(self._handle, concurrency=2, retry_delays_ms=())
