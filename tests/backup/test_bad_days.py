@@ -138,6 +138,16 @@ async def test_verification_reports_the_last_point_before_a_corrupt_object(site:
 
 
 @on_site()
+async def test_a_backup_of_a_damaged_log_fails_with_the_offset_and_the_remedy(site: Site) -> None:
+    await site.write("a", "b")
+    await asyncio.sleep(90)
+    segment = f"/data/{VITALS}/{0:020}.log"
+    site.machine.disk.flip(segment, len(site.machine.disk.read_all(segment)) - 2, 0)
+    with pytest.raises(BackupError, match=r"vitals-0 is damaged at offset 1\. Run `ottla status`"):
+        await site.back_up()
+
+
+@on_site()
 async def test_a_point_before_a_corrupt_manifest_can_be_restored(site: Site) -> None:
     await back_up_twice(site)
     damage_last(site, "manifests")

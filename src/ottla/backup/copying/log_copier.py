@@ -199,7 +199,7 @@ class LogCopier:
             self._restart_copy(partition, fetched.log_start_offset)
             raise UnstableCluster(f"The log of {partition} was truncated.")
         if error:
-            raise UnstableCluster(f"The leader of {partition} responded with {error.name}.")
+            raise _fetch_error(partition, copy.end_offset, error)
 
         copy.leader_epoch = self._leaders.view.leader_epoch(partition)
         data = memoryview(fetched.records or b"")
@@ -299,6 +299,15 @@ class LogCopier:
             caught_up_ms=self._clocks.now_ms(),
             may_lack_commit=TRANSACTION_STATE_TOPIC in self._manifest.topics,
         )
+
+
+def _fetch_error(partition: TopicPartition, offset: int, error: ErrorCode) -> UnstableCluster:
+    if error is ErrorCode.CORRUPT_MESSAGE:
+        return UnstableCluster(
+            f"The log of {partition} is damaged at offset {offset}. Run `ottla status` to see which replica "
+            "to repair."
+        )
+    return UnstableCluster(f"The leader of {partition} responded with {error.name}.")
 
 
 def _valid_batches(partition: TopicPartition, data: memoryview) -> list[tuple[int, BatchHeader]]:

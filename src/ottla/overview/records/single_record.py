@@ -131,6 +131,8 @@ async def _fetch(leaders: Leaders, partition: int, offset: int, *, is_committed_
     for attempt in range(1, _ATTEMPTS + 1):
         fetched = await leaders.fetch({partition: offset}, is_committed_only=is_committed_only)
         if (data := fetched.get(partition)) is not None:
+            if data.error_code == ErrorCode.CORRUPT_MESSAGE:
+                raise _damaged()
             end = data.last_stable_offset if is_committed_only else data.high_watermark
             if data.records or data.error_code or offset >= end:  # otherwise tiered storage timed out
                 return data
@@ -147,7 +149,11 @@ def _record_at(
     try:
         return next((record for record in fetched.next_records()[:1] if record.offset == offset), None)
     except (CorruptBatch, InvalidRecord, UnsupportedCompression):
-        raise ReadRefused(Text("The data at this offset is damaged.")) from None
+        raise _damaged() from None
+
+
+def _damaged() -> ReadRefused:
+    return ReadRefused(Text("The data at this offset is damaged."))
 
 
 def _unavailable(partition: int) -> ReadRefused:

@@ -31,6 +31,7 @@ _OFFSETS_PER_REQUEST: Final = 500
 _ATTEMPTS: Final = 3
 _FETCH_BYTES: Final = 2**22
 _PARTITION_BYTES_MAX: Final = 2**20
+_FETCH_ANSWERS: Final = (ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.CORRUPT_MESSAGE)
 _NO_TOPIC: Final = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION)
 
 
@@ -106,8 +107,8 @@ class Leaders:
     ) -> dict[int, PartitionData]:
         """Fetch up to `bytes_max` bytes per partition. Raises ApiError.
 
-        The first partition returns at least one batch, even if that exceeds the limit. The only error that
-        can appear in a result is OFFSET_OUT_OF_RANGE.
+        The first partition returns at least one batch, even if that exceeds the limit. The only errors that
+        can appear in a result are OFFSET_OUT_OF_RANGE and CORRUPT_MESSAGE.
         """
         limit = bytes_max or bytes_per_partition(len(offsets))
 
@@ -129,7 +130,7 @@ class Leaders:
                 data.partition_index: data
                 for topic in (response.responses if response else ())
                 for data in topic.partitions
-                if data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE or _is_success(data.error_code)
+                if data.error_code in _FETCH_ANSWERS or _is_success(data.error_code)
             }
 
         return await self._ask_each(offsets, ask)

@@ -5,6 +5,7 @@ from typing import Final
 
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.consumer.damage import DECODING_ERRORS, FOUND_BY_BROKER
 from ottla.client.core.consumer.record import RawRecord
 from ottla.overview.records.scanning.chunks import (
     Chunk,
@@ -19,8 +20,9 @@ from ottla.overview.records.scanning.leaders import Leaders, unavailable_notices
 from ottla.overview.records.scanning.step_budget import StepBudget
 from ottla.overview.records.scanning.threads import run_in_thread
 from ottla.overview.text import Text
+from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.wire.messages.fetch_response import PartitionData
 
 _FAILURES_MAX: Final = 3
@@ -84,7 +86,9 @@ class TopicScan:
         self.has_fetched = True
         fetched = await self.leaders.fetch(offsets, bytes_max, is_committed_only=cursor.is_committed_only)
         failed = [
-            partition for partition in partitions if partition not in fetched or fetched[partition].error_code
+            partition
+            for partition in partitions
+            if partition not in fetched or fetched[partition].error_code == ErrorCode.OFFSET_OUT_OF_RANGE
         ]
 
         first = partitions[0]
@@ -123,11 +127,13 @@ class TopicScan:
             name = TopicPartition(self.leaders.topic.name, partition)
             unread = self.cursor.ranges[partition]
             try:
+                if data.error_code == ErrorCode.CORRUPT_MESSAGE:
+                    raise CorruptBatch(FOUND_BY_BROKER)
                 if self.cursor.is_backwards:
                     chunk = scan_backward(name, data, unread, self._record_filter, bytes_max)
                 else:
                     chunk = scan_forward(name, data, unread, self._record_filter)
-            except (CorruptBatch, InvalidRecord, UnsupportedCompression):
+            except DECODING_ERRORS:
                 text = Text(
                     "Partition {partition} has damaged data. The rest of it was skipped.", partition=partition
                 )
