@@ -93,6 +93,24 @@ def test_acknowledged_records_offsets_and_transactions_survive_a_power_cut(
     assert bills == list(range(1, billing_offset + 1)), "a transaction has survived only in part"
 
 
+def test_a_secure_node_keeps_its_keys_and_password_through_a_power_cut(tmp_path: Path, disk: Disk) -> None:
+    data = tmp_path / "disk/data"
+    start = ("ottla", "start", data, f"--port={consecutive_free_ports(1)[0]}", "--secure")
+
+    def secrets() -> dict[str, bytes]:
+        patterns = ("*.pem", "*.key", "client.properties")
+        return {file.name: file.read_bytes() for pattern in patterns for file in data.glob(pattern)}
+
+    with running(tmp_path / "before.out", "clients connect to", *start) as pids:
+        send_and_wait(pids, signal.SIGSTOP, state="T")
+        before = secrets()
+        disk.capture()
+    disk.restore()
+
+    assert len(before) == 4
+    assert secrets() == before
+
+
 def numbers_in(servers: str, topic: str) -> list[int]:
     return [int(value or b"") for value in committed(servers, topic)]
 

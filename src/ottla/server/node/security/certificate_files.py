@@ -4,6 +4,8 @@ import os
 from collections.abc import Iterable
 
 from ottla.config.properties_file import escape
+from ottla.host.system_calls import full_sync
+from ottla.server.runtime.disk.replacements import sync_dir
 
 AUTHORITY = "authority.pem"
 _AUTHORITY_KEY = "authority.key"
@@ -27,9 +29,8 @@ def create_certificate(
         authority = Authority(_read(key_path), _read(certificate_path))
     else:
         authority = Authority.create(wall_ms)
-        write_private(key_path, authority.key)
-        with open(certificate_path, "wb") as file:
-            file.write(authority.certificate)
+        _write(certificate_path, authority.certificate, 0o666)
+        write_private(key_path, authority.key)  # last, because its presence means that both exist
 
     path = f"{directory}/{name}.pem"
     write_private(path, authority.issue(name, hosts, wall_ms, days))
@@ -57,8 +58,16 @@ def create_client_properties(directory: str, name: str) -> str:
 
 def write_private(path: str, content: bytes) -> None:
     """Write a file that only this user can read. Raises OSError."""
-    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
+    _write(path, content, 0o600)
+
+
+def _write(path: str, content: bytes, mode: int) -> None:
+    """Write a file durably. It may be the only copy of a key or a password."""
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "wb") as file:
         file.write(content)
+        file.flush()
+        full_sync(file.fileno())
+    sync_dir(os.path.dirname(os.path.abspath(path)))
 
 
 def _read(path: str) -> bytes:
