@@ -162,6 +162,26 @@ def test_a_corrupt_segment_does_not_replace_the_valid_one_on_a_follower() -> Non
     in_a_tiered_cluster(check)
 
 
+def test_a_damaged_remote_batch_is_withheld_and_logged_once(caplog: pytest.LogCaptureFixture) -> None:
+    async def check(cluster: Tiered) -> None:
+        leader = cluster.members.brokers[0]
+        await cluster.write("old", 7)
+        await rounds(3)
+        first = min(key for key in cluster.store.objects if key.endswith(".log"))
+        damaged = bytearray(cluster.store.objects[first])
+        damaged[HEADER_SIZE + 100] ^= 1
+        cluster.store.objects[first] = bytes(damaged)
+
+        asked = [FetchPartition(partition=0, fetch_offset=0, partition_max_bytes=10_000)]
+        topics = [FetchTopic(topic=ORDERS.topic, topic_id=replica_at(leader).topic_id, partitions=asked)]
+        for _ in range(3):
+            response = await cluster.ask(leader, FetchRequest(max_wait_ms=2_000, min_bytes=1, topics=topics))
+            assert response.responses[0].partitions[0].error_code == ErrorCode.CORRUPT_MESSAGE
+
+    in_a_tiered_cluster(check)
+    assert caplog.text.count("Error processing fetch at offset 0") == 1
+
+
 def test_a_follower_keeps_the_segments_that_its_leader_has_copied_to_another_store(
     caplog: pytest.LogCaptureFixture,
 ) -> None:

@@ -58,6 +58,7 @@ class ReadableLog(ABC):
         self._state = producers.state
         self.recent_appends = RecentAppends()
         self._damaged_offset: int | None = None
+        self._damaged_remote_offset: int | None = None
 
     @property
     @abstractmethod
@@ -110,10 +111,12 @@ class ReadableLog(ABC):
     def note_damage(self, offset: int) -> bool:
         """Remember that a read at `offset` has failed. Return whether that is news.
 
-        Damage in tiered storage isn't remembered, because repairing this replica wouldn't fix it.
+        Damage in tiered storage is kept apart, because repairing this replica wouldn't fix it.
         """
         if offset < self.local_start_offset:
-            return True
+            is_news = offset != self._damaged_remote_offset
+            self._damaged_remote_offset = offset
+            return is_news
         if self.damaged_offset is not None:
             return False
         self._damaged_offset = offset
