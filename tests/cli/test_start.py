@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
+from ottla.client.blocking import Admin
 from ottla.server.config.definitions import KAFKA_SERIES
 from tests.support.nodes.ottla_node import both_listeners
 from tests.support.nodes.start_command import STARTED, environment, properties, refused, started, stop
@@ -74,6 +75,18 @@ def test_a_temporary_node_deletes_its_directory(tmp_path: Path) -> None:
         assert list(tmp_path.glob("ottla-*/meta.properties"))
         assert stop(process) == 0
     assert not list(tmp_path.glob("ottla-*"))
+
+
+@pytest.mark.parametrize(("options", "expected"), [([], 1), (["--temporary"], 2**63 - 1)])
+def test_only_a_temporary_node_skips_fsync(tmp_path: Path, options: list[str], expected: int) -> None:
+    port, _ = free_ports(2)
+    with (
+        started([*options, "--port", str(port)], tmp_path, TMPDIR=str(tmp_path)),
+        Admin(bootstrap_servers=f"localhost:{port}") as admin,
+    ):
+        admin.create_topic("doses")
+        (entries,) = admin.describe_configs(["doses"]).values()
+    assert {entry.name: entry.value for entry in entries}["flush.messages"] == str(expected)
 
 
 def test_a_temporary_node_that_fails_to_start_deletes_its_directory(tmp_path: Path) -> None:

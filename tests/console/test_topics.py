@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from ottla.client.blocking import Producer
 from ottla.testing import Kafka
 from tests.console.conftest import Audit
 from tests.support.console import Visitor
@@ -68,6 +69,14 @@ def test_a_retention_preview_counts_the_messages_that_would_be_deleted(
     kafka.produce(topic, b"1", b"2")
     shown = visitor.get(f"/topics/{topic}/settings/preview", key="retention.bytes", value="1 B")
     assert "will delete about 2 of 2 records" in shown.text
+
+
+def test_a_retention_preview_says_that_imported_records_stay_longer(visitor: Visitor, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        producer.send(topic, b"1", timestamp_ms=1)
+    shown = visitor.get(f"/topics/{topic}/settings/preview", key="retention.ms", value="60000")
+    assert "imported with old timestamps first stay for retention.ms" in shown.text
 
 
 def test_a_deletion_preview_counts_the_messages_that_would_be_deleted(visitor: Visitor, kafka: Kafka) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterable
+from contextlib import nullcontext
 from itertools import product
 from zlib import crc32
 
@@ -134,5 +135,25 @@ def test_a_key_that_is_written_to_every_partition_on_purpose_does_not_stop_the_a
         assert [sum(count for _, count in task.stores["beats"].items()) for task in process.runner.tasks] == [
             20
         ] * 3
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize(("processes", "stops"), [(1, True), (2, True), (3, True), (6, False)])
+def test_a_split_key_is_only_found_by_a_process_that_has_both_partitions(
+    processes: int, *, stops: bool
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        app = App("ward", bootstrap_servers=SERVERS)
+        count(app)
+        await node.create(PULSES.name, partitions=6)
+        started = [await node.start(app) for _ in range(processes)]
+        while {len(process.runner.tasks) for process in started} != {6 // processes}:
+            await node.settle()
+
+        for client, key in product(_HASHES, map(str, range(100))):
+            await node.producer.send(PULSES, 1, key=key, partition=_HASHES[client](key.encode()) % 6)
+        with pytest.raises(TopologyError, match="murmur2_random") if stops else nullcontext():
+            await node.settle()
 
     with_a_node(check)

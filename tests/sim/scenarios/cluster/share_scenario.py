@@ -46,7 +46,8 @@ class ShareRun(ClusterRun):
         partitions = await super()._create()
         admin = self._members.connect("admin")
         group = ConfigResource(ConfigResourceType.GROUP, GROUP)
-        await admin.call(alter_configs(group, {"share.auto.offset.reset": "earliest", **GROUP_CONFIGS}, []))
+        kafka_defaults = {} if self._flushes else {"share.isolation.level": "read_uncommitted"}
+        await admin.call(alter_configs(group, kafka_defaults | GROUP_CONFIGS, []))
         configs = {"min.insync.replicas": "2", "internal.segment.bytes": "20000", "retention.ms": "-1"}
         await admin.call(create_topic(SHARE_GROUP_STATE_TOPIC, _STATE_PARTITIONS, 3, configs=configs))
         configs = {"min.insync.replicas": "2", ENABLE: "true"}

@@ -88,6 +88,7 @@ def _read_if_exists(path: Path) -> str:
 
 def test_log_flush_interval_ms_flushes_logs_periodically(tmp_path: Path) -> None:
     keys = (
+        f"log.flush.interval.messages={2**63 - 1}",
         "log.flush.interval.ms=1",
         "log.flush.scheduler.interval.ms=50",
         "log.flush.offset.checkpoint.interval.ms=50",
