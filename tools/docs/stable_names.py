@@ -28,7 +28,8 @@ _PAGE: Final = """\
 # Stable names
 
 Scripts, dashboards and alert rules can rely on the names on this page. Later versions may add names, so
-ignore fields that you don't know. Messages, tables and the console's HTML are for people, and may change.
+ignore fields that you don't know. If a name becomes meaningless, the release notes list its removal as an
+upgrade step. Messages, tables and the console's HTML are for people, and may change.
 
 Other pages list the [commands and exit codes](operations/commands.md),
 [node settings](server/configuration.md), [Connect settings](connect/settings.md),
