@@ -95,7 +95,7 @@ class ReadableLog(ABC):
 
     def verify(self, found: Slice, start: Offset, batches_max: int) -> Verified:
         """Shorten the result of a read at `start` to its intact batches. See `verification.verify`."""
-        verified = verify(self.readable, found, start, self.log_end_offset, batches_max)
+        verified = verify(self.readable, found, start, self.log_end_offset, self.epochs.latest, batches_max)
         if self._damaged_offset is not None and start <= self._damaged_offset < verified.slice.next_offset:
             self._damaged_offset = None  # the damage was only in the page cache, or the file was replaced
         return verified

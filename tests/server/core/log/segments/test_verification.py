@@ -13,8 +13,6 @@ from ottla.server.core.log.segments.verification import RecentAppends
 from tests.server.core.log.a_log import a_batch, a_log, at, put
 from tests.server.core.log.memory_disk import MemoryDisk
 
-_LEADER_EPOCH = range(12, 16)
-"""The only bytes that aren't checked. A consumer doesn't hand them to the application."""
 _DENSE = (0, 2, 4, 6, 8, 10, 12, 14)
 _COMPACTED = (0, 2, 7, 9, 20, 22, 40, 42)
 Batch = tuple[int, bytes]
@@ -33,14 +31,14 @@ def a_log_with(disk: MemoryDisk, base_offsets: tuple[int, ...]) -> PartitionLog:
 
 
 def consumed(log: PartitionLog, start: int, max_bytes: int, batches_max: int = 100) -> Iterator[Batch]:
-    """Yield each batch's base offset and checksummed bytes, fetching as a consumer does."""
+    """Yield each batch's base offset and bytes, fetching as a consumer does."""
     offset = Offset(start)
     while offset < log.log_end_offset:
         found = log.read(offset, max_bytes, end_offset=log.log_end_offset, min_one_message=True)
         data = log.verify(found, offset, batches_max).slice.read()
         assert data, "a read returns a batch or an error"
         for position, header in batches(data):
-            yield header.base_offset, data[position + _LEADER_EPOCH.stop : position + header.size]
+            yield header.base_offset, data[position : position + header.size]
             offset = Offset(header.last_offset + 1)
 
 
@@ -57,7 +55,7 @@ def flips(disk: MemoryDisk, log: PartitionLog, number: int, skipped: range) -> I
     segment, (position, header) = [(s, batch) for s in log.segments for batch in s.batches_from(0)][number]
     content = disk.files[segment.file.path]
     for byte, bit in product(range(header.size), range(8)):
-        if byte not in _LEADER_EPOCH and byte not in skipped:
+        if byte not in skipped:
             for other in log.segments:
                 other._positions.clear()  # as after a restart
             content[position + byte] ^= 1 << bit
@@ -80,8 +78,7 @@ def test_a_consumer_gets_exactly_the_batches_before_a_flipped_bit(
     for flip in flips(disk, log, number, skipped):
         assert until_error(consumed(log, 0, max_bytes)) == intact[:number], flip
     for flip in flips(disk, log, number, skipped):
-        if flip != (7, 0):  # moves the batch exactly to where this reader starts
-            assert until_error(consumed(log, base_offsets[number] + 1, max_bytes)) == [], flip
+        assert until_error(consumed(log, base_offsets[number] + 1, max_bytes)) == [], flip
 
 
 @pytest.mark.parametrize("batches_max", [1, 2, 100])

@@ -2,8 +2,8 @@
 
 A batch's checksum covers everything except its base offset, length, leader epoch and magic. A wrong length or
 magic makes the checksum fail too. A wrong base offset would make the consumer skip records, so a batch must
-also lie between its neighbours. That misses a batch that has moved within a gap left by compaction, or
-exactly to the offset in its middle at which a consumer starts.
+also lie between its neighbours. That misses a batch that has moved within a gap left by compaction. A
+consumer that commits an epoch from the future waits for it forever, so the epoch must be a possible one.
 
 Verifying a batch needs its bytes, which a fetch otherwise never reads. Batches that were validated on their
 way into the log a moment ago are therefore trusted, so a consumer that keeps up costs nothing.
@@ -14,9 +14,17 @@ from struct import Struct
 from typing import Final, NamedTuple
 
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.batch import ATTRIBUTES_AT, HEADER_SIZE, LOG_OVERHEAD, MAGIC, validate
+from ottla.protocol.records.batch import (
+    ATTRIBUTES_AT,
+    HEADER_SIZE,
+    LOG_OVERHEAD,
+    MAGIC,
+    BatchHeader,
+    validate,
+)
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH
 from ottla.server.core.log.segments.read_plan import Slice
 from ottla.server.core.log.segments.segment import BatchAt, Segment
 from ottla.server.core.log.segments.segments import ReadableSegments
@@ -26,8 +34,8 @@ _BATCHES_PER_FETCH: Final = 16_000
 _BATCHES_PER_PARTITION_MIN: Final = 64
 _TRUSTED_MS: Final = 60_000
 _BLOCK_BYTES: Final = 1024 * 1024
-_read_fields = Struct(">qi4xbI2xi").unpack_from
-"""Reads a batch's base offset, length, magic, checksum and last offset delta."""
+_read_fields = Struct(">qiibI2xi").unpack_from
+"""Reads a batch's base offset, length, leader epoch, magic, checksum and last offset delta."""
 _read_base_offset = Struct(">q").unpack_from
 
 
@@ -70,7 +78,7 @@ def batches_per_partition(partition_count: int) -> int:
 
 
 def verify(
-    segments: ReadableSegments, found: Slice, start: Offset, log_end: int, batches_max: int
+    segments: ReadableSegments, found: Slice, start: Offset, log_end: int, latest_epoch: int, batches_max: int
 ) -> Verified:
     """Shorten `found`, the result of a read at `start`, to at most `batches_max` intact batches.
 
@@ -79,7 +87,11 @@ def verify(
     segment = found.segment
     first = segment.batch_at(found.position)
     next_offset: int = start
-    if first is None or first.header.base_offset != start:
+    if (
+        first is None
+        or first.header.base_offset != start
+        or _overlaps_next(segments, segment, first, log_end)
+    ):
         next_offset = _verify_search(segments, start)
 
     position = block_start = found.position
@@ -98,9 +110,10 @@ def verify(
 
             _verify_checksum(segment, batch, block[position - block_start :])
             _verify_offsets(segments, segment, batch, next_offset, log_end)
+            _verify_epoch(segment, batch, latest_epoch)
             position += batch.header.size
             size, next_offset, more = _intact_run(
-                block[position - block_start :], batch.header.last_offset + 1, batches_max - count - 1
+                block[position - block_start :], batch.header, batches_max - count - 1
             )
             position += size
             count += 1 + more
@@ -114,17 +127,20 @@ def verify(
     return Verified(Slice(segment, found.position, position - found.position, Offset(next_offset)), count)
 
 
-def _intact_run(data: memoryview, next_offset: int, batches_max: int) -> tuple[int, int, int]:
+def _intact_run(data: memoryview, previous: BatchHeader, batches_max: int) -> tuple[int, int, int]:
     """Return the size, end offset and number of the batches at the start of `data` that are clearly intact.
 
     This is the hot loop for small batches. It stops at any batch that needs a closer look.
     """
     size = len(data)
+    next_offset, verified_epoch = previous.last_offset + 1, previous.leader_epoch
     at = count = 0
     while (header_end := at + HEADER_SIZE) <= size and count < batches_max:
-        base, length, magic, crc, delta = _read_fields(data, at)
+        base, length, epoch, magic, crc, delta = _read_fields(data, at)
         end = at + LOG_OVERHEAD + length
         if magic != MAGIC or not header_end <= end <= size or crc != crc32c(data[at + ATTRIBUTES_AT : end]):
+            break
+        if epoch != verified_epoch:
             break
         if base != next_offset and not (
             end + LOG_OVERHEAD <= size and next_offset < base < _read_base_offset(data, end)[0] - delta
@@ -175,17 +191,25 @@ def _verify_offsets(
     segments: ReadableSegments, segment: Segment, batch: BatchAt, next_offset: int, log_end: int
 ) -> None:
     """Check that a batch starts at `next_offset`, or else lies between that offset and the next batch."""
-    position, header = batch
-    if header.base_offset == next_offset:
-        return
+    base = batch.header.base_offset
+    if base < next_offset or (base > next_offset and _overlaps_next(segments, segment, batch, log_end)):
+        raise _misplaced(segment, batch)
 
+
+def _overlaps_next(segments: ReadableSegments, segment: Segment, batch: BatchAt, log_end: int) -> bool:
+    position, header = batch
     following_segment = segments.higher(segment.base_offset)
     limit = log_end if following_segment is None else following_segment.base_offset
     with suppress(CorruptBatch):  # a later read will report the following batch
         if following := segment.batch_at(position + header.size):
             limit = following.header.base_offset
-    if header.base_offset < next_offset or header.last_offset >= limit:
-        raise _misplaced(segment, batch)
+    return header.last_offset >= limit
+
+
+def _verify_epoch(segment: Segment, batch: BatchAt, latest_epoch: int) -> None:
+    epoch = batch.header.leader_epoch
+    if latest_epoch != UNDEFINED_EPOCH and not UNDEFINED_EPOCH <= epoch <= latest_epoch:
+        raise _corrupt(segment, batch.position, f"Found the impossible leader epoch {epoch}")
 
 
 def _misplaced(segment: Segment, batch: BatchAt) -> CorruptBatch:
