@@ -86,9 +86,24 @@ def test_a_key_from_producers_with_different_partitioners_stops_a_stateful_step(
     steps: Callable[[App], object], topic: Topic[str, int]
 ) -> None:
     patients = [f"patient-{number}" for number in range(20)]
-    with pytest.raises(TopologyError, match=r"partitioner=murmur2_random.*`repartition`") as raised:
+    with pytest.raises(TopologyError, match=r"partitioner=murmur2_random.*repartition.*reset") as raised:
         run(steps, (topic, "librdkafka", patients), (PULSES, "java", patients))
     assert "patient-" not in str(raised.value)
+
+
+def test_a_table_that_is_repartitioned_as_the_error_suggests_joins_every_record() -> None:
+    async def check(node: SimulatedNode) -> None:
+        app, joined = App("ward", bootstrap_servers=SERVERS), Topic("joined", key=str, value=int)
+        beds = app.stream(BEDS).repartition("beds-by-key").to_table("beds")
+        app.stream(PULSES).repartition("pulses-by-key").join(beds, max).to(joined)
+        await node.create(BEDS.name, PULSES.name, joined.name, partitions=3)
+        await write(node, BEDS, "librdkafka", range(20))
+        await asyncio.sleep(1)
+        await write(node, PULSES, "java", range(20))
+        await node.start(app)
+        assert sorted(int(key) for key, _ in await node.read(joined)) == [*range(20)]
+
+    with_a_node(check)
 
 
 @pytest.mark.parametrize("keys", [range(20), range(24_980, 25_000)], ids=["old keys", "recent keys"])

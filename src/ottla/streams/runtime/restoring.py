@@ -48,8 +48,8 @@ from ottla.streams.topology.stored_formats import check_formats
 _POLL_MS: Final = 20
 _LIMITS_INTERVAL_S: Final = 1.0
 _OUTDATED: Final = (
-    "The state of task %s is more than a day behind its changelogs, so it will be restored again. Otherwise, "
-    "it could keep keys whose tombstones have been removed."
+    "The state of task %s may be more than a day behind its changelogs, so it will be restored again. "
+    "Otherwise, it could keep keys whose tombstones have been removed."
 )
 _STALE: Final = (
     "The state of task %s doesn't match its changelogs, so it will be restored again. This happens if a "

@@ -20,7 +20,7 @@ _MISPLACED: Final = (
     "The keys in %s are not in the partitions that Kafka's default partitioner would choose, so the join "
     "of %s will miss records unless all these topics use the same partitioner. In producers that use "
     "librdkafka, such as confluent-kafka, set partitioner=murmur2_random. Alternatively, call "
-    "`repartition` before the join."
+    "`repartition` on each stream before the join or `to_table`, and reset the application."
 )
 _log = logging.getLogger("ottla.streams")
 

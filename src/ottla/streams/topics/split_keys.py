@@ -27,7 +27,9 @@ _SPLIT: Final = (
     "The key at {place} is also in another partition of {topics}, so its "
     "results would be wrong. Some producers hash keys as librdkafka does, and others as Java and Ottla do. "
     "In producers that use librdkafka, such as confluent-kafka, set partitioner=murmur2_random. To correct "
-    "the records that they have already written, call `repartition` on each of these inputs first."
+    "the records that they have already written, read each of these inputs with "
+    "`app.stream(TOPIC).repartition(NAME)`, followed by `.to_table(NAME)` for a table. Then reset the "
+    "application with its `reset` command, because its state is still in the old partitions."
 )
 
 
