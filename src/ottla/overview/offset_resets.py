@@ -137,7 +137,8 @@ async def plan_reset(
         for name in sorted(resettable)
     ]
 
-    warnings = [_STATE_STAYS] if group.listing.type is GroupType.STREAMS else []
+    may_reread = any(move.before is None or move.after < move.before for move in moves)
+    warnings = [_STATE_STAYS] if group.listing.type is GroupType.STREAMS and may_reread else []
     if new_topics:
         warnings.append(Text("The group has no offsets for {topic} yet. Check both names.", topic=topic))
     if left_out := [name for name in partitions if name not in resettable]:
