@@ -17,7 +17,7 @@ from ottla.protocol.wire import messages
 from tests.support.nodes.ottla_node import OttlaNode
 
 _CALLED_ONCE = {
-    "produce": "ottla.server.requests.context.RequestContext.authorize_topic",
+    "produce": "ottla.server.requests.fast.repeated_produce.RepeatedProduce.append",
     "fetch": "ottla.server.requests.context.RequestContext.authorize_topic",
     "offset_commit": "ottla.server.requests.context.RequestContext.authorize_group",
     "process": "ottla.client.serdes.json_serdes.Json.deserialize",

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, ShareConsumer, TopicPartition
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.sim.world import SimWorld
 from tests.sim.scenarios.programs.program import SETTINGS
 from tests.sim.scenarios.single_node import single_node
@@ -64,8 +65,10 @@ def test_a_consumer_waits_for_a_misspelt_topic(class_: Any, settings: dict[str, 
     simulate(test)
 
 
-def test_a_new_share_group_receives_a_record_written_right_after_it_is_ready() -> None:
+def test_a_share_group_that_starts_at_the_end_receives_a_record_written_once_it_is_ready() -> None:
     async def test(admin: Admin) -> None:
+        group = ConfigResource(ConfigResourceType.GROUP, "a")
+        await admin.alter_configs(group, {"share.auto.offset.reset": "latest"}, [])
         async with (
             Producer(**SETTINGS) as producer,
             ShareConsumer("orders", group_id="a", **SETTINGS) as consumer,
