@@ -375,7 +375,7 @@ class Partition:
         self.traffic.failed_fetches += 1
         if self.log.note_damage(offset):
             _log.error(
-                "Error processing fetch at offset %d on partition %s. Run `ottla status` for the repair. %s",
+                "Error processing fetch at offset %d on partition %s: %s (run `ottla status` for the repair)",
                 offset,
                 self.topic_partition,
                 damage,
