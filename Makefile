@@ -66,7 +66,8 @@ integration: $(VENV)/integration compiled $(VENV)/kerberos peers
 	$(RUN) $(PYTEST) -n 4 --integration $(SHARD:%=--shard=%) $(ARGS)
 
 # Runs every test, then generates the results page. After an interruption or failure, the next run skips the tests that
-# have already passed. Use ARGS to select tests, in which case no page is generated. See CI.md for more options.
+# have already passed. Use ARGS to select tests, in which case no page is generated.
+# See docs/development/ci.md for more options.
 ## Run all tests, including the slow ones (takes hours)
 nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)

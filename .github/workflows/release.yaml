@@ -1,5 +1,5 @@
 # A tag such as v0.2.0 builds all files, tests them, and then publishes them. A run by hand publishes nothing.
-# The steps are in .ci/release. RELEASING.md says which accounts the owner must connect.
+# The steps are in .ci/release. docs/development/releasing.md says which accounts the owner must connect.
 name: Release
 
 on:
