@@ -77,7 +77,7 @@ nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(K
 ifdef ARGS
 	$(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) $(ARGS)
 else
-	@git diff --quiet HEAD -- ':!*results.md' || { echo "The page names a commit, so commit your changes first."; exit 1; }
+	@git diff --quiet HEAD || { echo "The page names a commit, so commit your changes first."; exit 1; }
 	@[ ! -e $(JOURNAL) ] || echo "Continuing the last run. To start a new one: rm $(JOURNAL)"
 	@touch build/nightly-start
 	$(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m 'not alone' -n 4 || [ $$? = 1 ]

@@ -21,7 +21,8 @@ from bench.figures import rounded
 from tools.journal import Result, read_results
 from tools.shards import EVERY_NIGHT
 
-_PAGE = Path(__file__).parents[2] / "docs/test-results.md"
+_ROOT = Path(__file__).parents[2]
+_PAGE = _ROOT / "build/test-results.md"
 _FIXES = "Fixes: "
 _SUBJECTS = {
     "tests/backup": "Backups, restores and standby sites",
@@ -198,11 +199,12 @@ def merge_journals(directory: Path) -> list[Result]:
 def main() -> None:
     source, *start = map(Path, sys.argv[1:])
     attempts = read_results(source) if start else merge_journals(source)
-    changes = changes_since(attempts[0].commit, _PAGE.parent)
+    changes = changes_since(attempts[0].commit, _ROOT)
     if start:
         attempts = without_removed(attempts, changes, start[0].stat().st_mtime)
+    _PAGE.parent.mkdir(exist_ok=True)
     _PAGE.write_text(page(attempts, changes), encoding="utf-8")
-    print("The results are in docs/test-results.md.")
+    print("The results are in build/test-results.md.")
     if failed := sum(result.outcome == "failed" for result in counted(attempts, changes)):
         sys.exit(
             f"Failed tests: {failed}. Commit each fix with a line `{_FIXES}TEST_ID`. "
