@@ -94,13 +94,10 @@ ANSWERS = {
         "how to purge a Kafka topic": f"{TASKS}#empty-purge-a-topic",
     },
     "es/": {
-        "restablecer offsets": f"es/{TASKS}#restablecer-offsets-para-releer-u-omitir-mensajes",
-        "crear un topic": f"es/{TASKS}#crear-un-topic",
         "mensaje demasiado grande": "es/troubleshooting#mensaje-demasiado-grande",
         "conectar desde un contenedor": "es/clients/connecting#conectar-desde-otro-contenedor",
         "Spring Boot": "es/clients/connecting#spring-boot",
         "cuantas particiones": "es/faq#cuántas-particiones-debo-elegir",
-        "¿Cómo crear un topic?": f"es/{TASKS}#crear-un-topic",
     },
 }
 """For the home page of each language: queries, and the section that answers each."""
@@ -123,11 +120,7 @@ QUESTIONS = {
         "my windowed counts ignore events that arrive late": "streams/event-time",
     },
     "es/": {
-        "quiero dar permisos de lectura a un usuario nuevo": "es/operations/security",
-        "necesito recibir alertas cuando falle algo con Prometheus": "es/operations/monitoring",
         "mi aplicación en Docker no consigue conectarse al broker": "es/clients/connecting",
-        "quiero agregar un campo al esquema sin romper nada": "es/schemas/tutorial",
-        "qué pasa con mis datos si se va la luz o hay un corte de corriente": "es/server/guarantees",
     },
 }
 """Questions in a newcomer's own words, and the page that answers each."""

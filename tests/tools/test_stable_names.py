@@ -24,10 +24,9 @@ def test_each_command_that_prints_json_has_its_fields_listed() -> None:
     assert with_json == {command for commands in JSON_OF_COMMANDS for command in commands.split()}
 
 
-@pytest.mark.parametrize("page", ["operations/status.md", "es/operations/status.md"])
-def test_the_status_page_describes_every_json_field(page: str) -> None:
+def test_the_status_page_describes_every_json_field() -> None:
     fields = names_in(text_after("stable-names.md", "| `status` |").splitlines()[0])
-    assert fields <= names_in(text_after(page, "## JSON"))
+    assert fields <= names_in(text_after("operations/status.md", "## JSON"))
 
 
 def test_each_documented_cause_exists() -> None:

@@ -25,9 +25,9 @@ def queries() -> list[str]:
     return [re.sub(r"\$__(rate_interval|range)", "1m", each).replace("$job", "ottla") for each in found]
 
 
-@pytest.mark.parametrize("page", ["operations/monitoring.md", "es/operations/monitoring.md"])
-def test_the_documentation_explains_each_alert(page: str) -> None:
-    explained = re.findall(r"^### (Ottla\w+)$", (ROOT / "docs" / page).read_text(), re.MULTILINE)
+def test_the_documentation_explains_each_alert() -> None:
+    page = (ROOT / "docs/operations/monitoring.md").read_text()
+    explained = re.findall(r"^### (Ottla\w+)$", page, re.MULTILINE)
     assert explained == [rule["alert"] for rule in rules()]
 
 

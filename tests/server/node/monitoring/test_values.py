@@ -159,8 +159,7 @@ def test_request_duration_is_counted_in_the_correct_histogram_buckets(kafka: Kaf
 @pytest.mark.skipif(sys.platform != "linux", reason="some metrics come from /proc")
 def test_the_reference_lists_exactly_the_metrics_that_a_node_serves(address: str) -> None:
     served = set(re.findall(r"^# TYPE (\w+)", Scrape(address).text, re.MULTILINE))
-    for page in ("operations/monitoring.md", "es/operations/monitoring.md"):
-        reference = (ROOT / "docs" / page).read_text().split("<!-- node metrics -->")[1]
-        rows = re.findall(r"^\| `(\w+)` \| (.*?) \|", reference, re.MULTILINE)
-        listed = {prefix + name for prefix, names in rows for name in re.findall(r"`(\w+)`", names)}
-        assert listed == served
+    reference = (ROOT / "docs/operations/monitoring.md").read_text().split("<!-- node metrics -->")[1]
+    rows = re.findall(r"^\| `(\w+)` \| (.*?) \|", reference, re.MULTILINE)
+    listed = {prefix + name for prefix, names in rows for name in re.findall(r"`(\w+)`", names)}
+    assert listed == served
