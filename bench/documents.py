@@ -11,7 +11,7 @@ from bench import sizing
 from bench.before import without_before
 from bench.chart import Bar, chart
 from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, rounded
-from bench.highlights import ENGLISH, HIGHLIGHTS, MEMORY, SPANISH, START, Language, found
+from bench.highlights import ENGLISH, MEMORY, SPANISH, START, found
 from bench.nodes import ROOT
 from bench.results import KAFKA, OURS, PEERS, Results, Row, flaws_of, main_figures, titles_of
 from bench.standings import NOISE, standings
@@ -26,15 +26,10 @@ _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
 
 def update(results: Results, root: Path = ROOT) -> None:
-    """Write the results of a complete run into docs/performance.md, its chart, the home pages and READMEs."""
+    """Write the results of a complete run into docs/performance.md, its chart and the READMEs."""
     results = replace(results, rows=without_before(results.rows))
-    blocks = {
-        "performance.md": [_hospital(results), summary(results), _sizing(results), sections(results)],
-        "index.md": [_home(results, ENGLISH)],
-        "es/index.md": [_home(results, SPANISH)],
-    }
-    for name, texts in blocks.items():
-        _fill(root / "docs" / name, [f"\n\n{text}\n" for text in texts])
+    tables = [_hospital(results), summary(results), _sizing(results), sections(results)]
+    _fill(root / "docs/performance.md", [f"\n\n{text}\n" for text in tables])
     bars = [Bar(_cost_label(row), row.cost or 1, row.peer) for row in standings(results.rows)]
     (root / "docs/images/performance.svg").write_text(chart(bars), encoding="utf-8")
     if {START, MEMORY} <= {each for each, row in found(results, (START, MEMORY)) if row.cost}:
@@ -90,25 +85,13 @@ def _sizing(results: Results) -> str:
     )
 
 
-def _home(results: Results, language: Language) -> str:
-    highlights = found(results, HIGHLIGHTS)
-    lines = [
-        _line(
-            each.spanish if language is SPANISH else each.english,
-            _localized(_cells(row, [OURS, KAFKA], [KAFKA]), language),
-        )
-        for each, row in highlights
-    ]
-    table = "".join([_head(language.what, OURS, KAFKA, "Ottla / Kafka"), *lines])
-    has_flaw = flaws_of(row for _, row in highlights)
-    return _paragraphs(_origin(results), table, f"{language.no_ratio}\n" if has_flaw else "")
-
-
-def _readme(results: Results, language: Language) -> str:
-    """Return the README's sentences about startup time and memory, with the run's command and date."""
+def _readme(results: Results, template: str) -> str:
+    """Return the README's sentences about startup time and memory."""
     rows = dict(found(results, (START, MEMORY)))
     figures = [_range(rows[each], title) for title in (OURS, KAFKA) for each in (START, MEMORY)]
-    return language.readme.format(*_localized(figures, language), command=results.command, date=results.date)
+    if template is SPANISH:
+        figures = [figure.translate(_SPANISH_NUMBERS) for figure in figures]
+    return template.format(*figures)
 
 
 def _range(row: Row, title: str) -> str:
@@ -122,12 +105,6 @@ def _limits(values: Sequence[float]) -> str:
 
 def _median(row: Row, title: str) -> str:
     return f"{rounded(row.by[title].median)} {row.figure.unit}"
-
-
-def _localized(cells: list[str], language: Language) -> list[str]:
-    if language is SPANISH:
-        return [cell.translate(_SPANISH_NUMBERS).replace("of a core", "de un núcleo") for cell in cells]
-    return cells
 
 
 def sections(results: Results) -> str:
@@ -160,7 +137,7 @@ def _section(title: str, rows: Sequence[Row]) -> str:
 
 
 def _origin(results: Results) -> str:
-    """Describe what ran, when and on which machine, in a form that suits both languages."""
+    """Describe what ran, when and on which machine."""
     origin = (
         f"{results.date}, commit `{results.commit}`, Apache Kafka {KAFKA_VERSION}, {results.machine}, "
         f"n = {results.repetitions}, {rounded(results.duration_s / 60, decimals_max=0)} min"

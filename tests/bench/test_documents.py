@@ -23,7 +23,7 @@ from bench.results import CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX, Results, Row
 from bench import documents
 from tests.support.paths import ROOT
 
-PAGES = ("README.md", "README.es.md", "docs/index.md", "docs/es/index.md", "docs/performance.md")
+PAGES = ("README.md", "README.es.md", "docs/performance.md")
 GENERATED = re.compile("<!-- make bench -->(.*?)<!-- end -->", re.DOTALL)
 SMALL = "a hospital of 200 beds, with fsync"
 
@@ -58,8 +58,7 @@ def results_of(rows: list[Row]) -> Results:
 
 def written(results: Results, root: Path) -> dict[str, str]:
     """Return the text of each page, after an update of a copy."""
-    for directory in ("docs/es", "docs/images"):
-        (root / directory).mkdir(parents=True)
+    (root / "docs/images").mkdir(parents=True)
     for page in PAGES:
         shutil.copy(ROOT / page, root / page)
     documents.update(results, root)
@@ -77,13 +76,11 @@ def test_the_pages_omit_the_ratio_for_a_lagging_peer_and_explain_why(tmp_path: P
     assert generated
     assert not any("1.5" in text or "1,5" in text for text in generated)
     assert f"- {SMALL}, Apache Kafka: it fell behind\n" in pages["docs/performance.md"]
-    assert "A ratio is omitted if" in pages["docs/index.md"]
 
 
-def test_the_pages_name_the_commit_that_was_measured(tmp_path: Path) -> None:
+def test_the_page_names_the_commit_that_was_measured(tmp_path: Path) -> None:
     pages = written(results_of(hospital(SMALL, 30, 20)), tmp_path)
-    for page in ("docs/performance.md", "docs/index.md", "docs/es/index.md"):
-        assert "2030-01-02, commit `1a2b3c4d`," in pages[page]
+    assert "2030-01-02, commit `1a2b3c4d`," in pages["docs/performance.md"]
 
 
 def test_hospital_results_show_the_range_across_runs(tmp_path: Path) -> None:
@@ -92,7 +89,6 @@ def test_hospital_results_show_the_range_across_runs(tmp_path: Path) -> None:
     pages = written(results, tmp_path)
     for text in ("60\N{EN DASH}66 %", "60\N{EN DASH}100 %", "| 0.60\N{EN DASH}1.1 |"):
         assert text in pages["docs/performance.md"]
-        assert text in pages["docs/index.md"]
 
 
 def test_variants_of_a_workload_count_as_one_using_the_worst_result_for_ottla() -> None:
@@ -122,15 +118,10 @@ def test_the_tables_keep_the_ratios_to_the_plain_loop_and_to_java(tmp_path: Path
     assert "| 40 µs | 20 µs | 160 µs | **2.0** | 0.25 |\n" in page
 
 
-def test_the_home_page_compares_streams_with_java(tmp_path: Path) -> None:
-    page = written(results_of(with_frameworks()), tmp_path)["docs/index.md"]
-    assert "in Streams | 40 µs | 20 µs | **2.0** |\n" in page
-
-
-def test_the_readmes_show_figures_with_the_command_and_date(tmp_path: Path) -> None:
+def test_the_readmes_show_figures_and_link_to_their_method(tmp_path: Path) -> None:
     pages = written(results_of([]), tmp_path)
-    assert "4.0 s and 1,200 MB\n(`make bench`, [2030-01-02]" in pages["README.md"]
-    assert "4,0 s y 1.200 MB\n(`make bench`, [2030-01-02]" in pages["README.es.md"]
+    assert "4.0 s and 1,200 MB\n([measurements](docs/performance.md#" in pages["README.md"]
+    assert "4,0 s y 1.200 MB\n([mediciones](docs/performance.md#" in pages["README.es.md"]
 
 
 def test_the_pages_show_times_as_ranges(tmp_path: Path) -> None:

@@ -33,7 +33,10 @@ from tests.support.waiting import wait_until
 Environments = Callable[[str], Path]
 """Returns a directory whose `.venv` has Ottla with this extra. The empty text is the base package."""
 
-README = [block for block in blocks(ROOT / "README.md") if block.note not in SKIPPED_NOTES]
+EXAMPLES = [
+    *(block for block in blocks(ROOT / "README.md") if block.note not in SKIPPED_NOTES),
+    *blocks(ROOT / "tests/docs/streams_and_connect.md"),
+]
 CLIENTS = """
 import json
 from ottla.client.blocking import Admin, Consumer, Producer
@@ -113,7 +116,7 @@ def node() -> Iterator[Kafka]:
 
 
 def run_blocks(chosen: Iterable[Block], directory: Path, bootstrap: str | None = None) -> None:
-    """Run blocks of the README with the installed `ottla`, and with the node at `bootstrap`, if given."""
+    """Run example blocks with the installed `ottla`, and with the node at `bootstrap`, if given."""
     adapt = with_free_ports()
 
     def without_checkout(text: str) -> str:
@@ -128,10 +131,10 @@ def run_blocks(chosen: Iterable[Block], directory: Path, bootstrap: str | None =
             runner.run_block(block)
 
 
-def readme_from(first: str, count: int) -> list[Block]:
-    """Return `count` blocks of the README, from the one that contains the text `first`."""
-    [start] = [index for index, block in enumerate(README) if first in block.text]
-    return README[start : start + count]
+def examples_from(first: str, count: int) -> list[Block]:
+    """Return `count` example blocks, starting with the one that contains the text `first`."""
+    [start] = [index for index, block in enumerate(EXAMPLES) if first in block.text]
+    return EXAMPLES[start : start + count]
 
 
 def failure(command: str, directory: Path) -> list[str]:
@@ -150,13 +153,13 @@ def test_each_built_package_can_start_a_node_and_run_the_readme_examples(
 ) -> None:
     [package] = packages.glob(pattern)
     install(tmp_path, package, "server,streams,connect")
-    run_blocks(README, tmp_path)
+    run_blocks(EXAMPLES, tmp_path)
 
 
 def test_the_base_package_runs_the_readme_producer_and_consumer(
     with_extra: Environments, node: Kafka
 ) -> None:
-    run_blocks(readme_from("import Producer", 3), with_extra(""), node.bootstrap)
+    run_blocks(examples_from("import Consumer, Producer", 2), with_extra(""), node.bootstrap)
 
 
 def test_the_base_package_supports_all_codecs_with_scram_and_with_certificates(
@@ -175,6 +178,7 @@ def test_the_base_package_supports_all_codecs_with_scram_and_with_certificates(
 
 def test_the_streams_extra_runs_an_application_and_its_tests(with_extra: Environments, node: Kafka) -> None:
     directory = with_extra("streams")
+    run_blocks(examples_from("TopologyTestDriver", 2), directory)
     (directory / "words.py").write_text(WORD_COUNT.format(bootstrap=node.bootstrap))
     assert "2 passed" in run(".venv/bin/python -m pytest --streams-seeds 1 words.py", directory)
     with Admin(bootstrap_servers=node.bootstrap) as admin:
@@ -200,10 +204,8 @@ def test_the_schemas_extra_does_not_start_a_partly_working_test_broker(with_extr
     assert advice("server").search(failure(f".venv/bin/python -c '{code}'", with_extra("schemas"))[-1])
 
 
-def test_the_connect_extra_runs_the_worker_and_the_readme_commands(
-    with_extra: Environments, node: Kafka
-) -> None:
-    run_blocks(readme_from("ottla connect start", 4), with_extra("connect"), node.bootstrap)
+def test_the_connect_extra_runs_the_worker_and_its_commands(with_extra: Environments, node: Kafka) -> None:
+    run_blocks(examples_from("ottla connect start", 4), with_extra("connect"), node.bootstrap)
 
 
 def test_the_server_extra_runs_a_node_with_its_console_and_registry(with_extra: Environments) -> None:

@@ -24,7 +24,6 @@ RUN_PAGES = [
     "docs/schemas/tutorial.md",
     "docs/clients/groups.md",
     "README.md",
-    "docs/index.md",
     "docs/quickstart.md",
     "docs/clients/connecting.md",
     "docs/operations/scaling.md",
@@ -129,10 +128,9 @@ def test_every_block_on_a_page_works_unchanged(page: str, tmp_path: Path) -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["index.md", "quickstart.md"])
-def test_the_published_version_of_an_introductory_page_works(name: str, tmp_path: Path) -> None:
-    page = tmp_path / name
-    page.write_text(published(name, (ROOT / "docs" / name).read_text()))
+def test_the_published_version_of_the_quickstart_works(tmp_path: Path) -> None:
+    page = tmp_path / "quickstart.md"
+    page.write_text(published(page.name, (ROOT / "docs" / page.name).read_text()))
     start = "ottla start --port 9092 --registry-port 8081 --console-port 9021 --metrics-port 9404\n"
     with closing(PageRunner(checkout(tmp_path), with_free_ports())) as runner:
         for block in blocks(page):

@@ -39,7 +39,7 @@ def test_a_package_starts_a_node_and_runs_the_readme_examples(package: Path, tmp
     module = run(".venv/bin/python -c 'import ottla.protocol.murmur2 as m; print(m.__file__)'", tmp_path)
     assert module.startswith(str(tmp_path))
     assert module.endswith(".py\n" if "none-any" in package.name else ".so\n")
-    test_packages.run_blocks(test_packages.README, tmp_path)
+    test_packages.run_blocks(test_packages.EXAMPLES, tmp_path)
 
 
 @for_each("archive", "image/*.tar")
@@ -73,7 +73,7 @@ def test_the_site_includes_every_file_that_its_pages_link_to() -> None:
             assert link.scheme or (page.parent / unquote(link.path)).exists(), f"{page}: {target}"
 
 
-@pytest.mark.parametrize("page", ["", "quickstart", "es", "es/quickstart"])
+@pytest.mark.parametrize("page", ["quickstart", "es/quickstart"])
 def test_the_site_shows_how_to_install_with_pip(page: str) -> None:
     text = unescape(re.sub("<[^>]*>", "", (_DIST / "site" / page / "index.html").read_text()))
     assert 'pip install "ottla[server]"' in text

@@ -25,12 +25,7 @@ _SPANISH = (
     "[Instale Ottla](installation.md) en un entorno virtual con Python 3.11 o posterior. "
     "Active ese entorno en cada terminal que abra.\n"
 )
-FIRST_PAGES = {
-    "index.md": _ENGLISH,
-    "quickstart.md": _ENGLISH,
-    "es/index.md": _SPANISH,
-    "es/quickstart.md": _SPANISH,
-}
+FIRST_PAGES = {"quickstart.md": _ENGLISH, "es/quickstart.md": _SPANISH}
 """The pages that must work without a checkout, mapped to the text that introduces `pip install`."""
 _INSTALLED_COMMANDS = {
     r"make start": "ottla start",

@@ -55,13 +55,10 @@ def test_the_readme_commands_work_with_the_compose_cluster(cluster: ComposedClus
     assert sorted(read.split()) == ["dos", "tres", "uno"]
 
 
-def test_the_readme_streams_example_and_a_share_consumer_work(
-    cluster: ComposedCluster, tmp_path: Path
-) -> None:
+def test_a_streams_application_and_a_share_consumer_work(cluster: ComposedCluster, tmp_path: Path) -> None:
     servers = cluster.address("localhost", 29092)
-    (example,) = re.findall(
-        r"```python\n(from ottla.streams .*?)\ndriver =", (ROOT / "README.md").read_text(), re.DOTALL
-    )
+    examples = (ROOT / "tests/docs/streams_and_connect.md").read_text()
+    (example,) = re.findall(r"```python\n(from ottla.streams .*?)\ndriver =", examples, re.DOTALL)
     for topic in ("lines", "totals"):
         tool("kafka-topics", "--bootstrap-server", servers, "--create", "--topic", topic)
     tool("kafka-console-producer", "--bootstrap-server", servers, "--topic", "lines", stdin="Hello\n")
