@@ -21,7 +21,7 @@ from ottla.server.node.monitoring import partitions as partition_metrics
 from ottla.server.node.monitoring.slices import Slices
 from ottla.sim.checkers.whole_node import broker_of
 from ottla.sim.machine import SimMachine
-from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
+from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
 
 pytestmark = pytest.mark.integration
 
@@ -134,6 +134,41 @@ def test_status_and_a_metric_name_the_replica_until_it_is_repaired() -> None:
         await asyncio.sleep(5)
         assert await reported(cluster, broker) == ([], [])
         assert await fetch(cluster, 0) == (ErrorCode.NONE, [0, 1, 2, 3, 4])
+
+    in_a_cluster(check)
+
+
+def test_damage_that_only_a_follower_reads_is_reported_once(caplog: pytest.LogCaptureFixture) -> None:
+    async def check(cluster: SmallCluster) -> None:
+        follower = cluster.brokers[1]
+        await follower.stop()
+        leader = await damage(cluster)
+        await follower.start()
+        await asyncio.sleep(10)
+
+        (finding,), _ = await reported(cluster, leader)
+        assert f"The replica of orders-0 on broker {leader.config.node_id} is damaged at offset 3" in finding
+        assert replica_at(follower).log.log_end_offset == _DAMAGED
+
+    in_a_cluster(check)
+    assert len([record for record in caplog.records if record.levelno >= logging.ERROR]) == 1
+
+
+@pytest.mark.parametrize("later_records", [0, 30])
+def test_a_follower_copies_its_last_batch_again_if_the_offset_is_damaged(later_records: int) -> None:
+    async def check(cluster: SmallCluster) -> None:
+        for _ in range(5):
+            await cluster.produce(1)
+        leader, follower, _ = cluster.brokers
+        await follower.stop()
+        start, _ = [*batches(follower.disk.read_all(_SEGMENT))][-1]
+        follower.disk.flip(_SEGMENT, start + _PLACES["offset"], 4)
+        for _ in range(later_records):
+            await cluster.produce(1)
+
+        await follower.start()
+        await asyncio.sleep(10)
+        assert follower.disk.read_all(_SEGMENT) == leader.disk.read_all(_SEGMENT)
 
     in_a_cluster(check)
 

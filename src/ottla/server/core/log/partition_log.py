@@ -128,9 +128,10 @@ class PartitionLog(ReadableLog):
         """Whether compaction has found a corrupt batch. If so, compaction skips this log until the broker
         restarts."""
         self.first_gap = first_gap
-        """The first missing offset in the part of the log that was not flushed before a crash, or None.
+        """The first offset that is missing without a known reason, or None.
 
-        A power cut is the likely cause, because compaction leaves gaps only below the recovery point.
+        That is a gap in the part of the log that was not flushed before a crash, because compaction leaves
+        gaps only below the recovery point, or a gap before the last batch of a log that isn't compacted.
         """
 
     @classmethod

@@ -1,8 +1,8 @@
 """Serves fetch requests according to `replication/fetch_plan.py`, waiting for enough bytes.
 
 A read only locates slices of segment files. The bytes themselves are read when the response is written, and
-also beforehand if a consumer's records are old enough to need verifying (`log/segments/verification.py`). A
-fetch session only reads the partitions that may have changed, so idle partitions cost nothing.
+also beforehand if the records are old enough to need verifying (`log/segments/verification.py`). A fetch
+session only reads the partitions that may have changed, so idle partitions cost nothing.
 
 Records that aren't in the page cache are skipped until a worker has loaded them. If a consumer's fetch finds
 no other records, it waits for that worker even beyond its `max_wait_ms`. When the records come from an object
@@ -308,8 +308,7 @@ class PendingFetch:
                 found = log.read(offset, max_bytes, end_offset=end, min_one_message=is_first)
                 if found.length:
                     found.segment.file.require_cached(found.position, found.length)
-                is_consumer = self._params.follower is None
-                if is_consumer and offset < end and not log.recent_appends.include(offset, now.mono_ms):
+                if offset < end and not log.recent_appends.include(offset, now.mono_ms):
                     batches_max = batches_per_partition(self._partition_count)
                     found, batch_count = log.verify(found, offset, batches_max)
                     self._is_full |= batch_count == batches_max
@@ -319,7 +318,7 @@ class PendingFetch:
             if found.length:
                 result.slice = found
                 result.size = found.length
-                result.traffic = partition.traffic if is_consumer else None
+                result.traffic = partition.traffic if self._params.follower is None else None
         except ColdRead as cold:
             self._wait_for(cold)
             if is_first or max_bytes > 0:

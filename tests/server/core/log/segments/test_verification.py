@@ -22,7 +22,7 @@ def a_log_with(disk: MemoryDisk, base_offsets: tuple[int, ...]) -> PartitionLog:
     """Return a log of two segments, with two records per batch and an index entry for every other batch."""
     log = a_log(disk, index_interval_bytes=100)
     for number, base in enumerate(base_offsets):
-        batch = a_batch(b"a%d" % base, b"b%d" % base)
+        batch = a_batch(b"a%d" % base, b"b%d" % base, ms=base)
         set_offset_and_epoch(batch, read_header(batch), base, 0)
         log.append_as_follower(batch, LeaderEpoch(0), at())
         if number == 3:
@@ -105,6 +105,21 @@ def test_an_index_entry_that_points_past_an_offset_is_reported_instead_of_skippi
     index.append(8, position)
     with pytest.raises(CorruptBatch, match="index skips offset 10"):
         list(consumed(log, 10, 10_000))
+
+
+@pytest.mark.parametrize("base_offsets", [_DENSE, _COMPACTED])
+def test_a_shortened_segment_is_reported_instead_of_skipping_records(base_offsets: tuple[int, ...]) -> None:
+    disk = MemoryDisk()
+    log = a_log_with(disk, base_offsets)
+    segment = log.segments.first
+    intact = list(consumed(log, 0, 10_000))
+    ends = [position + header.size for position, header in segment.batches_from(0)]
+
+    for size in reversed(range(1, segment.size)):
+        del disk.files[segment.file.path][size:]
+        segment.size = size  # as after a restart
+        segment.release_indexes()
+        assert until_error(consumed(log, 0, 10_000)) == intact[: sum(end <= size for end in ends)], size
 
 
 def test_records_count_as_recent_for_at_least_half_a_minute_and_at_most_a_minute() -> None:

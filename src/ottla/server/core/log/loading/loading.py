@@ -192,6 +192,7 @@ class _LogLoader:
         start = (
             self._log_start if self._config.remote_storage_enable else max(self._log_start, first_base_offset)
         )
+        self._check_last_offset(start, end)
         yield from self._read_epochs(start, end)
         self._epochs.settle(start, end)
 
@@ -217,6 +218,17 @@ class _LogLoader:
             changed=not self._clean,
             first_gap=self._first_gap,
         )
+
+    def _check_last_offset(self, start: int, end: int) -> None:
+        """Distrust a last batch that follows a gap, because no checksum covers its offset.
+
+        A flipped bit there moves the log end, and a follower would then never copy the records in between.
+        """
+        if self._has_gaps and not self._config.compacts and self._first_gap is None:
+            with suppress(CorruptBatch):  # a later read will report the corruption
+                gap = self._segments.active.gap_before_last_batch()
+                if gap is not None and start <= gap < end:
+                    self._first_gap = Offset(gap)
 
     def _load_epochs(self) -> Generator[LoadingStep, None, None]:
         assert not len(self._segments), "epochs are loaded before the recovery of segments adds to them"

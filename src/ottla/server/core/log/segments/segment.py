@@ -430,6 +430,16 @@ class Segment:
             last = header.last_offset + 1
         return last
 
+    def gap_before_last_batch(self) -> int | None:
+        """Return the first missing offset if the last batch doesn't continue the previous one."""
+        _, indexed = self.index.last
+        gap = None
+        end = self.base_offset
+        for _, header in self.batches_from(self.index.position_at_or_below(indexed - 1)):
+            gap = end if header.base_offset > end else None
+            end = header.last_offset + 1
+        return gap
+
     def is_complete(self) -> bool:
         """Return whether the file ends with a complete batch, and no index entry points past it."""
         _, start = self.index.last

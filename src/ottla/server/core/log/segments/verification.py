@@ -1,4 +1,4 @@
-"""Verifies batches before they are sent to a consumer, because many clients don't check them.
+"""Verifies batches before they are sent, because many clients don't check them.
 
 A batch's checksum covers everything except its base offset, length, leader epoch and magic. A wrong length or
 magic makes the checksum fail too. A wrong base offset would make the consumer skip records, so a batch must
@@ -6,7 +6,8 @@ also lie between its neighbours. That misses a batch that has moved within a gap
 consumer that commits an epoch from the future waits for it forever, so the epoch must be a possible one.
 
 Verifying a batch needs its bytes, which a fetch otherwise never reads. Batches that were validated on their
-way into the log a moment ago are therefore trusted, so a consumer that keeps up costs nothing.
+way into the log a moment ago are therefore trusted, so a reader that keeps up costs nothing. A follower
+checks the checksums itself, but it can't tell its leader about the damage, so its fetches are verified too.
 """
 
 from contextlib import suppress
@@ -174,6 +175,10 @@ def _verify_search(segments: ReadableSegments, start: int) -> int:
             break
         next_offset = batch.header.last_offset + 1
         passed = batch
+    else:
+        # Compaction also leaves a gap after a segment, but it rewrites the indexes too.
+        if not segment.is_complete():
+            raise _corrupt(segment, segment.size, f"The segment has lost the records from offset {start}")
 
     if passed is not None:  # its last offset may be the damaged field
         _verify_checksum(segment, passed, memoryview(segment.file.read(passed.position, passed.header.size)))
