@@ -64,8 +64,8 @@ def test_a_failed_probe_is_not_a_warning_and_does_not_hide_one(caplog: pytest.Lo
 
     caplog.set_level(logging.DEBUG)
     asyncio.run(story())
-    levels = [record.levelname for record in caplog.records if "may not be available" in record.getMessage()]
-    assert levels == ["DEBUG", "WARNING"]
+    levels = [record.levelno for record in caplog.records if "may not be available" in record.getMessage()]
+    assert levels == [logging.DEBUG, logging.WARNING]
 
 
 def test_a_name_lookup_that_fails_after_a_timeout_is_not_reported_as_an_error() -> None:
