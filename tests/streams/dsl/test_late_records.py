@@ -153,9 +153,10 @@ def test_dead_lettering_late_records_requires_a_topic() -> None:
         STEPS["tumbling"](App("app"), "dead_letter")
 
 
-def test_a_misspelt_action_is_rejected() -> None:
-    with pytest.raises(ValueError, match="dead_letter"):
-        STEPS["tumbling"](App("app"), "deadletter")
+@pytest.mark.parametrize("late", ["deadletter", LATE])
+def test_an_invalid_action_is_rejected_with_all_three_choices(late: object) -> None:
+    with pytest.raises(ValueError, match='"drop", "dead_letter" or a function'):
+        STEPS["tumbling"](App("app"), late)
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Literal, TypeAlias
 
-from ottla.client.core.settings import check_choice
 from ottla.streams import dsl
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.type_variables import K, V
@@ -38,8 +37,11 @@ def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str, arg
         late(dsl.Stream(replace(records, name=f"{step}-late", has_new_key=False)))
         return
 
-    if late is not None:
-        check_choice("late", late, ("drop", "dead_letter"))
+    if late not in (None, "drop", "dead_letter"):
+        raise ValueError(
+            'late must be "drop", "dead_letter" or a function that takes the stream of late records, such as '
+            "late=lambda records: records.to(topic)."
+        )
     if late == "drop":
         return
 
