@@ -1,6 +1,7 @@
 """Compares a deadline alarm with a model, under backlogs, restarts and a clock that is set back."""
 
 import asyncio
+import re
 from dataclasses import dataclass, field
 from datetime import timedelta
 from math import inf
@@ -228,7 +229,22 @@ def test_behind_an_open_transaction_health_names_the_task_and_alarms_continue() 
     with_a_node(check)
 
 
-def test_a_backlog_that_outlasts_the_stall_timeout_raises_no_alarm() -> None:
+def test_each_stall_logs_once_that_timers_use_the_wall_clock(caplog: pytest.LogCaptureFixture) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(EVENTS.name, ALARMS.name)
+        await node.start(triage(has_repartition=False, stall_timeout_ms=5_000))
+        async with Producer(bootstrap_servers=SERVERS, transactional_id="desk") as writer:
+            for duration_s, stalls in (3, 0), (20, 1), (20, 2):
+                async with writer.transaction():
+                    await writer.send(EVENTS, "seen", key="luis")
+                    await asyncio.sleep(duration_s)
+                await node.settle()
+                assert len(re.findall(r"task 0_0 .* events-0 .* use the wall clock", caplog.text)) == stalls
+
+    with_a_node(check)
+
+
+def test_a_backlog_that_outlasts_the_stall_timeout_raises_no_alarm(caplog: pytest.LogCaptureFixture) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(EVENTS.name, ALARMS.name)
         await (await node.start(app)).stop()
@@ -242,3 +258,4 @@ def test_a_backlog_that_outlasts_the_stall_timeout_raises_no_alarm() -> None:
     for has_repartition in (False, True):
         app = triage(has_repartition=has_repartition, stall_timeout_ms=5_000)
         with_a_node(check)
+    assert "wall clock" not in caplog.text

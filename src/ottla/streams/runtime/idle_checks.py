@@ -10,6 +10,7 @@ lookup of their inputs' end offsets. Each task then only has to wait for its own
 """
 
 import asyncio
+import logging
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
@@ -34,6 +35,7 @@ paused or blocked, so it couldn't have seen any movement."""
 _WAITING: Final = (
     "The timers of task {task} have waited {seconds} s for {awaited} to be processed, so {effect}."
 )
+_log = logging.getLogger("ottla.streams")
 
 Offsets = Mapping[TopicPartition, int]
 
@@ -151,8 +153,12 @@ class IdleChecks:
             self._rounds[task.subtopology.id].upstream.moves if check.result is None else None,
             [min(task.offsets[partition], end) for partition, end in check.ends.items()],
         )
+        was_stalled = self.is_stalled(task)
         check.still_s = check.still_s + elapsed_s if positions == check.positions else 0
         check.positions = positions
+
+        if task.clock.wall_timers and self.is_stalled(task) and not was_stalled:
+            _log.warning("%s", self._describe_wait(task, check))
 
     def is_stalled(self, task: StreamTask) -> bool:
         """Return whether nothing that a task's check awaits has moved for `stall_timeout_ms`."""
@@ -176,20 +182,23 @@ class IdleChecks:
         Safe to call from any thread.
         """
         for task, check in self._checks.copy().items():
-            waited_s = self._now_s() - check.began_s
-            if task.clock.wall_timers and waited_s >= self._stall_timeout_s:
-                standstill = self._rounds[task.subtopology.id].upstream.standstill
-                awaited = self._first_uncommitted(task, check)
-                if check.result is None and standstill is not None:
-                    awaited = standstill.partition
-                is_stalled = check.still_s >= self._stall_timeout_s
-                return _WAITING.format(
-                    task=task.id,
-                    seconds=round(waited_s),
-                    awaited=awaited or "its input",
-                    effect="they now use the wall clock" if is_stalled else "their time stands still",
-                )
+            if task.clock.wall_timers and self._now_s() - check.began_s >= self._stall_timeout_s:
+                return self._describe_wait(task, check)
         return ""
+
+    def _describe_wait(self, task: StreamTask, check: _Check) -> str:
+        standstill = self._rounds[task.subtopology.id].upstream.standstill
+        awaited = self._first_uncommitted(task, check)
+        if check.result is None and standstill is not None:
+            awaited = standstill.partition
+
+        is_stalled = check.still_s >= self._stall_timeout_s
+        return _WAITING.format(
+            task=task.id,
+            seconds=round(self._now_s() - check.began_s),
+            awaited=awaited or "its input",
+            effect="they now use the wall clock" if is_stalled else "their time stands still",
+        )
 
     async def _run_round(self, upstream: Upstream, first: StreamTask, began_ms: int) -> None:
         """Run a round for `first`, and for the other tasks that are waiting when its upstream part ends."""
