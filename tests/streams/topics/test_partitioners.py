@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Iterable
 from contextlib import nullcontext
 from itertools import product
+from typing import Any
 from zlib import crc32
 
 import pytest
@@ -15,7 +16,11 @@ from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 pytestmark = pytest.mark.integration
 
 BEDS, PULSES = Topic("beds", key=str, value=int), Topic("pulses", key=str, value=int)
-_HASHES = {"java": lambda key: murmur2(key) & 0x7FFFFFFF, "librdkafka": crc32}
+_HASHES: dict[str, Callable[[bytes], int]] = {
+    "java": lambda key: murmur2(key) & 0x7FFFFFFF,
+    "librdkafka": crc32,
+    "custom": sum,
+}
 
 
 @pytest.mark.parametrize(
@@ -52,9 +57,11 @@ def join(app: App) -> None:
     app.stream(PULSES).join(app.table(BEDS), max)
 
 
-async def write(node: SimulatedNode, topic: Topic[str, int], client: str, keys: Iterable[object]) -> None:
+async def write(
+    node: SimulatedNode, topic: Topic[str, Any], client: str, keys: Iterable[object], value: int | None = 1
+) -> None:
     for key in map(str, keys):
-        await node.producer.enqueue(topic, 1, key=key, partition=_HASHES[client](key.encode()) % 3)
+        await node.producer.enqueue(topic, value, key=key, partition=_HASHES[client](key.encode()) % 3)
     await node.producer.flush()
 
 
@@ -116,6 +123,36 @@ def test_producers_with_different_partitioners_may_count_different_keys() -> Non
     run(count, (PULSES, "java", range(20)), (PULSES, "librdkafka", range(20, 40)))
 
 
+@pytest.mark.parametrize(
+    ("steps", "clients", "warnings"),
+    [
+        (count, ["java", "librdkafka"], 3),
+        (join, ["java", "librdkafka"], 3),
+        (count, ["java"], 0),
+        (count, ["librdkafka"], 0),
+        (count, ["custom"], 0),
+    ],
+)
+def test_each_process_with_a_single_partition_warns_once_about_mixed_partitioners(
+    caplog: pytest.LogCaptureFixture, steps: Callable[[App], object], clients: list[str], warnings: int
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        app = App("ward", bootstrap_servers=SERVERS)
+        steps(app)
+        await node.create(BEDS.name, PULSES.name, partitions=3)
+        started = [await node.start(app) for _ in range(3)]
+        while {len(process.runner.tasks) for process in started} != {1}:
+            await node.settle()
+
+        for client in clients * 2:
+            await write(node, PULSES, client, (f"patient-{number}" for number in range(40)))
+            await node.settle()
+
+    with_a_node(check)
+    assert caplog.text.count("set partitioner=murmur2_random") == warnings
+    assert "patient-" not in caplog.text
+
+
 def count_separately(app: App) -> None:
     pulses, beds = (app.stream(topic).group_by_key().count(topic.name) for topic in (PULSES, BEDS))
     pulses.to_stream().merge(beds.to_stream()).to(Topic("out", key=str, value=int))
@@ -131,10 +168,11 @@ def count_separately(app: App) -> None:
     ],
     ids=["no state", "repartition", "global table", "separate stores"],
 )
-def test_mixed_partitioners_do_not_stop_steps_that_they_cannot_harm(
-    steps: Callable[[App], object], topic: Topic[str, int]
+def test_mixed_partitioners_are_ignored_in_steps_that_they_cannot_harm(
+    caplog: pytest.LogCaptureFixture, steps: Callable[[App], object], topic: Topic[str, int]
 ) -> None:
     run(steps, (topic, "librdkafka", range(20)), (PULSES, "java", range(20)))
+    assert "murmur2_random" not in caplog.text
 
 
 def test_a_key_that_is_written_to_every_partition_on_purpose_does_not_stop_the_application() -> None:
@@ -166,7 +204,7 @@ def test_a_split_key_is_only_found_by_a_process_that_has_both_partitions(
         while {len(process.runner.tasks) for process in started} != {6 // processes}:
             await node.settle()
 
-        for client, key in product(_HASHES, map(str, range(100))):
+        for client, key in product(("java", "librdkafka"), map(str, range(100))):
             await node.producer.send(PULSES, 1, key=key, partition=_HASHES[client](key.encode()) % 6)
         with pytest.raises(TopologyError, match="murmur2_random") if stops else nullcontext():
             await node.settle()

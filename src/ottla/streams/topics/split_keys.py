@@ -23,13 +23,15 @@ _REMEMBERED_KEYS: Final = 10_000
 _CONFIRMATION_S: Final = 1
 """How long a key that seems split has to appear in a third partition."""
 _POLL_MS: Final = 100
-_SPLIT: Final = (
-    "The key at {place} is also in another partition of {topics}, so its "
-    "results would be wrong. Some producers hash keys as librdkafka does, and others as Java and Ottla do. "
+REMEDY: Final = (
+    "Some producers hash keys as librdkafka does, and others as Java and Ottla do. "
     "In producers that use librdkafka, such as confluent-kafka, set partitioner=murmur2_random. To correct "
     "the records that they have already written, read each of these inputs with "
     "`app.stream(TOPIC).repartition(NAME)`, followed by `.to_table(NAME)` for a table. Then reset the "
     "application with its `reset` command, because its state is still in the old partitions."
+)
+_SPLIT: Final = (
+    "The key at {place} is also in another partition of {topics}, so its results would be wrong. " + REMEDY
 )
 
 
@@ -43,7 +45,7 @@ class SplitKeyCheck:
 
         A key is represented by its `hash`, and maps to a bit mask of its partitions.
         """
-        for topics in _topics_sharing_state(topology):
+        for topics in topics_sharing_state(topology):
             self._groups |= dict.fromkeys(topics, (topics, {}))
 
     async def check(self, records: list[RawRecord], poll: Callable[..., Awaitable[list[RawRecord]]]) -> None:
@@ -104,14 +106,13 @@ def _forget_middle(partitions: dict[int, int]) -> None:
             del partitions[key]
 
 
-def _topics_sharing_state(topology: Topology) -> list[set[str]]:
+def topics_sharing_state(topology: Topology) -> list[set[str]]:
     """Return the sets of topics whose records reach a common store. Each has at least one input topic."""
     groups: list[set[str]] = []
     for name, store in topology.stores.items():
         if store.is_global:
             continue
-        steps = (node.name for node in topology.nodes.values() if name in node.stores)
-        topics = set().union(*map(topology.inputs, steps))
+        topics = topology.store_inputs(name)
         touching = [group for group in groups if group & topics]
         groups = [*(group for group in groups if not group & topics), topics.union(*touching)]
     return [topics for topics in groups if not topics <= topology.internal_topics()]

@@ -470,6 +470,10 @@ class Topology:
             return {self.topic(topic) for topic in node.topics}
         return set().union(*map(self.inputs, node.parents))
 
+    def store_inputs(self, store: str) -> set[str]:
+        """Return the `inputs` of all steps that use a store."""
+        return set().union(*(self.inputs(node.name) for node in self.nodes.values() if store in node.stores))
+
     def subtopologies(self) -> list[Subtopology]:
         """Return the topology's connected components, numbered as in Kafka Streams."""
         groups: list[set[str]] = []
