@@ -73,6 +73,7 @@ from ottla.streams.runtime.topic_limits import REFUSED_RECORD
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.backends.cleaning import clean_periodically, delete_unused_state
 from ottla.streams.tasks.task import StreamTask
+from ottla.streams.topics.moved_keys import MovedKeyCheck
 from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.output_topics import OutputTopics
 from ottla.streams.topics.partition_counts import exists, refresh_periodically
@@ -210,6 +211,8 @@ class Runner:
         The first check fails early, while the previous application version is still running. The decisive one
         runs just before the first task starts, because that version has stopped by then.
         """
+        self._moved_keys = MovedKeyCheck(topology, self._create_consumer)
+        """Runs early and again before the first task starts, for the same reason."""
         self._can_take_over = False
         """Whether `check_takeover` has passed. The check runs only while another version owns the tasks."""
         self._leaves_group: bool | None = None
@@ -432,6 +435,7 @@ class Runner:
         await retry_during_outages(
             partial(check_tasks, cluster_of(consumers[0]), self._topology, self._settings, committed)
         )
+        await retry_during_outages(partial(self._moved_keys.check, committed))
         await extend_changelogs(cluster_of(consumers[0]), self._topology, metadata)
         self._removed_repartitions = removed_repartitions(self._topology, committed)
 
@@ -574,6 +578,9 @@ class Runner:
             if assigned.active and self._removed_repartitions:
                 await self._unless_stopped(self._check_removed_repartitions())
                 self._removed_repartitions.clear()
+                continue
+            if assigned.active and self._moved_keys.is_needed:
+                await self._unless_stopped(self._moved_keys.check_again())
                 continue
 
             if any(exists(cluster.view, partition) for partition in manager.absent_inputs):

@@ -2,5 +2,6 @@
 
 These checks run when a process or task starts, or periodically afterwards, to catch changes that would
 otherwise corrupt results silently. Start with `StartOffsets` in `start_offsets.py`, which decides where each
-task resumes. `upgrades.py` and `takeover.py` deal with moving from one application version to the next.
+task resumes. `upgrades.py`, `moved_keys.py` and `takeover.py` deal with moving from one application version
+to the next.
 """

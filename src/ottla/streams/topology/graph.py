@@ -206,6 +206,13 @@ class Store:
     """If the store's windows take part in a join, the names of all window stores in that join."""
 
     @property
+    def kind(self) -> type:
+        """The store's class."""
+        assert isinstance(self.create, partial), "all steps create their stores in this way"
+        assert isinstance(self.create.func, type)
+        return self.create.func
+
+    @property
     def serdes(self) -> tuple[Serde[Any], Serde[Any]]:
         """The key and value serdes, for a store that holds a table."""
         assert isinstance(self.create, partial), "all steps create their stores in this way"

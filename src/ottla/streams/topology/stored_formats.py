@@ -155,7 +155,7 @@ def _format(store: Store) -> str:
         return f"copy of the topic {store.source_topic}"
 
     assert isinstance(store.create, partial), "all steps create their stores in this way"
-    kind = store.windows or _SAME_CHANGELOGS.get(_kind(store), _kind(store))
+    kind = store.windows or _SAME_CHANGELOGS.get(store.kind.__name__, store.kind.__name__)
     size_ms = store.create.keywords.get("size_ms") if store.windows else None
     size = "" if size_ms is None else f" of {size_ms} ms"
     advance = "" if store.advance_ms is None else f" every {store.advance_ms} ms"
@@ -168,12 +168,7 @@ def _layout(store: Store) -> str:
     The layout's segment length depends on the store's retention or history.
     """
     kept_ms = store.history_ms or store.retention_ms
-    return _kind(store) if kept_ms is None else f"{_kind(store)} for {kept_ms} ms"
-
-
-def _kind(store: Store) -> str:
-    assert isinstance(store.create, partial), "all steps create their stores in this way"
-    return store.create.func.__name__
+    return store.kind.__name__ if kept_ms is None else f"{store.kind.__name__} for {kept_ms} ms"
 
 
 def _name(serde: Any) -> str:
