@@ -251,6 +251,8 @@ def test_a_new_group_gets_the_records_that_arrive_while_its_only_worker_restarts
             Producer(bootstrap_servers=ottla_servers) as producer,
             Admin(bootstrap_servers=ottla_servers) as admin,
         ):
+            group = ConfigResource(ConfigResourceType.GROUP, topic)
+            await admin.alter_configs(group, {"share.auto.offset.reset": "latest"}, [])
             await producer.send(topic, "before the group")
 
             async def has_started() -> bool:

@@ -124,6 +124,15 @@ def test_acknowledging_already_deleted_records_succeeds() -> None:
     assert group.partition.start_offset == 20
 
 
+def test_only_unfinished_records_are_counted_when_the_log_start_passes_them() -> None:
+    group = Group()
+    group.fetch(20)
+    group.acknowledge(5, 11, AcknowledgeType.ACCEPT)
+    assert group.partition.advance_to(8) == 5
+    assert group.partition.advance_to(10) == 0
+    assert group.partition.advance_to(25) == 13
+
+
 def test_records_without_a_stored_state_are_available_to_the_next_leader() -> None:
     stored = [StateBatch(5, 9, RecordState.ACKNOWLEDGED, 1), StateBatch(12, 14, RecordState.AVAILABLE, 2)]
     assert Group(3, stored).fetch(20, batch_size=100) == [(3, 4, 1), (10, 11, 1), (12, 14, 3), (15, 29, 1)]

@@ -345,8 +345,14 @@ class SharePartition:
 
     # The window
 
-    def advance_to(self, log_start_offset: int) -> None:
-        """Skip records that were deleted from the log."""
+    def advance_to(self, log_start_offset: int) -> int:
+        """Skip offsets that were deleted from the log, and return how many of them were unfinished."""
+        unfinished = max(0, log_start_offset - self.end_offset) + sum(
+            min(run.last + 1, log_start_offset) - run.first
+            for run in self._runs
+            if run.first < log_start_offset and run.state not in FINAL_STATES
+        )
+
         self._runs[:] = [
             run if run.first >= log_start_offset else run._replace(first=log_start_offset)
             for run in self._runs
@@ -356,6 +362,7 @@ class SharePartition:
         self.start_offset = max(self.start_offset, log_start_offset)
         self.end_offset = max(self.end_offset, log_start_offset)
         self._advance_start()
+        return unfinished
 
     def _advance_start(self) -> None:
         """Remove finished records from the start of the window."""

@@ -142,7 +142,7 @@ class SharePartitionLeader:
         state.settings = settings.delivery
         log = self.partition.log
         if state.start_offset < log.log_start_offset:
-            state.advance_to(log.log_start_offset)
+            self._skip_deleted(state, log.log_start_offset)
         if not state.can_acquire:
             return None
 
@@ -175,6 +175,23 @@ class SharePartitionLeader:
             partition.report_damage(offset, damage)
             return PartitionFailure(ErrorCode.CORRUPT_MESSAGE, f"The records at offset {offset} are corrupt.")
         return None
+
+    def _skip_deleted(self, state: SharePartition, log_start_offset: int) -> None:
+        """Move the group past deleted records, and log the loss, which the protocol can't report to members.
+
+        The new start offset is only stored with the next acknowledgement, so `status` sees the loss too.
+        """
+        first = state.start_offset
+        if unfinished := state.advance_to(log_start_offset):
+            _log.warning(
+                "Share group %s may have missed records: offsets %d to %d of %s were deleted before it "
+                "finished %d of them.",
+                self.key.group_id,
+                first,
+                log_start_offset - 1,
+                self.partition.topic_partition,
+                unfinished,
+            )
 
     def _close_unreadable(self, error: Exception) -> None:
         if isinstance(error, OSError):
@@ -265,7 +282,7 @@ class SharePartitionLeader:
         self._state = SharePartition(
             start_offset, decode_batches(result.state_batches), self._settings().delivery
         )
-        if result.start_offset == UNKNOWN and self._settings().auto_offset_reset != "earliest":
+        if result.start_offset == UNKNOWN:
             self._store(StateWrite(NO_WRITE, start_offset, 0, []))  # or a reload would skip ahead
         self._copy_dead_letters()
         self._wake()
