@@ -1,8 +1,10 @@
 """Emptying a topic moves idle groups and names running ones, and a stopped group can continue."""
 
+import json
 import re
 import shlex
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
@@ -67,21 +69,54 @@ def test_emptying_a_topic_also_moves_a_group_that_stores_its_offsets(kafka: Kafk
     assert next_value() == b"new"
 
 
-def test_the_command_in_the_error_skips_only_the_deleted_records(kafka: Kafka, admin: Admin) -> None:
+def deletions(kafka: Kafka, group: str, capsys: pytest.CaptureFixture[str]) -> list[Any]:
+    """Return what `status` reports about a group's deleted records."""
+    capsys.readouterr()
+    run(["status", "group", "--json", "--bootstrap-server", kafka.bootstrap, "--", group])
+    explanations = json.loads(capsys.readouterr().out)["explanations"]
+    return [explanation for explanation in explanations if explanation["cause"] == "records-deleted"]
+
+
+@pytest.mark.parametrize("group", ["night shift", "-night"])
+def test_the_error_and_status_suggest_one_command_that_skips_only_the_deleted_records(
+    kafka: Kafka, admin: Admin, capsys: pytest.CaptureFixture[str], group: str
+) -> None:
     topic = kafka.topic(2)
     lossy, intact = TopicPartition(topic, 0), TopicPartition(topic, 1)
     for partition in (0, 1):
         kafka.produce(topic, b"0", b"1", b"2", partition=partition)
     before = dict.fromkeys((lossy, intact), CommittedOffset(1, metadata="the stream time"))
-    admin.alter_group_offsets("night shift", before)
+    admin.alter_group_offsets(group, before)
     admin.delete_records({lossy: 2})
 
-    consumer = Consumer(
-        topic, bootstrap_servers=kafka.bootstrap, group_id="night shift", enable_auto_commit=False
-    )
+    consumer = Consumer(topic, bootstrap_servers=kafka.bootstrap, group_id=group, enable_auto_commit=False)
     with consumer, pytest.raises(OffsetOutOfRange) as error:
         list(consumer)
     [command] = re.findall("`ottla (.*)`", str(error.value))
 
-    assert run([*shlex.split(command), "--yes"]) == 0
-    assert admin.fetch_group_offsets("night shift") == before | {lossy: before[lossy]._replace(offset=2)}
+    [deletion] = deletions(kafka, group, capsys)
+    assert deletion["nextSteps"][-1]["command"].endswith(f"ottla {command}")
+
+    words = shlex.split(command)
+    assert run([*words[:2], "--yes", *words[2:]]) == 0
+    assert admin.fetch_group_offsets(group) == before | {lossy: before[lossy]._replace(offset=2)}
+
+
+@pytest.mark.parametrize(
+    ("target", "skipped", "deleted"),
+    [("--shift-by=0", 2, 2), ("--to=start", 2, 2), ("--to=end", 8, 2), ("--to=end --partition=1", 4, 0)],
+)
+def test_the_preview_of_a_reset_counts_the_deleted_offsets(
+    kafka: Kafka, admin: Admin, capsys: pytest.CaptureFixture[str], target: str, skipped: int, deleted: int
+) -> None:
+    topic = kafka.topic(2)
+    for partition in (0, 1):
+        kafka.produce(topic, *[b"x"] * 5, partition=partition)
+    admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 1, TopicPartition(topic, 1): 1})
+    admin.delete_records({TopicPartition(topic, 0): 3, TopicPartition(topic, 1): 1})
+
+    run(["groups", "reset-offsets", topic, *target.split(), "--dry-run", "--json", kafka.bootstrap])
+    preview = json.loads(capsys.readouterr().out)
+    assert preview["skipped"] == skipped
+    warning = f"{deleted} of the skipped offsets were deleted before the group read them."
+    assert preview["warnings"] == ([warning] if deleted else [])

@@ -59,6 +59,16 @@ class PartitionProgress(NamedTuple):
     has_late_record: bool = False
     """Whether the next record is older than LATE_MS. Used instead of `behind_ms` when the user can't read the
     topic."""
+    finished: int = 0
+    """How many offsets a share group has finished beyond `committed`, which trails its acknowledgements."""
+
+    @property
+    def deleted(self) -> int:
+        """How many offsets were deleted before the group finished them.
+
+        This is a lower bound for a share group, because brokers don't report which offsets it has finished.
+        """
+        return 0 if self.committed is None else max(0, self.first - self.committed - self.finished)
 
     @property
     def is_late(self) -> bool:
@@ -297,13 +307,16 @@ def _progress(
     position: Position | None, start: int | None, end: int | None, readers: tuple[Member, ...]
 ) -> PartitionProgress:
     """Compute a group's progress in one partition. Deleted records don't count as lag."""
-    lag = None if position is None else position.lag
-    if lag is None and end is not None:
-        if position is not None:
-            lag = max(0, end - max(position.offset, start or 0))
-        elif not readers and (start is not None or end == 0):
-            lag = max(0, end - (start or 0))
-    return PartitionProgress(None if position is None else position.offset, end, lag, readers, start=start)
+    if position is None:
+        is_known = not readers and (start is not None or end == 0)
+        lag = max(0, end - (start or 0)) if is_known and end is not None else None
+        return PartitionProgress(None, end, lag, readers, start=start)
+    if end is None:
+        return PartitionProgress(position.offset, end, position.lag, readers, start=start)
+
+    finished = 0 if position.lag is None else max(0, end - position.offset - position.lag)
+    lag = max(0, end - max(position.offset + finished, start or 0))
+    return PartitionProgress(position.offset, end, lag, readers, start=start, finished=finished)
 
 
 async def with_lag_times(

@@ -1,4 +1,4 @@
-"""Finds the groups that would stop if records were deleted, and moves the idle ones past those records."""
+"""Finds the groups that would miss records if they were deleted, and moves the idle ones past them."""
 
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
@@ -16,21 +16,27 @@ from ottla.protocol.ids import TopicPartition
 
 
 class LaggingGroups(NamedTuple):
-    """The groups that haven't committed the offsets in `ends`, before which records will be deleted."""
+    """The groups that haven't reached the offsets in `ends`, before which records will be deleted."""
 
     ends: Mapping[TopicPartition, int]
     idle: list[str]
     running: list[str]
+    share_groups: list[str]
+    """Idle or running. The brokers move these groups, so they don't stop."""
     gap: Text | None
     """Why the lists may be incomplete."""
 
     @classmethod
     async def find(cls, cluster: Cluster, ends: Mapping[TopicPartition, int]) -> "LaggingGroups":
         state = await fetch_groups(cluster, None)
-        lagging = [group for group in state.groups if _lags(group, ends)]
+        shares = [group for group in state.groups if group.listing.type is GroupType.SHARE]
+        consumers = [group for group in state.groups if group.listing.type is not GroupType.SHARE]
+
+        lagging = [group for group in consumers if _lags(group, ends)]
         idle = [group.listing.id for group in lagging if group.members == ()]
         running = [group.listing.id for group in lagging if group.members != ()]
-        return cls(ends, idle, running, state.gap)
+        unfinished = [group.listing.id for group in shares if _has_unfinished_jobs(group, ends)]
+        return cls(ends, idle, running, unfinished, state.gap)
 
     def effects(self) -> Iterator[Text]:
         if self.idle:
@@ -43,6 +49,11 @@ class LaggingGroups(NamedTuple):
             yield Text(
                 "These running groups stop if they haven't read all records by then: {groups}.",
                 groups=join_truncated(self.running),
+            )
+        if self.share_groups:
+            yield Text(
+                "These share groups lose the jobs that they haven't finished by then: {groups}.",
+                groups=join_truncated(self.share_groups),
             )
         if self.gap is not None:
             yield self.gap
@@ -72,9 +83,14 @@ class LaggingGroups(NamedTuple):
 
 
 def _lags(group: GroupProgress, ends: Mapping[TopicPartition, int]) -> bool:
-    if group.listing.type is GroupType.SHARE:  # the brokers move these groups
-        return False
     return any(
         progress.committed is not None and progress.committed < ends.get(partition, 0)
+        for partition, progress in group.partitions.items()
+    )
+
+
+def _has_unfinished_jobs(group: GroupProgress, ends: Mapping[TopicPartition, int]) -> bool:
+    return any(
+        progress.first < ends.get(partition, 0) and progress.lag != 0
         for partition, progress in group.partitions.items()
     )

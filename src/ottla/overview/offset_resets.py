@@ -1,7 +1,7 @@
 """Plans an offset reset for a group, and then applies exactly what was planned."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final, Literal, NamedTuple
 
@@ -51,6 +51,8 @@ class Plan(NamedTuple):
     moves: list[Move]
     starts: dict[TopicPartition, int]
     ends: dict[TopicPartition, int]
+    deleted: dict[TopicPartition, int]
+    """How many offsets were deleted before the group read them. Every move skips those."""
     left_out: list[TopicPartition]
     """Partitions that are skipped because their leader isn't responding, or because there is no offset to
     shift."""
@@ -67,11 +69,12 @@ class Plan(NamedTuple):
         return sum(map(self.skipped_by, self.moves))
 
     def skipped_by(self, move: Move) -> int:
-        """Count the records that a move skips.
+        """Count the records that a move skips, including deleted ones.
 
         If there is no committed offset, the count begins at the log start offset.
         """
-        return max(0, move.after - max(move.before or 0, self.starts[move.partition]))
+        existing = max(0, move.after - max(move.before or 0, self.starts[move.partition]))
+        return existing + self.deleted.get(move.partition, 0)
 
 
 async def input_topics(cluster: Cluster, group: GroupProgress) -> list[str]:
@@ -136,9 +139,12 @@ async def plan_reset(
         Move(name, before.get(name), max(starts[name], min(wanted[name], ends[name])))
         for name in sorted(resettable)
     ]
+    deleted = {name: group.partitions[name].deleted for name in resettable & before.keys()}
+    if group.listing.type is GroupType.SHARE and target == ResetTarget("shift", 0):
+        # Even a reset to the same offset would deliver the most recently finished jobs again.
+        moves = [move for move in moves if deleted[move.partition]]
 
-    may_reread = any(move.before is None or move.after < move.before for move in moves)
-    warnings = [_STATE_STAYS] if group.listing.type is GroupType.STREAMS and may_reread else []
+    warnings = list(_warnings(group, moves, sum(deleted.values())))
     if new_topics:
         warnings.append(Text("The group has no offsets for {topic} yet. Check both names.", topic=topic))
     if left_out := [name for name in partitions if name not in resettable]:
@@ -150,7 +156,19 @@ async def plan_reset(
         )
 
     times_ms = await _first_times(cluster, moves, ends)
-    return Plan(moves, starts, ends, left_out=left_out, times_ms=times_ms, warnings=warnings)
+    return Plan(moves, starts, ends, deleted, left_out=left_out, times_ms=times_ms, warnings=warnings)
+
+
+def _warnings(group: GroupProgress, moves: Sequence[Move], deleted_count: int) -> Iterator[Text]:
+    may_reread = any(move.before is None or move.after < move.before for move in moves)
+    if group.listing.type is GroupType.STREAMS and may_reread:
+        yield _STATE_STAYS
+    if deleted_count:
+        yield Text(
+            "{n} of the skipped offsets was deleted before the group read it.|"
+            "{n} of the skipped offsets were deleted before the group read them.",
+            n=deleted_count,
+        )
 
 
 async def _first_times(

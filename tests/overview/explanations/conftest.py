@@ -32,6 +32,8 @@ def commands_work() -> Iterator[Verify]:
                 words = [
                     kafka.bootstrap if ":9092" in word else word for word in command if word != "--watch"
                 ]
+                if "reset-offsets" in words:  # it would ask for confirmation
+                    words.append("--dry-run")
                 assert run(words) in (0, 3), command
                 done.add(command)
 

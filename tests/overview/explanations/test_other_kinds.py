@@ -24,9 +24,9 @@ def answers(kafka: Kafka, group: str, capsys: pytest.CaptureFixture[str]) -> dic
     }
 
 
-def run_suggested(answer: Any, tool: str, capsys: pytest.CaptureFixture[str]) -> str:
+def run_suggested(answer: Any, tool: str, capsys: pytest.CaptureFixture[str], *options: str) -> str:
     words = shlex.split(answer["nextSteps"][-1]["command"])
-    assert run(words[words.index(tool) :]) == 0
+    assert run([*words[words.index(tool) :], *options]) == 0
     return capsys.readouterr().out
 
 
@@ -64,9 +64,6 @@ def test_an_application_whose_records_were_deleted_can_be_reset(capsys: pytest.C
         kafka.produce(lines, b"deleted", b"kept")
         admin.delete_records({TopicPartition(lines, 0): 2})
         found = answers(kafka, "copy", capsys)
-        assert run_suggested(found["records-deleted"], "streams-groups", capsys).split()[-3:] == [
-            lines,
-            "0",
-            "2",
-        ]
         assert "copy" in run_suggested(found["member-left"], "groups", capsys)
+        run_suggested(found["records-deleted"], "groups", capsys, "--yes")
+        assert admin.fetch_group_offsets("copy")[TopicPartition(lines, 0)].offset == 2

@@ -63,7 +63,7 @@ def test_a_share_group_does_not_need_a_reset_after_records_are_deleted() -> None
     group = GroupProgress(listing, (), {ORDERS: PartitionProgress(1, 6, 1, (), start=5)})
     (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
     assert found.answer.endswith("It continues with the oldest record.")
-    assert all("--reset-offsets" not in each.command for each in found.suggestions)
+    assert all("reset-offsets" not in " ".join(each.command) for each in found.suggestions)
 
 
 def test_the_advice_for_an_empty_sink_group_points_to_its_connector() -> None:

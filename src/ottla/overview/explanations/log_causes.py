@@ -1,6 +1,7 @@
 """Explains stalls caused by a partition's log: no leader, a missing offset, or an open transaction."""
 
 from ottla.client.core.admin.groups import GroupType
+from ottla.client.core.consumer.deleted_records import reset_command
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
     GroupFacts,
@@ -32,33 +33,35 @@ def explain_offline(facts: GroupFacts, names: Partitions) -> Explanation:
     )
 
 
-def _reset(facts: GroupFacts, name: TopicPartition, text: Text, *target: object) -> Suggestion:
-    group = facts.group
-    option = "--input-topic" if group.listing.type is GroupType.STREAMS else "--topic"
-    scope = "--group", group.listing.id, option, f"{name.topic}:{name.partition}"
-    return Suggestion(
-        text, command(group_tool(group), facts.bootstrap, "--reset-offsets", *scope, *target, "--dry-run")
-    )
-
-
-def _to_earliest(facts: GroupFacts, name: TopicPartition) -> Suggestion:
-    text = Text("To continue with the oldest record, stop the members and reset the offset. To preview that:")
-    return _reset(facts, name, text, "--to-earliest")
-
-
 def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
+    group = facts.group
+    positions = [group.partitions[name] for name in names]
+    start = Text(
+        "{partition} now starts at offset {start}.", partition=str(names[0]), start=positions[0].start
+    )
+    evidence = [*describe_positions(facts, names), start]
+
+    if group.listing.type is GroupType.SHARE:
+        # This is a warning even without members, because no error will tell them when they start.
+        answer = Text(
+            "It may have missed a job: at least {n} offset in {partitions} was deleted before the group "
+            "finished it. It continues with the oldest record.|"
+            "It may have missed jobs: at least {n} offsets in {partitions} were deleted before the group "
+            "finished them. It continues with the oldest record.",
+            n=sum(position.deleted for position in positions),
+            partitions=join_truncated(names),
+        )
+        return group_explanation(
+            facts, "records-deleted", Severity.WARNING, answer, evidence, suggest_watching_lag(facts)
+        )
+
+    severity = Severity.WARNING if group.members else Severity.INFO
     answer = Text(
         "Records in {partitions} were deleted before the group read them. Ottla's consumers stop, "
         "unless auto.offset.reset is set. Other clients resume according to that setting.",
         partitions=join_truncated(names),
     )
-    positions = [facts.group.partitions[name] for name in names]
-    start = Text(
-        "{partition} now starts at offset {start}.", partition=str(names[0]), start=positions[0].start
-    )
-
-    severity = Severity.WARNING if facts.group.members else Severity.INFO
-    if all(position.first - 1 == position.committed for position in positions):
+    if all(position.deleted == 1 for position in positions):
         severity = Severity.INFO
         answer = Text(
             "One offset in {partitions} was deleted before the group read it. If producers use "
@@ -67,18 +70,20 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
             partitions=join_truncated(names),
         )
 
-    evidence = [*describe_positions(facts, names), start]
-    if facts.group.listing.type is GroupType.SHARE:
-        answer = Text(
-            "Records in {partitions} were deleted before the group read them. It continues with the oldest "
-            "record.",
-            partitions=join_truncated(names),
-        )
-        return group_explanation(
-            facts, "records-deleted", severity, answer, evidence, suggest_watching_lag(facts)
-        )
-    return group_explanation(
-        facts, "records-deleted", severity, answer, evidence, _to_earliest(facts, names[0])
+    skip = Suggestion(
+        Text("To continue without the deleted records, stop the members and run:"),
+        reset_command(group.listing.id, facts.bootstrap),
+    )
+    return group_explanation(facts, "records-deleted", severity, answer, evidence, skip)
+
+
+def _to_earliest(facts: GroupFacts, name: TopicPartition) -> Suggestion:
+    group = facts.group
+    option = "--input-topic" if group.listing.type is GroupType.STREAMS else "--topic"
+    scope = "--group", group.listing.id, option, f"{name.topic}:{name.partition}"
+    return Suggestion(
+        Text("To continue with the oldest record, stop the members and reset the offset. To preview that:"),
+        command(group_tool(group), facts.bootstrap, "--reset-offsets", *scope, "--to-earliest", "--dry-run"),
     )
 
 

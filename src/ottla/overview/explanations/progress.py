@@ -60,7 +60,7 @@ def explain_progress(facts: GroupFacts) -> list[Explanation]:
 _Condition = Callable[[GroupFacts, TopicPartition, PartitionProgress], bool]
 _RULES: Final[Sequence[tuple[_Condition, Callable[[GroupFacts, Partitions], Explanation]]]] = (
     (lambda facts, name, _: name in facts.offline, explain_offline),
-    (lambda _, __, at: at.committed is not None and at.committed < at.first, explain_deleted),
+    (lambda _, __, at: at.deleted > 0, explain_deleted),
     (lambda _, __, at: at.end is not None and (at.committed or 0) > at.end, explain_beyond_end),
     (is_unread, explain_no_members),
     (

@@ -1,6 +1,6 @@
 """The message with which a reader stops when its next record has been deleted."""
 
-from shlex import quote
+from shlex import join
 from typing import Final
 
 from ottla.protocol.ids import TopicPartition
@@ -19,7 +19,12 @@ def describe_deletion(
     )
 
 
+def reset_command(group_id: str, address: str) -> tuple[str, ...]:
+    """Return the `ottla` arguments that move only a group's deleted offsets, to the log start offset."""
+    options = "--shift-by", "0", "--bootstrap-server", address
+    arguments = (*options, "--", group_id) if group_id.startswith("-") else (group_id, *options)
+    return "groups", "reset-offsets", *arguments
+
+
 def reset_remedy(group_id: str, address: str) -> str:
-    """Return the command that moves only a group's deleted offsets, to the start of their partitions."""
-    command = f"ottla groups reset-offsets {quote(group_id)} --shift-by 0 --bootstrap-server {address}"
-    return f"stop the group's members and run `{command}`"
+    return f"stop the group's members and run `ottla {join(reset_command(group_id, address))}`"
