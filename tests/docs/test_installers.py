@@ -77,7 +77,9 @@ def assert_starts_a_node(commands: str, directory: Path) -> None:
 @pytest.mark.parametrize("block", _BLOCKS, ids=lambda block: "-".join(block.split()[:2]))
 def test_each_installer_installs_a_working_node(block: str, wheel: Path, project: Path) -> None:
     commands = block.replace("ottla start", f"ottla start {start_options()}")
-    assert_starts_a_node(commands.replace("path/to/ottla", str(wheel)), project)
+    commands = re.sub(r"path/to/ottla|ottla-\S+\.whl", str(wheel), commands)
+    commands = commands.replace("https://example.org/team/ottla.git@main", f"file://localhost{ROOT}@HEAD")
+    assert_starts_a_node(commands, project)
 
 
 def test_uvx_without_an_extra_prints_a_command_that_starts_the_node(wheel: Path, project: Path) -> None:
