@@ -1,4 +1,4 @@
-"""Tests that the examples in docs/clients/data-frames.md keep a column that appears only in later records."""
+"""Tests that the data frame recipes keep a column that appears only in later records."""
 
 import subprocess
 from pathlib import Path
@@ -9,11 +9,11 @@ from ottla.connect import Schema, Type
 from ottla.connect.connectors.object_storage.sink import S3SinkConnector
 from ottla.testing import SinkDriver, broker
 from tests.connect.connectors.object_storage.test_sink import PARQUET
-from tests.docs.page import blocks
+from tests.docs.test_recipes import RECIPES
 from tests.support.paths import FRAMEWORKS, ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("frameworks")]
-TOPIC, ARCHIVE = (block.text for block in blocks(ROOT / "docs/clients/data-frames.md"))
+TOPIC, ARCHIVE = RECIPES["topic_frames.py"], RECIPES["archive_frames.py"]
 PRINT_OXYGEN = """
 for frame in (in_pandas, in_polars, in_duckdb.df()):
     print(int(frame["oxygen"].sum()))

@@ -10,7 +10,11 @@ import pytest
 from tests.docs.page import Block, blocks
 from tests.support.paths import FRAMEWORKS, ROOT
 
-EXAMPLES = [block for block in blocks(ROOT / "docs/clients/testing.md") if block.language == "python"]
+EXAMPLES = [
+    block
+    for block in blocks(ROOT / "docs/clients/testing.md")
+    if block.language == "python" and block.note != "part of a program"  # see test_testing_services.py
+]
 
 
 def run(block: Block, python: Path, directory: Path) -> None:

@@ -1,4 +1,4 @@
-"""Tests that the examples in docs/clients/testing-services.md pass against the unchanged recipes."""
+"""Tests that the service tests in docs/clients/testing.md pass against the unchanged recipes."""
 
 import subprocess
 import sys
@@ -13,11 +13,12 @@ from tests.support.paths import ROOT
 def files_on(page: str) -> dict[str, str]:
     """Return a page's programs by the file names in their first lines."""
     programs = (block.text for block in blocks(ROOT / "docs/clients" / page) if block.language == "python")
-    return {program.partition("\n")[0].removeprefix("# "): program for program in programs}
+    named = (program for program in programs if program.startswith("# "))
+    return {program.partition("\n")[0].removeprefix("# "): program for program in named}
 
 
 RECIPES = files_on("recipes.md")
-EXAMPLES = files_on("testing-services.md")
+EXAMPLES = files_on("testing.md")
 
 
 @pytest.fixture(autouse=True)
