@@ -78,7 +78,8 @@ def assert_starts_a_node(commands: str, directory: Path) -> None:
 def test_each_installer_installs_a_working_node(block: str, wheel: Path, project: Path) -> None:
     commands = block.replace("ottla start", f"ottla start {start_options()}")
     commands = re.sub(r"path/to/ottla|ottla-\S+\.whl", str(wheel), commands)
-    commands = commands.replace("https://example.org/team/ottla.git@main", f"file://localhost{ROOT}@HEAD")
+    commit = run("git rev-parse HEAD", ROOT).strip()
+    commands = commands.replace("https://example.org/team/ottla.git@main", f"file://localhost{ROOT}@{commit}")
     assert_starts_a_node(commands, project)
 
 
