@@ -25,7 +25,7 @@ _FAILED_BEFORE = {
     "repartition": 201,
 }
 """Seeds with which closed windows accepted records again, timers were called twice, or tasks stood still."""
-_SHORT_FORM = ("session", "suppress", "repartition")
+_SHORT_FORM = ("session", "suppress", "process_with_stream_time", "repartition")
 _CASES = [
     *(
         pytest.param(name, seed, marks=() if name in _SHORT_FORM else pytest.mark.slow)

@@ -94,6 +94,7 @@ class BaseContext:
     def __init__(self, task: _TaskAccess) -> None:
         self._task = task
         self._is_in_timer = False
+        self._timer_result_ms = 0
         self.timestamp = 0
         """The current record's timestamp, in milliseconds since 1970.
 
@@ -109,7 +110,7 @@ class BaseContext:
 
         :meta private:
         """
-        return max(self.timestamp, self._task.timer_result_ms()) if self._is_in_timer else self.timestamp
+        return self._timer_result_ms if self._is_in_timer else self.timestamp
 
     @property
     def topic(self) -> str | None:
@@ -190,6 +191,8 @@ class BaseContext:
 
         def call(now_ms: int) -> None:
             self.timestamp = now_ms
+            # Stream timers keep their own time, because the task's stream time may be a whole batch ahead.
+            self._timer_result_ms = max(now_ms, self._task.timer_result_ms()) if clock == "wall" else now_ms
             self._is_in_timer = True
             try:
                 _call(self.caches, function)
