@@ -100,8 +100,8 @@ def _timers_do_not_wait_for_their_stage() -> Plant:
 
 
 def _records_do_not_wait_for_a_late_input() -> Plant:
-    ready = WaitingRecords.ready
-    return instead(WaitingRecords, "ready", lambda self, _, count_max: ready(self, lambda _: True, count_max))
+    """Skip the table waits too, because they would hide the bug in a stream-table join."""
+    return instead(WaitingRecords, "ready", lambda self, _, count_max: self._merge(lambda _: True, count_max))
 
 
 @pytest.mark.parametrize(
