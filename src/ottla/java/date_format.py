@@ -5,13 +5,17 @@ from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
+from ottla.java.date_mistakes import intended_pattern
+
+FRACTION: Final = "."
+"""The letter of an `S` field that holds decimals. Java counts milliseconds there too, so its .5 is 5 ms."""
 MONTHS: Final = (
     *("January", "February", "March", "April", "May", "June"),
     *("July", "August", "September", "October", "November", "December"),
 )
 WEEKDAYS: Final = ("Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday")
 _PART: Final = re.compile(r"''|'(?P<quoted>(?:[^']|'')*+)'|(?P<letter>[a-zA-Z])(?P=letter)*|.", re.DOTALL)
-_NUMBERS: Final[dict[str, Callable[[datetime], int]]] = {
+NUMBERS: Final[dict[str, Callable[[datetime], int]]] = {
     "y": lambda at: at.year,
     "Y": lambda at: _week(at)[0],
     "M": lambda at: at.month,
@@ -40,20 +44,30 @@ class PatternField(NamedTuple):
 
     @property
     def is_number(self) -> bool:
-        return self.letter in _NUMBERS and not (self.letter in "ML" and self.width > 2)
+        is_month_name = self.letter in "ML" and self.width > 2
+        return self.letter == FRACTION or (self.letter in NUMBERS and not is_month_name)
 
 
 def compile_pattern(pattern: str) -> list[PatternField | str]:
-    """Split a pattern into fields and literal strings. Raises ValueError with Java's message."""
+    """Split a pattern into fields and literal strings.
+
+    Raises:
+        ValueError: If the pattern can't be what the user meant, or with Java's message if it is invalid.
+    """
+    if (intended := intended_pattern(pattern)) != pattern:
+        raise ValueError(f'Some of these letters mean something else in Java. Did you mean "{intended}"?')
+
     parts: list[PatternField | str] = []
     for token in _PART.finditer(pattern):
         letter = token["letter"]
         if token[0] == "'":
             raise ValueError("Unterminated quote")
-        if letter and letter not in _NUMBERS and letter not in "GEazZX":
+        if letter and letter not in NUMBERS and letter not in "GEazZX":
             raise ValueError(f"Illegal pattern character '{letter}'")
         if letter == "X" and len(token[0]) > 3:
             raise ValueError(f"invalid ISO 8601 format: length={len(token[0])}")
+        if letter == "S" and (len(token[0]) > 3 or parts[-1:] in (["."], [","])):
+            letter = FRACTION
 
         parts.append(
             PatternField(letter, len(token[0]))
@@ -70,8 +84,10 @@ def format_date(pattern: Sequence[PatternField | str], at: datetime) -> str:
 
 def _format_field(field: PatternField, at: datetime) -> str:
     letter, width = field
+    if letter == FRACTION:
+        return f"{at.microsecond // 1000:03}".ljust(width, "0")
     if field.is_number:
-        number = _NUMBERS[letter](at)
+        number = NUMBERS[letter](at)
         return str(number % 100 if width == 2 and letter in "yY" else number).zfill(width)
 
     if letter in "MLE":

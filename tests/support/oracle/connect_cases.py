@@ -104,28 +104,26 @@ FORMATS = [
     *(
         "EEE, d MMM yyyy HH:mm:ss Z",
         "EEEE MMMM d yyyy G z",
-        "YYYY-MM-dd",
         "YYYY-'W'ww-u",
-        "yyyy D k K ''x'' X",
+        "yyyy D k K a ''x'' X",
     ),
-    *("yyyy MM W E", "yyyy LLL F EEE zzzz", "yyyy-MM-dd HH:mm:ss.SSSSSS", "y-M-d H:m:s XX", "'o''clock' h"),
+    *("yyyy MM W E", "yyyy LLL F EEE zzzz", "yyyy-MM-dd HH:mm:ss,SSS", "y-M-d H:m:s XX", "'o''clock' h a"),
 ]
 DATE_TEXTS = {
-    "yyyy-MM-dd": ["%Y-%m-%d", "%Y-%m-%dT%H", "%Y-13-45", " %Y- %m-%d", "%Y/%m/%d", "%Y-%m"],
-    "yyyyMMdd": ["%Y%m%d", "%Y%m", "%Y%m1"],
-    "yyyyMMddHHmmssSSS": ["%Y%m%d%H%M%S123", "%Y%m%d%H%M%S%f"],
+    "yyyy-MM-dd": ["%Y-%m-%d", " %Y- %m-%d", "%Y/%m/%d", "%Y-%m"],
+    "yyyyMMdd": ["%Y%m%d", "%Y%m"],
+    "yyyyMMddHHmmssSSS": ["%Y%m%d%H%M%S123"],
     "yyyy-MM-dd'T'HH:mm:ss.SSSXXX": [
-        f"%Y-%m-%dT%H:%M:%S.25{zone}" for zone in ("Z", "+05:30", "-0800", "", "+24:00")
+        f"%Y-%m-%dT%H:%M:%S.250{zone}" for zone in ("Z", "+05:30", "-0800", "", "+24:00")
     ],
     "dd/MM/yy hh:mm a": ["%d/%m/%y %I:%M %p", "%d/%m/%Y 12:00 am"],
-    "HH:mm": ["%H:%M", "25:61"],
+    "HH:mm": ["%H:%M", "24:00"],
     "EEE, d MMM yyyy HH:mm:ss Z": [
         f"%a, %d %B %Y %X {zone}" for zone in ("-0700", "GMT", "PDT", "GMT+1:00", "CET")
     ],
-    "EEEE MMMM d yyyy G z": ["%A %b %d %Y AD UTC", "monday MAY 1 %Y AD EST"],
-    "YYYY-MM-dd": ["%Y-%m-%d"],
-    "YYYY-'W'ww-u": ["%Y-W%V-%u"],
-    "yyyy D k K ''x'' X": ["%Y %j 24 0 'x' +02"],
+    "EEEE MMMM d yyyy G z": ["%A %b %d %Y AD UTC", "monday MAY 4 2026 AD EST"],
+    "YYYY-'W'ww-u": ["%Y-W07-%u"],
+    "yyyy D k K a ''x'' X": ["%Y %j 24 0 AM 'x' +02"],
     "yyyy MM W E": ["%Y %m 2 %a"],
     "yyyy LLL F EEE zzzz": ["%Y %b 2 %a UTC"],
     "y-M-d H:m:s XX": ["%y-%m-%d %X -0130", "%Y-%m-%d %X Z"],

@@ -4,7 +4,6 @@ import re
 import socket
 from collections.abc import Iterator
 from datetime import UTC, date, datetime
-from typing import Any
 
 import pytest
 
@@ -14,7 +13,6 @@ from ottla.connect.connectors.hl7.extract_fields import ExtractHl7Fields
 from ottla.connect.connectors.hl7.source import MllpSource
 from ottla.connect.connectors.sql.sink.sink import SqlSink
 from ottla.connect.transforms.cast import Cast
-from ottla.connect.transforms.timestamp_converter import TimestampConverter
 from ottla.testing import SinkDriver, SourceDriver
 from tests.connect.connectors.hl7.samples import frame
 from tests.docs.page import blocks
@@ -104,15 +102,6 @@ def test_the_documented_table_of_times_is_accurate() -> None:
         row = transform.apply(Record(topic="adt", value=message)).value
         assert row["admitted"] == datetime.fromisoformat(f"{timestamp}Z")
         assert row["born"] == date.fromisoformat(day)
-
-
-def test_timestamp_converter_misreads_hl7_times_as_the_page_warns() -> None:
-    def converted(pattern: str, text: str) -> Any:
-        converter = TimestampConverter.from_properties({"target.type": "Timestamp", "format": pattern})
-        return converter.apply(Record(topic="adt", value=text)).value
-
-    assert converted("yyyyMMddHHmm", "20260211213015") == datetime(2026, 2, 13, 23, 15, tzinfo=UTC)
-    assert converted("yyyyMMddHHmmss", "20260211213015-0500") == datetime(2026, 2, 11, 21, 30, 15, tzinfo=UTC)
 
 
 @pytest.mark.parametrize("flag", ["Y", "yes", "1"])

@@ -3,17 +3,18 @@
 from datetime import UTC, datetime, timedelta
 
 from ottla.cli.java.exceptions import IllegalArgument
-from ottla.java.date_format import compile_pattern, format_date
+from ottla.java.date_format import PatternField, compile_pattern, format_date
 
 
-def formatted(pattern: str, wall_ms: int) -> str:
-    """Format a wall-clock time in the local time zone.
-
-    Raises:
-        IllegalArgument: If the pattern is invalid.
-    """
+def date_pattern(option: str | None) -> list[PatternField | str]:
+    """Compile the value of `--date-format`, raising IllegalArgument if it is invalid."""
     try:
-        parts = compile_pattern(pattern)
+        return compile_pattern(option or "yyyy-MM-dd HH:mm:ss:SSS")
     except ValueError as error:
         raise IllegalArgument(str(error)) from None
-    return format_date(parts, (datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=wall_ms)).astimezone())
+
+
+def formatted(pattern: list[PatternField | str], wall_ms: int) -> str:
+    """Format a wall-clock time in the local time zone."""
+    at = datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=wall_ms)
+    return format_date(pattern, at.astimezone())

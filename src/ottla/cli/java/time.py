@@ -7,7 +7,7 @@ from typing import Final
 from ottla.cli.java.exceptions import JavaException
 from ottla.java import duration as durations
 
-_DATE_TIME: Final = re.compile(r"(\d+)-(\d+)-(\d+)T(\d+):(\d+):(\d+)\.(\d{1,3})(Z|[+-]\d{2}(?::?\d{2})?)")
+_DATE_TIME: Final = re.compile(r"(\d{4})-(\d+)-(\d+)T(\d+):(\d+):(\d+)\.(\d{1,3})(Z|[+-]\d{2}(?::?[0-5]\d)?)")
 _PARSE_EXCEPTION: Final = "java.text.ParseException"
 
 
@@ -32,7 +32,7 @@ def parse_date_time_ms(text: str) -> int:
         moment = datetime(year, month, day, hour, minute, second, tzinfo=_zone(match[8]))
     except ValueError:
         raise JavaException(f'Unparseable date: "{zoned}"', _PARSE_EXCEPTION) from None
-    return int(moment.timestamp()) * 1000 + int(match[7])
+    return int(moment.timestamp()) * 1000 + int(match[7].ljust(3, "0"))
 
 
 def duration_ms(text: str) -> int:

@@ -13,7 +13,7 @@ from ottla.connect.converters.values.hash_map import hash_map_with_changes
 from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
 from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
-from ottla.connect.transforms.shared.date_parser import parse_date
+from ottla.connect.transforms.shared.date_parser import DateParser
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
 from ottla.java.date_format import compile_pattern, format_date
@@ -39,7 +39,7 @@ class TimestampConverter(KeyOrValue, ReadsFields):
     """The type to convert to."""
     format: str = ""
     """The pattern for string timestamps, in Java's `SimpleDateFormat` syntax, such as
-    `yyyy-MM-dd'T'HH:mm:ss.SSSXXX`."""
+    `yyyy-MM-dd'T'HH:mm:ss.SSSXXX`. Values must match all of it, and name a time that exists."""
     unix_precision: Literal["nanoseconds", "microseconds", "milliseconds", "seconds"] = setting(
         default="milliseconds", importance="LOW"
     )
@@ -59,7 +59,8 @@ class TimestampConverter(KeyOrValue, ReadsFields):
                 f"{self.format} ({error})"
             ) from None
 
-        self._this_year = timestamp_at(wall_ms()).year
+        this_year = timestamp_at(wall_ms()).year
+        self._parser = DateParser(self._pattern, this_year, is_date_only=self.target_type == "Date")
         self._schemas = SchemaCache(self._new_schema)
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
@@ -124,10 +125,10 @@ class TimestampConverter(KeyOrValue, ReadsFields):
         if not self._pattern:
             raise InvalidValue("The time is a string. Set format to its pattern.")
         try:
-            return parse_date(self._pattern, value, self._this_year)
-        except ValueError:
+            return self._parser.parse(value)
+        except ValueError as error:
             raise InvalidValue(
-                f"Could not parse timestamp: value does not match pattern ({self.format})"
+                f"Could not parse timestamp: value does not match pattern ({self.format}). {error}"
             ) from None
 
 

@@ -39,6 +39,13 @@ def test_a_pattern_that_yields_an_unsafe_directory_is_rejected(pattern: str) -> 
         check_pattern(pattern)
 
 
+@pytest.mark.parametrize("pattern", ["'Y'=YYYY/mm/dd/HH/mm", "'Y'=YYYY/MM/dd/HH/MM"])
+def test_a_pattern_that_mixes_up_months_and_minutes_is_rejected(pattern: str) -> None:
+    with pytest.raises(ValueError, match="Did you mean \"'Y'=yyyy/MM/dd/HH/mm\""):
+        check_pattern(pattern)
+    check_pattern("'Y'=YYYY/MM/dd/HH/mm")
+
+
 @pytest.mark.parametrize(
     "time",
     [86_400_000, "1970-01-02", "1970-01-02T01:00+01:00", date(1970, 1, 2), datetime(1970, 1, 2, tzinfo=UTC)],

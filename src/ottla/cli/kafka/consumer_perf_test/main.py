@@ -4,6 +4,7 @@ import asyncio
 import sys
 from typing import Final
 
+from ottla.cli.java.date_format import date_pattern
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import key_values, read_properties
@@ -73,7 +74,7 @@ def _measure(options: Options) -> None:
         timeout_ms=_TIMEOUT_MS if timeout_ms is None else max(timeout_ms, 0),
         interval_ms=_INTERVAL_MS if interval_ms is None else interval_ms,
         detailed=options.has("show-detailed-stats"),
-        date_format=options.text("date-format") or "yyyy-MM-dd HH:mm:ss:SSS",
+        date_format=date_pattern(options.text("date-format")),
         properties=properties,
     )
     asyncio.run(measure(test))

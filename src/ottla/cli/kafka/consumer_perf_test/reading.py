@@ -11,6 +11,7 @@ from ottla.cli.shared.clients import consumer
 from ottla.client import RebalanceListener
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
+from ottla.java.date_format import PatternField
 from ottla.protocol.ids import TopicPartition
 from ottla.server.runtime.loop.clock import Clock
 
@@ -26,7 +27,7 @@ class Test(NamedTuple):
     timeout_ms: int
     interval_ms: int
     detailed: bool
-    date_format: str
+    date_format: list[PatternField | str]
     properties: dict[str, str]
 
 
@@ -102,7 +103,9 @@ async def _read_all(client: Consumer, test: Test, rebalances: _RebalanceTimer) -
     return read
 
 
-def _report(read: _Totals, before: _Totals, rebalances: _RebalanceTimer, date_format: str) -> None:
+def _report(
+    read: _Totals, before: _Totals, rebalances: _RebalanceTimer, date_format: list[PatternField | str]
+) -> None:
     now = formatted(date_format, rebalances.clock.now().wall_ms)
     sys.stdout.write(f"{now}, 0, {_rates(read, before, read.at_ms - before.at_ms, rebalances.recent_ms)}\n")
     sys.stdout.flush()

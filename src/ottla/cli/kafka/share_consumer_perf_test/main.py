@@ -4,6 +4,7 @@ import asyncio
 import sys
 from typing import Final
 
+from ottla.cli.java.date_format import date_pattern
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import key_values, read_properties
@@ -64,7 +65,7 @@ def _measure(options: Options) -> None:
         consumers=_number(options, "threads", 1),
         detailed=options.has("show-detailed-stats"),
         per_consumer=options.has("show-consumer-stats"),
-        date_format=options.text("date-format") or "yyyy-MM-dd HH:mm:ss:SSS",
+        date_format=date_pattern(options.text("date-format")),
         properties=_properties(options),
     )
     asyncio.run(measure(test))

@@ -10,6 +10,7 @@ from ottla.cli.java.date_format import formatted
 from ottla.cli.kafka.consumer_perf_test.reading import MIB, format_rate, size_of
 from ottla.cli.shared.clients import share_consumer
 from ottla.client.share_consumer import ShareConsumer
+from ottla.java.date_format import PatternField
 from ottla.server.runtime.loop.clock import Clock
 
 _POLL_MS: Final = 100
@@ -28,7 +29,7 @@ class Test(NamedTuple):
     """Whether to report each consumer's progress at the end of every interval."""
     per_consumer: bool
     """Whether to report each consumer's totals."""
-    date_format: str
+    date_format: list[PatternField | str]
     properties: dict[str, str]
 
 

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from ottla.connect import DataError
 from ottla.connect.connectors.typed_fields.logical_types import decoders, unchanged, wall_ms_of
+from ottla.java.date_format import compile_pattern
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 _TOKEN: Final = re.compile(r"'([^']*)'|([A-Za-z])\2*|.", re.DOTALL)
@@ -50,6 +51,9 @@ def format_time(pattern: str, time: datetime) -> str:
 
 def check_pattern(pattern: str) -> None:
     check_path(format_time(pattern, _EPOCH))
+
+    # Joda-Time's Y is the calendar year. Its other letters can be mixed up just as SimpleDateFormat's can.
+    compile_pattern(_TOKEN.sub(lambda token: token[0].lower() if token[2] == "Y" else token[0], pattern))
 
 
 class TimeFolders:

@@ -1,18 +1,13 @@
-"""Parses times like a lenient `SimpleDateFormat` in UTC.
-
-For example, month 13 rolls over to January, and trailing text is ignored.
-"""
+"""Parses times strictly, with `SimpleDateFormat` patterns. A time without a zone is in UTC."""
 
 import re
 from collections.abc import Sequence
-from datetime import date
+from datetime import date, datetime, timedelta
 from typing import Final
 
 from ottla.connect.converters.values.times import DAY_MS, to_ms
-from ottla.java.date_format import MONTHS, WEEKDAYS, PatternField
+from ottla.java.date_format import FRACTION, MONTHS, NUMBERS, WEEKDAYS, PatternField
 
-_NUMBER: Final = re.compile(r"-?\d{1,18}")
-_BLANKS: Final = re.compile(r"[ \t]*")
 _ZONE_HOURS: Final = {
     "Coordinated Universal Time": 0,
     "UTC": 0,
@@ -39,99 +34,173 @@ _ZONE_HOURS: Final = {
     "PDT": -7,
     "HST": -10,
 }
-_MONTHS: Final = {name[:size]: number for size in (None, 3) for number, name in enumerate(MONTHS, 1)}
+_MONTHS: Final = {name[:size].lower(): number for size in (None, 3) for number, name in enumerate(MONTHS, 1)}
 _WORDS: Final = {
     "M": _MONTHS,
     "L": _MONTHS,
-    "E": {name[:size]: number for size in (None, 3) for number, name in enumerate(WEEKDAYS)},
-    "a": {"AM": 0, "PM": 12},
-    "G": {"AD": 1},
-    "z": {name: hours * 60 for name, hours in _ZONE_HOURS.items()},
+    "E": {name[:size].lower(): number or 7 for size in (None, 3) for number, name in enumerate(WEEKDAYS)},
+    "a": {"am": 0, "pm": 12},
+    "G": {"ad": 1},
+    "z": {name.lower(): hours * 60 for name, hours in _ZONE_HOURS.items()},
 }
-_OFFSET: Final = re.compile(r"(?i:GMT)([+-])(\d\d?):([0-5]\d)|([+-])(\d\d)([0-5]\d)", re.ASCII)
-_ISO_OFFSETS: Final = [
-    re.compile(rf"Z|([+-])(\d\d){minutes}", re.ASCII) for minutes in ("", r"([0-5]\d)", r":([0-5]\d)")
-]
-_SAME_AS: Final = {"L": "M", "u": "E", "k": "H", "K": "h", "Z": "z", "X": "z"}
+_SAME_AS: Final = {"L": "M", "E": "u", "k": "H", "K": "h", "Z": "z", "X": "z", FRACTION: "S"}
+_RANGES: Final = {
+    **dict.fromkeys("yY", ("year", 1, 9999)),
+    **dict.fromkeys("ML", ("month", 1, 12)),
+    **dict.fromkeys("WF", ("week of the month", 1, 6)),
+    **dict.fromkeys("Eu", ("weekday", 1, 7)),
+    **dict.fromkeys("Hk", ("hour", 0, 24)),
+    "w": ("week", 1, 53),
+    "D": ("day of the year", 1, 366),
+    "d": ("day", 1, 31),
+    "h": ("hour", 0, 12),
+    "K": ("hour", 0, 11),
+    "m": ("minute", 0, 59),
+    "s": ("second", 0, 59),
+    "S": ("millisecond", 0, 999),
+}
+
+_HOUR: Final = r"(?:[01]\d|2[0-3])"
+_ISO_OFFSETS: Final = [rf"Z|[+-]{_HOUR}{minutes}" for minutes in ("", r"[0-5]\d", r":[0-5]\d")]
+_OFFSET: Final = rf"(?i:GMT)[+-](?:{_HOUR}|\d):[0-5]\d|[+-]{_HOUR}[0-5]\d"
+_END_OF_TIME: Final = (
+    r"(?:[:.]?[0-5]\d){0,2}(?:[.,:]\d+)?"
+    r"(?i:\s?[ap]\.?\s?m\.?|\s?h)?"
+    r"\s?(?:[A-Z]{1,5})?(?:[+-]\d\d?(?::?\d\d)?)?"
+)
+_TIME_AFTER_DATE: Final = (
+    rf"(?:T|[\s,:_-]{{1,3}}(?=\d\d?(?:[:.]?[0-5]\d|\s?[AaPp])))(?:{_HOUR}|24|\d){_END_OF_TIME}"
+    r"|Z|[+-]\d\d:\d\d"
+)
 
 
-def parse_date(pattern: Sequence[PatternField | str], text: str, this_year: int) -> int:
-    """Parse a date string, and return it as epoch milliseconds.
+class DateParser:
+    """Parses strings that match one pattern completely, and that name a time that exists."""
 
-    A two-digit year is placed in the century that began 80 years ago. Raises ValueError.
-    """
-    position = 0
-    values = {}
-    for part, following in zip(pattern, [*pattern[1:], ""], strict=True):
-        if isinstance(part, str):
-            if not text.startswith(part, position):
-                raise ValueError
-            position += len(part)
-            continue
+    def __init__(self, pattern: Sequence[PatternField | str], this_year: int, *, is_date_only: bool) -> None:
+        """Prepare to parse `pattern`.
 
-        start = _BLANKS.match(text, position).end()  # type: ignore[union-attr]  # the pattern always matches
-        if part.is_number:
-            is_adjacent = isinstance(following, PatternField) and following.is_number
-            number, position = _number(text, start, position + part.width if is_adjacent else None)
-            if part.letter in "yY" and part.width <= 2 and position - start == 2 and number >= 0:
-                number = this_year - 80 + (number - this_year + 80) % 100
-            if (part.letter, number) in (("k", 24), ("h", 12)):
-                number = 0
-        else:
-            number, position = _word(part, text, start)
-        values[_SAME_AS.get(part.letter, part.letter)] = number
+        Args:
+            pattern: The result of `compile_pattern`.
+            this_year: Two-digit years are placed in the century that began 80 years before this one.
+            is_date_only: Whether the caller discards the time, so that a value may have one that the
+                pattern lacks.
+        """
+        self._fields = [part for part in pattern if isinstance(part, PatternField)]
+        self._first_year = this_year - 80
 
-    hour = values.get("H", values.get("h", 0) + values.get("a", 0))
-    minutes = hour * 60 + values.get("m", 0) - values.get("z", 0)
-    return _day_ms(values) + (minutes * 60 + values.get("s", 0)) * 1000 + values.get("S", 0)
+        padded = ["", *pattern, ""]
+        self._expression = re.compile("".join(map(_expression, padded, pattern, padded[2:])))
+
+        has_time = any(field.letter in "HkKh" for field in self._fields)
+        unused_time = _END_OF_TIME if has_time else _TIME_AFTER_DATE
+        self._allowed_rest = re.compile(unused_time) if is_date_only else None
+
+    def parse(self, text: str) -> int:
+        """Return epoch milliseconds, or raise ValueError with a reason that doesn't reveal the text."""
+        match = self._expression.match(text)
+        if match is None:
+            raise ValueError("Set format to the pattern that the values have.")
+        numbers = list(map(self._number, self._fields, match.groups()))
+
+        rest = text[match.end() :].rstrip()
+        if rest and not (self._allowed_rest and self._allowed_rest.fullmatch(rest)):
+            raise ValueError("The value has text after the end of the pattern. Extend format to cover it.")
+
+        letters = [_SAME_AS.get(field.letter, field.letter) for field in self._fields]
+        found = dict(zip(letters, numbers, strict=True))
+        day = _day(found)
+
+        # `_day` rolls 31 April over into May and ignores redundant fields, so compare its result with each.
+        for letter in "dDwWFuMyY":
+            if letter in found and NUMBERS[letter](day) != found[letter]:
+                raise ValueError(f"The {_RANGES[letter][0]} doesn't fit the rest of the date.")
+        return to_ms(day) + _time_ms(found) - found.get("z", 0) * 60_000
+
+    def _number(self, field: PatternField, text: str) -> int:
+        """Return a field's value, which for a zone is its offset in minutes."""
+        letter = field.letter
+        if letter == FRACTION:
+            return int(text[:3].ljust(3, "0"))
+        if letter in "zZX":
+            return _offset_minutes(text)
+        if not field.is_number:
+            return _WORDS[letter][text.lower()]
+
+        number = int(text)
+        if letter in "yY" and len(text) not in (4, max(4, field.width)):
+            if field.width > 2:
+                raise ValueError("The year must have four digits.")
+            if len(text) != 2:
+                raise ValueError("The year must have two or four digits.")
+            number = self._first_year + (number - self._first_year) % 100
+
+        name, lowest, highest = _RANGES[letter]
+        if not lowest <= number <= highest:
+            raise ValueError(f"The {name} is out of range. Check the order of the fields in format.")
+        return 0 if (letter, number) in (("k", 24), ("h", 12)) else number
 
 
-def _number(text: str, start: int, end: int | None) -> tuple[int, int]:
-    match = _NUMBER.match(text, start, end or len(text))
-    if match is None or (end or 0) > len(text):
-        raise ValueError
-    return int(match[0]), match.end()
+def _expression(previous: PatternField | str, part: PatternField | str, following: PatternField | str) -> str:
+    """Return the regular expression for one part of a pattern. Like Java, it skips blanks before a field."""
+    if isinstance(part, str):
+        return re.escape(part)
+
+    letter, width = part
+    touches_number = any(isinstance(each, PatternField) and each.is_number for each in (previous, following))
+    if letter == "X":
+        expression = _ISO_OFFSETS[width - 1]
+    elif letter in "zZ":
+        expression = f"{_OFFSET}|(?ai:{'|'.join(_WORDS['z'])})"
+    elif not part.is_number:
+        expression = f"(?ai:{'|'.join(_WORDS[letter])})"
+    elif touches_number and width > 1:
+        expression = rf"\d{{{4 if letter in 'yY' and width == 3 else width}}}"
+    elif letter in ("y", "Y", FRACTION):
+        expression = r"\d{1,12}"
+    else:
+        expression = rf"\d{{1,{max(width, 3 if letter in 'DS' else 2)}}}"
+    return rf"[ \t]*+({expression})"
 
 
-def _word(field: PatternField, text: str, start: int) -> tuple[int, int]:
-    """Parse a name or a time zone, and return its numeric value (minutes for a zone) and its end position."""
-    letter = _SAME_AS.get(field.letter, field.letter)
-    offset = _ISO_OFFSETS[field.width - 1] if field.letter == "X" else _OFFSET
-    if letter == "z" and (match := offset.match(text, start)):
-        sign, hours, minutes, *_ = *filter(None, match.groups()), "0", "0", "0"
-        if int(hours) > 23:
-            raise ValueError
-        return (int(hours) * 60 + int(minutes)) * (-1 if sign == "-" else 1), match.end()
-    if field.letter != "X" and text[start : start + 4].upper() not in ("GMT+", "GMT-"):
-        for name, number in _WORDS[letter].items():
-            if text[start : start + len(name)].lower() == name.lower():
-                return number, start + len(name)
-    raise ValueError
+def _offset_minutes(zone: str) -> int:
+    offset = re.search(r"([+-])(\d\d?):?(\d\d)?", zone)
+    if offset is None:
+        return 0 if zone == "Z" else _WORDS["z"][zone.lower()]
+    return (int(offset[2]) * 60 + int(offset[3] or 0)) * (-1 if offset[1] == "-" else 1)
 
 
-def _day_ms(found: dict[str, int]) -> int:
-    years, month = divmod(found.get("M", 1) - 1, 12)
-    year = found.get("y", 1970)
-    weekday = found.get("E", 0) % 7
+def _time_ms(found: dict[str, int]) -> int:
+    hour = found.get("H", found.get("h", 0) + found.get("a", 0))
+    if "a" in found and found["a"] != hour // 12 % 2 * 12:
+        raise ValueError("The hour contradicts AM or PM. For a twelve-hour clock, use hh instead of HH.")
 
-    if ("Y" in found and "y" not in found) or ("w" in found and "d" not in found):
-        first = _first(found.get("Y", year), 1)
-        days = 7 * (found.get("w", 1) - 1) + weekday - first.isoweekday() % 7
+    time_ms = ((hour * 60 + found.get("m", 0)) * 60 + found.get("s", 0)) * 1000 + found.get("S", 0)
+    if time_ms > DAY_MS:  # 24:00 is the end of the day
+        raise ValueError("The hour is out of range.")
+    return time_ms
+
+
+def _day(found: dict[str, int]) -> datetime:
+    year = found.get("y", found.get("Y", 1970))
+    weekday = found.get("u", 0) % 7
+
+    if "w" in found and not found.keys() & "dD":
+        first = date(found.get("Y", year), 1, 1)
+        days = 7 * (found["w"] - 1) + weekday - first.isoweekday() % 7
     elif "D" in found and "d" not in found:
-        first = _first(year, 1)
+        first = date(year, 1, 1)
         days = found["D"] - 1
     else:
-        first = _first(year + years, month + 1)
-        if "d" in found or not found.keys() & "EFW":
+        first = date(year, found.get("M", 1), 1)
+        if "d" in found or not found.keys() & "uFW":
             days = found.get("d", 1) - 1
         elif "W" in found:
             days = 7 * (found["W"] - 1) + weekday - first.isoweekday() % 7
         else:
             days = 7 * (found.get("F", 1) - 1) + (weekday - first.isoweekday()) % 7
-    return to_ms(first) + days * DAY_MS
 
-
-def _first(year: int, month: int) -> date:
-    if not 1 <= year <= 9999:
-        raise ValueError
-    return date(year, month, 1)
+    try:
+        return datetime.combine(first + timedelta(days), datetime.min.time())
+    except OverflowError:
+        raise ValueError("The year is out of range.") from None
