@@ -1,4 +1,4 @@
-# The steps of .ci/run, in parallel jobs. Pull requests run a subset: see CI.md.
+# The steps of .ci/run, in parallel jobs. Pull requests run a subset: see docs/development/ci.md.
 name: CI
 
 on:

@@ -78,7 +78,7 @@ jobs:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: { pattern: journal-*, merge-multiple: true, path: build/journals }
       - name: Merge the journals into a new results page
-        run: rm docs/test-results.md && python3 -m tools.docs.results build/journals
+        run: python3 -m tools.docs.results build/journals
       - if: always()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
-        with: { name: test-results, path: docs/test-results.md, overwrite: true }
+        with: { name: test-results, path: build/test-results.md, overwrite: true }
