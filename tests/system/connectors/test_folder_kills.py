@@ -6,15 +6,8 @@ import pytest
 
 from tests.system.connectors.deployment import deployed
 
-NAMES = (
-    "before-rename",
-    "after-rename",
-    "after-rename",
-    "after-rename-grown",
-    "after-link-grown",
-    "after-unlink-grown",
-)
-"""The files to deliver, in order. The third one arrives before the second one's offset has been deleted."""
+NAMES = ("before-claim", "after-claim", "before-move", "after-move", "after-move")
+"""The files to deliver, in order. The last one has the same name and content as the one before."""
 
 
 @pytest.mark.parametrize("exactly_once", ["enabled", pytest.param("disabled", marks=pytest.mark.slow)])
@@ -35,12 +28,12 @@ def test_a_task_that_is_killed_during_a_move_delivers_each_line_once(
         for count, name in enumerate(NAMES, 1):
             (folder / ".upload").write_text(f"{name} 1\n")
             (folder / ".upload").rename(folder / name)
-            expected += [f"{name} 1", f"{name} 2"] if name.endswith("-grown") else [f"{name} 1"]
+            expected.append(f"{name} 1")
 
             worker.expect((tmp_path / f"killed-{name}").exists)
             worker.expect(lambda: len(list(finished.iterdir())), equals=count)
             deployment.kafka.read(topic, len(expected), timeout_ms=120_000)
-            worker.expect(lambda: list(folder.iterdir()), equals=[finished])
+            worker.expect(lambda: list(folder.glob(".reading/*/*")), equals=[])
 
         assert [(record.value or b"").decode() for record in deployment.kafka.read(topic)] == expected
     assert sorted(line for path in finished.iterdir() for line in path.read_text().splitlines()) == sorted(

@@ -2,45 +2,30 @@
 
 import os
 import signal
-from collections.abc import Callable
-from functools import partial
 from pathlib import Path
-from typing import Any
 
 from ottla.connect.connectors.folder.source import FolderSource
 
 
 class KilledMover(FolderSource):
-    """Dies once for each file, at the step that the file is named after, such as `after-rename`.
-
-    If the name ends with `-grown`, a line is appended just before the file's first rename.
-    """
+    """Dies once for each file, at the step that the file is named after, such as `after-claim`."""
 
     class_name = "killed_mover.KilledMover"
 
     def open(self) -> None:
-        for name in ("rename", "link", "unlink"):
-            setattr(os, name, partial(self._intercept, name, getattr(os, name)))
+        rename = os.rename
+
+        def rename_or_die(path: Path, target: Path) -> None:
+            step = "move" if target.parent == self.finished_path else "claim"
+            self._die_at(f"before-{step}", path.name)
+            rename(path, target)
+            self._die_at(f"after-{step}", path.name)
+
+        os.rename = rename_or_die
         super().open()
 
-    def _intercept(
-        self, name: str, call: Callable[..., None], path: Path, *others: Any, **options: Any
-    ) -> None:
-        file = Path(path).name.partition(".")[0]
-        if name == "rename" and file.endswith("-grown") and self._is_first_time(f"grown-{file}"):
-            with path.open("a") as content:
-                content.write(f"{file} 2\n")
-
-        self._die_at(f"before-{name}", file)
-        call(path, *others, **options)
-        self._die_at(f"after-{name}", file)
-
-    def _die_at(self, step: str, file: str) -> None:
-        if file.startswith(step) and self._is_first_time(f"killed-{file}"):
+    def _die_at(self, step: str, name: str) -> None:
+        marker = self.folder.parent / f"killed-{name}"
+        if name == step and not marker.exists():
+            marker.touch()
             os.kill(os.getpid(), signal.SIGKILL)
-
-    def _is_first_time(self, event: str) -> bool:
-        marker = self.folder.parent / event
-        is_first = not marker.exists()
-        marker.touch()
-        return is_first

@@ -9,22 +9,22 @@ from tests.system.upgrade.site import Site
 def store_and_check(site: Site) -> Iterator[None]:
     exported, imported = site.directory / "exported.txt", site.directory / "imported.txt"
     exported.write_text("first\nsecond\n")
-    worker = _start_worker(site)
+    worker = start_worker(site, "lab")
     worker.put("source", "FileStreamSource", file=exported, topic="lab-lines")
     worker.put("sink", "FileStreamSink", file=imported, topics="lab-lines")
     worker.put("stopped", "FileStreamSink", file=site.directory / "unused.txt", topics="unused")
     worker.expect(lambda: worker.request("PUT", "/connectors/stopped/stop")[0], equals=204)
 
     # These connectors deliver at least once, so a crash may repeat any record whose offset isn't stored.
-    worker.expect(lambda: _offsets(worker, "source", "position"), equals=[len("first\nsecond\n")])
-    worker.expect(lambda: _offsets(worker, "sink", "kafka_offset"), equals=[2])
+    worker.expect(lambda: offsets_of(worker, "source", "position"), equals=[len("first\nsecond\n")])
+    worker.expect(lambda: offsets_of(worker, "sink", "kafka_offset"), equals=[2])
     configs = _configs(worker)
 
     yield
 
     with exported.open("a") as file:
         file.write("third\n")
-    worker = _start_worker(site)
+    worker = start_worker(site, "lab")
     worker.expect(lambda: "third" in lines_of(imported))
     assert lines_of(imported) == site.values("lab-lines") == ["first", "second", "third"]
     assert _configs(worker) == configs
@@ -32,8 +32,8 @@ def store_and_check(site: Site) -> Iterator[None]:
     assert worker.stop() == 0
 
 
-def _start_worker(site: Site) -> WorkerProcess:
-    properties = distributed("lab", replicas=len(site.cluster.nodes)) | {
+def start_worker(site: Site, group: str) -> WorkerProcess:
+    properties = distributed(group, replicas=len(site.cluster.nodes)) | {
         "scheduled.rebalance.max.delay.ms": "0"
     }
     worker = WorkerProcess(site.directory, site.bootstrap, properties).launch()
@@ -42,7 +42,7 @@ def _start_worker(site: Site) -> WorkerProcess:
     return worker
 
 
-def _offsets(worker: WorkerProcess, name: str, field: str) -> list[object]:
+def offsets_of(worker: WorkerProcess, name: str, field: str) -> list[object]:
     status, body = worker.request("GET", f"/connectors/{name}/offsets")
     return [entry["offset"][field] for entry in body["offsets"]] if status == 200 else []
 

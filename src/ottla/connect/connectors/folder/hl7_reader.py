@@ -17,11 +17,9 @@ class Hl7Reader:
 
     def __init__(self, descriptor: int, *, encoding: str, overrides: bool, record_bytes_max: int) -> None:
         self._descriptor = descriptor
-        self._encoding = encoding
+        self.encoding = encoding
         self._bytes_max = record_bytes_max
         self._overrides = overrides
-        self.has_open_message = False
-        """Whether the last `read` held back a message because more segments may follow."""
 
     def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[ParsedRange]:
         """Yield the ranges that start at or after `position`, each with a `Message` as its value."""
@@ -36,11 +34,14 @@ class Hl7Reader:
 
         if is_last and data:
             ends.append(len(data))
-        self.has_open_message = not is_envelope(data[max(ends, default=0) :])
 
         for start, end in zip([0, *ends], ends, strict=False):
             raw = data[start:end]
             yield ParsedRange(raw, rejection=_TOO_LONG) if is_in_line and not start else self._parse(raw)
+
+    def has_open_record(self, position: int) -> bool:
+        """Return whether the bytes that `read` has left at `position` begin a message."""
+        return not is_envelope(os.pread(self._descriptor, self._bytes_max, position))
 
     def _parse(self, data: bytes) -> ParsedRange:
         if is_envelope(data):
@@ -51,7 +52,7 @@ class Hl7Reader:
             message = data
 
         try:
-            parsed = parse_single(message.removesuffix(b"\x0b"), self._encoding, overrides=self._overrides)
+            parsed = parse_single(message.removesuffix(b"\x0b"), self.encoding, overrides=self._overrides)
         except Hl7Error as error:
             return ParsedRange(data, rejection=str(error))
         return ParsedRange(data, parsed)

@@ -53,7 +53,7 @@ class Reader:
         if start in (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE):
             raise ConnectError("The file is in UTF-32, which is not supported.")
         self._mark = next((mark for mark in _MARKS if start.startswith(mark)), b"")
-        self._encoding = _MARKS.get(self._mark, codecs.lookup(encoding).name)
+        self.encoding = _MARKS.get(self._mark, codecs.lookup(encoding).name)
 
     def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[ParsedRange]:
         """Yield the ranges from `position` on. A finished file's last line doesn't need a line break."""
@@ -71,6 +71,11 @@ class Reader:
             self._read_header(start, position)
         yield from self._ranges(position, is_in_line=is_in_line, is_finished=is_finished)
 
+    def has_open_record(self, position: int) -> bool:
+        """Return whether the bytes that `read` has left at `position` begin a record."""
+        rest = os.pread(self._descriptor, self._bytes_max, position).decode(self.encoding, errors="replace")
+        return not self._needs_header and not self._format.is_blank(rest.strip("\0"))
+
     def _find_content(self) -> int | None:
         """Return the position after the byte order mark and the skipped lines.
 
@@ -81,7 +86,7 @@ class Reader:
         remaining = self._skipped_lines
         while remaining:
             data = os.pread(self._descriptor, self._bytes_max, position)
-            lines = complete_lines(data, self._encoding)[:remaining]
+            lines = complete_lines(data, self.encoding)[:remaining]
             if not lines and len(data) == self._bytes_max:
                 raise ConnectError("A line skipped by csv.skip.lines is longer than record.max.bytes.")
             if not lines:
@@ -103,12 +108,12 @@ class Reader:
         if is_finished and data == PADDING:  # `padding_size` leaves these bytes in case more NULs follow
             yield ParsedRange(data, is_in_line=is_in_line)
             return
-        if not is_in_line and (size := padding_size(data, self._encoding)):
+        if not is_in_line and (size := padding_size(data, self.encoding)):
             yield ParsedRange(data[:size])
             return
 
         is_full = len(data) == self._bytes_max
-        lines = complete_lines(data, self._encoding)
+        lines = complete_lines(data, self.encoding)
         rest = data[sum(map(len, lines)) :]
         if is_full and not lines:
             yield ParsedRange(data, rejection="The line is longer than record.max.bytes.", is_in_line=True)
@@ -138,11 +143,11 @@ class Reader:
                     return
 
     def _is_complete(self, line: bytes) -> bool:
-        text = line.decode(self._encoding, errors="replace")
+        text = line.decode(self.encoding, errors="replace")
         return not self._needs_line_break and self._format.is_complete(text)
 
     def _rest_of_line(self, data: bytes, *, is_in_line: bool) -> ParsedRange:
-        is_blank = self._format.is_blank(data.decode(self._encoding, errors="replace"))
+        is_blank = self._format.is_blank(data.decode(self.encoding, errors="replace"))
         reason = "This is the rest of a line that was too long, or that had already been read."
         return ParsedRange(data, rejection=None if is_blank else reason, is_in_line=is_in_line)
 
@@ -156,7 +161,7 @@ class Reader:
         for _ in range(_ATTEMPTS_PER_RECORD_MAX):
             data = b"".join(lines[start:end])
             try:
-                text = data.decode(self._encoding)
+                text = data.decode(self.encoding)
                 if "\0" in text:
                     return self._reject(data, _HAS_NUL), end - start
                 return ParsedRange(data, self._format.parse(text)), end - start
@@ -167,7 +172,7 @@ class Reader:
             except DataError as error:
                 return self._reject(data, str(error)), end - start
             except UnicodeDecodeError:
-                reason = f"The line is not valid {self._encoding}. Change the encoding setting."
+                reason = f"The line is not valid {self.encoding}. Change the encoding setting."
                 return self._reject(data, reason), end - start
 
             end = next((index + 1 for index in range(end, len(lines)) if self._closes_quote(lines[index])), 0)
@@ -176,7 +181,7 @@ class Reader:
         return self._reject(lines[start], reason), 1
 
     def _closes_quote(self, line: bytes) -> bool:
-        return '"' in line.decode(self._encoding, errors="replace").replace('""', "")
+        return '"' in line.decode(self.encoding, errors="replace").replace('""', "")
 
     @property
     def _needs_header(self) -> bool:

@@ -1,32 +1,31 @@
 """`FolderSource`, a connector that reads the files in a directory."""
 
-import asyncio
 import codecs
 import csv
 import os
-from collections import deque
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final, Literal
 
 from ottla import __version__
-from ottla.client.runtime.ports import current_ports
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
+from ottla.connect.connectors.folder.delivery import Delivery, Parsed
 from ottla.connect.connectors.folder.formats import SKIP, Csv, JsonLines, Lines
 from ottla.connect.connectors.folder.hl7_reader import Hl7Reader
-from ottla.connect.connectors.folder.mover import Mover
 from ottla.connect.connectors.folder.reader import Reader
-from ottla.connect.connectors.folder.tracker import TrackedFile, Tracker, is_unchanged
+from ottla.connect.connectors.folder.tracked_file import OPTIONAL_NUMBERS, TrackedFile, printable
+from ottla.connect.connectors.folder.waiting import Waiting
 from ottla.connect.connectors.hl7.patient_key import PatientKey
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
 
 _GZIP_MAGIC: Final = b"\x1f\x8b\x08"
+_STRING: Final = Schema(Type.STRING)
 
 
 def _check_encoding(name: str) -> None:
@@ -66,8 +65,8 @@ class FolderSource(Source, PatientKey):
     topic: str = setting(check=check_not_empty, importance="HIGH")
     """The topic to write the records to."""
     pattern: str = "*"
-    """A glob pattern for the files to read, such as `*.csv`. A file that gets renamed is still read to the
-    end."""
+    """A glob pattern for the files to read, such as `*.csv`, in any letter case. A file that gets renamed
+    is still read to the end."""
     format: Literal["lines", "json", "csv", "hl7"] = "lines"
     """How to parse the files.
 
@@ -93,17 +92,17 @@ class FolderSource(Source, PatientKey):
     """The encoding of files without a byte order mark, such as `cp1252` or `utf-16-le`."""
     encoding_override: bool = False
     """Whether to use `encoding` for all HL7 messages, regardless of MSH-18. MSH-18 is corrected to match."""
-    last_line_wait_ms: int = setting(default=60_000, at_least=-1)
-    """How long a file must stay unchanged before a final line that lacks a line break is read.
+    last_line_wait_ms: int | None = setting(default=None, at_least=-1)
+    """How long a file must stay unchanged to count as complete, or -1 if the files are logs.
 
-    With `format=json`, a complete object or array is read at once. With -1, a line is never read without its
-    line break.
+    A last record without its end is read once its file is complete, and newer files wait for it. In a log, it
+    is never read. If this isn't set, the task fails when it would have to guess.
     """
     finished_path: Path | None = None
     """An existing directory to move each file to, once all its records are stored in Kafka.
 
-    The file must also have been unchanged for `last.line.wait.ms`. The directory must be on the same file
-    system as `folder`. Don't use this setting for files that their writer keeps open or reopens.
+    Only complete files are then read, so `last.line.wait.ms` must be 0 or more. The directory must be on the
+    same file system as `folder`.
     """
     record_max_bytes: int = setting(default=1_000_000, at_least=1024, at_most=2**28)
     """The maximum line length in bytes. Longer lines are treated as invalid records."""
@@ -123,8 +122,11 @@ class FolderSource(Source, PatientKey):
         if self.format != "csv" and self.csv_ignore_quotations:
             raise ConfigException("csv.ignore.quotations needs format=csv.")
 
-        if self.finished_path is not None and self.last_line_wait_ms < 0:
-            raise ConfigException("finished.path needs a last.line.wait.ms of 0 or more.")
+        if self.finished_path is not None and (self.last_line_wait_ms is None or self.last_line_wait_ms < 0):
+            raise ConfigException(
+                "finished.path needs a last.line.wait.ms of 0 or more: 0 if files are complete when they "
+                "appear, or else the longest pause in an upload."
+            )
         if self.finished_path == self.folder:
             raise ConfigException("finished.path is the same directory as folder. Use a subdirectory.")
 
@@ -134,164 +136,69 @@ class FolderSource(Source, PatientKey):
 
     def open(self) -> None:
         csv.field_size_limit(max(csv.field_size_limit(), self.record_max_bytes))
-        self._tracker = Tracker(self.folder, self.task.offsets())
-        self._unread: deque[TrackedFile] = deque()
-        self._unfinished: TrackedFile | None = None
-        """The file whose last record is held back until `last.line.wait.ms` has passed.
-
-        Newer files must not overtake this file.
-        """
-        self._was_unread: set[TrackedFile] = set()
-        """The files that had unread bytes at the last scan."""
-        self._growing: set[TrackedFile] = set()
-        """The files that changed while they still had unread bytes."""
-        self._changed_s: dict[TrackedFile, tuple[os.stat_result, float]] = {}
-        """When each non-empty file was last seen to change.
-
-        The file's mtime is not used for this, because it may come from another machine's clock.
-        """
-
-        self._mover = None
-        if self.finished_path is not None:
-            self._mover = Mover(self.folder, self.finished_path, self.task.allows)
-            self._tracker.forget_moved(self._mover.recover)
-
-    async def poll(self) -> list[SourceRecord]:
-        now_s = current_ports().wall_s()
-        if not self._unread:
-            await asyncio.to_thread(self._scan, now_s)
-            if self._mover is not None:
-                await self._move_delivered(self._mover, now_s)
-            for partition, offset in self._tracker.pop_changes(now_s):
-                await self.task.advance(partition, offset)
-        return await asyncio.to_thread(self._next_records, now_s) if self._unread else []
-
-    def check_offset(self, partition: Position | None, offset: Position) -> None:
-        types = {"filename": str, "position": int, "checksum": int}
-        if partition is None or any(type(offset.get(key)) is not expected for key, expected in types.items()):
-            raise ConnectError(
-                f"An offset needs the fields {', '.join(types)}. To read a file again, delete its offset."
-            )
-
-    def _scan(self, now_s: float) -> None:
-        self._unread += self._tracker.scan(self._is_wanted, now_s)
-        before = self._changed_s
-        files = [*self._unread, *self._tracker.fully_read()]
-        self._changed_s = {file: self._last_change(file, now_s) for file in files}
-
-        still_unread = self._was_unread.intersection(self._unread)
-        self._growing = {
-            file for file in still_unread if file in self._growing or before[file] != self._changed_s[file]
-        }
-        self._was_unread = set(self._unread)
-
-    async def _move_delivered(self, mover: Mover, now_s: float) -> None:
-        delivered = [
-            file
-            for file in self._tracker.fully_read()
-            if self._has_waited(file, now_s) and self.task.stored_offset(file.partition) == file.offset
-        ]
-        moved = await asyncio.to_thread(mover.move, delivered)
-        self._tracker.forget_moved(lambda file: file in moved)
-        self.task.warn(mover.warning)
-
-    def _has_waited(self, file: TrackedFile, now_s: float) -> bool:
-        _, changed_s = self._changed_s[file]
-        return 0 <= self.last_line_wait_ms <= (now_s - changed_s) * 1000
-
-    def _next_records(self, now_s: float) -> list[SourceRecord]:
-        """Read the next records from the oldest file that has an unread record."""
-        while self._unread:
-            position = self._unread[0].position
-            if records := self._read(self._unread[0], now_s):
-                return records
-            if self._unread[0].position == position and self._unread.popleft() is self._unfinished:
-                self._unread.clear()
-        return []
-
-    def _is_wanted(self, name: str) -> bool:
-        return fnmatchcase(name, self.pattern)
-
-    def _last_change(self, file: TrackedFile, now_s: float) -> tuple[os.stat_result, float]:
-        assert file.seen is not None, "the scan sets `seen` on every file that it returns"
-        previous = self._changed_s.get(file)
-        return (
-            previous if previous is not None and is_unchanged(previous[0], file.seen) else (file.seen, now_s)
+        self._delivery = Delivery(
+            self.task,
+            self.folder,
+            self.finished_path,
+            Waiting(self.last_line_wait_ms),
+            is_wanted=self._is_wanted,
+            parse=self._parse,
+            is_ordered=self.format in ("csv", "hl7"),
         )
 
-    def _read(self, file: TrackedFile, now_s: float) -> list[SourceRecord]:
-        path = self.folder / file.name
-        seen, _ = self._changed_s[file]
+    async def poll(self) -> list[SourceRecord]:
+        return await self._delivery.poll()
 
-        try:
-            descriptor = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
-        except FileNotFoundError:
-            return []
-
-        try:
-            status = os.fstat(descriptor)
-            if not os.path.samestat(seen, status) or file.read_edges(descriptor) != file.edges:
-                return []  # the next scan will work out what happened
-            if file.position >= seen.st_size:
-                return []  # stop here, so that a constantly growing file can't starve the others
-            if os.pread(descriptor, len(_GZIP_MAGIC), 0) == _GZIP_MAGIC:
-                raise ConnectError(
-                    "The file is compressed with gzip, which is not supported. "
-                    "To ignore compressed files, set a pattern that doesn't match them."
-                )
-
-            has_waited = self._has_waited(file, now_s)
-            records = self._parse_records(
-                file, descriptor, is_finished=has_waited and is_unchanged(seen, status)
+    def check_offset(self, partition: Position | None, offset: Position) -> None:
+        required = {"filename": str, "position": int, "checksum": int}
+        types = dict.fromkeys(OPTIONAL_NUMBERS & offset.keys(), int) | required
+        if partition is None or any(type(offset.get(key)) is not expected for key, expected in types.items()):
+            raise ConnectError(
+                f"An offset needs the fields {', '.join(required)}. To read a file again, delete its offset."
             )
-            file.edges = file.read_edges(descriptor)
 
-            if self.format == "csv":
-                # Don't wait for a growing file: it may never be finished, and would block the others.
-                is_waiting = file.position < seen.st_size and self.last_line_wait_ms >= 0 and not has_waited
-                self._unfinished = file if is_waiting and file not in self._growing else None
-        except ConnectError as error:
-            raise ConnectError(f"{path}: {error} Correct the file, or move it away.") from None
-        finally:
-            os.close(descriptor)
-        return records
+    def _is_wanted(self, name: str) -> bool:
+        return fnmatchcase(name.casefold(), self.pattern.casefold())
 
-    def _parse_records(self, file: TrackedFile, descriptor: int, *, is_finished: bool) -> list[SourceRecord]:
+    def _parse(self, file: TrackedFile, descriptor: int, is_finished: bool) -> Parsed:
+        """Read a file's next records, and advance its position."""
+        if os.pread(descriptor, len(_GZIP_MAGIC), 0) == _GZIP_MAGIC:
+            raise ConnectError(
+                "The file is compressed with gzip, which is not supported. "
+                "To ignore compressed files, set a pattern that doesn't match them."
+            )
+
         format_ = self._new_format()
-        records = []
-        headers = (Header("file.name", file.printable_name, Schema(Type.STRING)),)
         reader = self._new_reader(descriptor, format_)
-        is_skipped = False
+        name = printable(file.name)
+        headers = (Header("file.name", name, _STRING),)
+        start = file.position
+        records = []
 
-        for parsed in reader.read(file.position, is_in_line=file.is_in_line, is_finished=is_finished):
+        for parsed in reader.read(start, is_in_line=file.is_in_line, is_finished=is_finished):
+            key, value, rejection = None, parsed.value, parsed.rejection
+            if rejection is not None:
+                value = parsed.data
+                rejection = f"{file.path}, line {file.line_number(descriptor, reader.encoding)}: {rejection}"
+            elif isinstance(value, Message):
+                key, value = self.key_of(value), to_json(value)
+
             file.advance(parsed.data, is_in_line=parsed.is_in_line)
-            is_skipped = parsed.rejection is None and parsed.value is SKIP
-            if not is_skipped:
-                key = None
-                value = parsed.value
-                if isinstance(value, Message):
-                    key = self.key_of(value)
-                    value = to_json(value)
+            if value is not SKIP:
                 records.append(
                     SourceRecord(
                         topic=self.topic,
                         key=key,
-                        value=value if parsed.rejection is None else parsed.data,
-                        value_schema=format_.schema if parsed.rejection is None else None,
+                        value=value,
+                        value_schema=format_.schema if rejection is None else None,
                         headers=headers,
                         source_partition=file.partition,
                         source_offset=file.offset,
-                        rejection=parsed.rejection,
+                        rejection=rejection,
                         original=parsed.data if self.format == "hl7" else None,
                     )
                 )
-
-        if is_skipped:  # the last range was a header or a blank line, for example
-            self._tracker.mark_changed(file)
-
-        is_waiting = isinstance(reader, Hl7Reader) and reader.has_open_message and self.last_line_wait_ms >= 0
-        self._unfinished = file if is_waiting else None
-        return records
+        return Parsed(records, has_open_record=file.position == start and reader.has_open_record(start))
 
     def _new_reader(self, descriptor: int, format_: Lines) -> Reader | Hl7Reader:
         if self.format == "hl7":
@@ -307,7 +214,7 @@ class FolderSource(Source, PatientKey):
             encoding=self.encoding,
             record_bytes_max=self.record_max_bytes,
             skipped_lines=self.csv_skip_lines,
-            needs_line_break=self.last_line_wait_ms < 0,
+            needs_line_break=Waiting(self.last_line_wait_ms).is_for_logs,
         )
 
     def _new_format(self) -> Lines:

@@ -3,11 +3,14 @@
 import os
 from pathlib import Path
 from random import Random
+from zlib import crc32
 
 import pytest
 
+from ottla.connect import ConnectError
+from ottla.connect.core.source_offsets import SourceOffset, encode_key
 from ottla.testing import SourceDriver
-from tests.connect.connectors.test_folder_source import values, watching
+from tests.connect.connectors.folder.test_source import A_MINUTE, AT_ONCE, LOGS, values, watching
 from tests.support.seeded import blocks
 
 _STATES = ("yes", "no", "n/a", "unknown")
@@ -79,12 +82,16 @@ def test_the_topic_ends_with_the_last_version_after_any_history(seed: int, tmp_p
             assert found == expected
 
 
+@pytest.mark.parametrize("pattern", ["*", "*.csv"])
 @pytest.mark.parametrize("restarts", [False, True])
-def test_reappearing_content_is_not_mistaken_for_a_renamed_backup(restarts: bool, tmp_path: Path) -> None:
+def test_reappearing_content_is_not_mistaken_for_a_renamed_backup(
+    restarts: bool, pattern: str, tmp_path: Path
+) -> None:
     found = []
-    with watching(tmp_path, pattern="*.csv") as source:
-        for state in ("yes", "no", "yes", "no"):
+    with watching(tmp_path, pattern=pattern) as source:
+        for minute, state in enumerate(("yes", "no", "yes", "no"), 1):
             keep_a_backup(tmp_path / "isolation.csv", f"{state}\n")
+            os.utime(tmp_path / "isolation.csv", (60 * minute, 60 * minute))
             if restarts:
                 source.restart()
             found += values(source)
@@ -125,16 +132,77 @@ def test_unchanged_content_is_not_read_again_after_the_file_was_briefly_empty(tm
     assert found == ["yes"]
 
 
-def test_a_new_file_counts_as_a_rename_if_an_identical_one_disappears_at_the_same_time(
-    tmp_path: Path,
+def replace_monday_with_tuesday(folder: Path) -> None:
+    (folder / "tuesday").write_text("order\norder\n")
+    (folder / "monday").unlink()
+
+
+def write_monday(folder: Path) -> None:
+    (folder / "monday").write_text("order\n")
+    os.utime(folder / "monday", (60, 60))
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.parametrize(("choice", "count"), [(AT_ONCE, 2), (A_MINUTE, 2), (LOGS, 1)])
+def test_the_choice_decides_whether_known_bytes_under_a_new_name_are_a_new_file(
+    choice: dict[str, int], count: int, restarts: bool, tmp_path: Path
 ) -> None:
-    (tmp_path / "monday").write_text("ok\n")
+    write_monday(tmp_path)
+    with watching(tmp_path, **choice) as source:
+        values(source)
+        replace_monday_with_tuesday(tmp_path)
+        if restarts:
+            source.restart()
+        assert values(source) == ["order"] * count
+
+
+def test_without_a_choice_known_bytes_under_a_new_name_stop_the_task(tmp_path: Path) -> None:
+    write_monday(tmp_path)
     with watching(tmp_path) as source:
         values(source)
-        (tmp_path / "tuesday").write_text("ok\n")
-        (tmp_path / "monday").unlink()
+        replace_monday_with_tuesday(tmp_path)
+        for _ in range(2):
+            with pytest.raises(ConnectError, match=r"tuesday begins like monday.*last\.line\.wait\.ms"):
+                values(source)
+            source.restart()
 
+
+@pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.parametrize("choice", [{}, AT_ONCE, LOGS])
+def test_a_plain_rename_never_repeats_a_file(choice: dict[str, int], restarts: bool, tmp_path: Path) -> None:
+    write_monday(tmp_path)
+    with watching(tmp_path, **choice) as source:
+        values(source)
+        (tmp_path / "monday").rename(tmp_path / "archived")
+        if restarts:
+            source.restart()
         assert values(source) == []
+
+
+@pytest.mark.parametrize("replace", [overwrite, upload_and_rename, delete_and_create, keep_a_backup])
+def test_a_cumulative_export_delivers_only_its_additions(replace, tmp_path: Path) -> None:
+    found = []
+    with watching(tmp_path, pattern="*.csv") as source:
+        for count in (1, 2, 3):
+            replace(tmp_path / "doses.csv", "10 mg\n" * count)
+            found += values(source)
+
+    assert found == ["10 mg"] * 3
+
+
+def test_an_offset_without_a_modification_time_resumes_a_half_read_file(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("1\n2\n")
+    with watching(tmp_path) as source:
+        store_old_offset(source, "a", b"1\n")
+        assert values(source) == ["2"]
+
+
+def store_old_offset(source: SourceDriver, name: str, data: bytes) -> None:
+    """Restart a source with an offset in the format of 0.1.0."""
+    partition = {"file": "3f9c0a71d2b4e865"}
+    offset = {"filename": name, "position": len(data), "checksum": crc32(data)}
+    source._stored[encode_key("", partition)] = SourceOffset(partition, offset)
+    source.restart()
 
 
 @pytest.mark.parametrize("restarts", [False, True])

@@ -18,12 +18,13 @@ from hypothesis import strategies as st
 
 from ottla.connect import ConnectError
 from ottla.connect.connectors.folder.source import FolderSource
-from ottla.connect.connectors.folder.tracker import Tracker
 from ottla.testing import SourceDriver, check_source
 from tests.connect.connectors.test_file_stream import append
 
 TOLERANT = {"errors.tolerance": "all"}
 AT_ONCE = {"last.line.wait.ms": 0}
+LOGS = {"last.line.wait.ms": -1}
+A_MINUTE = {"last.line.wait.ms": 60_000}
 
 
 def watching(folder: Path, **config: object) -> SourceDriver:
@@ -169,6 +170,52 @@ def test_the_error_for_an_unreadable_header_names_the_file(tmp_path: Path) -> No
         source.read()
 
 
+@pytest.mark.parametrize("line_break", ["\n", "\r\n", "\r"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_an_invalid_row_names_its_file_and_line(encoding: str, line_break: str, tmp_path: Path) -> None:
+    lines = ["bed,note", '1,"two', 'lines"', "", "wrong", *["2,x"] * 500, "wrong", "3,x"]
+    (tmp_path / "a.csv").write_bytes(line_break.join(lines).encode(encoding))
+    with watching(tmp_path, format="csv", **AT_ONCE, **TOLERANT, **{"record.max.bytes": 1024}) as source:
+        source.read(100)
+        source.restart()
+        values(source)
+        places = [str(record.rejection).partition(": ")[0] for record in source.failed_records]
+
+    assert places == [f"{tmp_path}/a.csv, line 5", f"{tmp_path}/a.csv, line 506"]
+
+
+def test_the_files_before_an_unreadable_one_are_delivered(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("1\n")
+    (tmp_path / "b").write_bytes(gzip.compress(b"2\n"))
+    with watching(tmp_path) as source:
+        assert [record.value for record in source.poll()] == ["1"]
+        with pytest.raises(ConnectError, match="gzip"):
+            source.poll()
+
+
+def test_one_poll_reads_many_small_files(tmp_path: Path) -> None:
+    for number in range(50):
+        (tmp_path / f"{number:02}").write_text(f"{number}\n")
+    with watching(tmp_path) as source:
+        assert [record.value for record in source.poll()] == [str(number) for number in range(50)]
+
+
+def test_the_pattern_ignores_letter_case(tmp_path: Path) -> None:
+    (tmp_path / "CENSO.CSV").write_text("1\n")
+    with watching(tmp_path, pattern="censo*.csv") as source:
+        assert values(source) == ["1"]
+
+
+def test_a_name_that_is_not_utf_8_is_recognized_after_a_restart(tmp_path: Path) -> None:
+    path = tmp_path / os.fsdecode(b"a\xf1o")
+    path.write_text("1\n")
+    with watching(tmp_path) as source:
+        found = values(source)
+        append(path, b"2\n")
+        source.restart()
+        assert found + values(source) == ["1", "2"]
+
+
 def test_links_and_hidden_files_are_skipped(tmp_path: Path) -> None:
     (tmp_path / ".upload").write_text("a\n")
     (tmp_path / "link").symlink_to(__file__)
@@ -199,14 +246,14 @@ def test_a_slowly_reuploaded_file_is_not_read_again(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("first", ["", "start\n"])
-def test_a_rotated_file_is_not_mistaken_for_its_successor(first: str, tmp_path: Path) -> None:
+def test_a_successor_that_begins_like_the_rotated_file_loses_nothing(first: str, tmp_path: Path) -> None:
     (tmp_path / "a.log").write_text(first)
-    with watching(tmp_path, pattern="*.log") as source:
-        values(source)
+    with watching(tmp_path) as source:
+        found = values(source)
         append(tmp_path / "a.log", b"old\n")
         (tmp_path / "a.log").rename(tmp_path / "a.log.1")
         (tmp_path / "a.log").write_text("start\nnew\n")
-        assert sorted(values(source)) == ["new", "old", "start"]
+        assert sorted(found + values(source)) == ["new", "old", "start", *first.split()]
 
 
 def test_a_deleted_file_is_not_mistaken_for_a_later_one_after_a_restart(tmp_path: Path) -> None:
@@ -222,12 +269,8 @@ def test_a_deleted_file_is_not_mistaken_for_a_later_one_after_a_restart(tmp_path
 
 @pytest.mark.parametrize("renames", [1, 2])
 def test_a_rotation_during_a_scan_causes_no_duplicates(renames: int, tmp_path: Path) -> None:
-    log, tracker = tmp_path / "a", Tracker(tmp_path, [])
+    log = tmp_path / "a"
     log.write_text("1\n")
-    tracker.scan(lambda _: True, 1)[0].advance(b"1\n")
-    append(log, b"2\n")
-    if renames == 2:
-        log = log.rename(tmp_path / "a.1")
     listdir = os.scandir
 
     @contextmanager
@@ -237,9 +280,14 @@ def test_a_rotation_during_a_scan_causes_no_duplicates(renames: int, tmp_path: P
         if log.exists():
             log.rename(tmp_path / "a.2")
 
-    with patch("os.scandir", list_and_rotate):
-        tracker.scan(lambda _: True, 2)
-    assert [(file.name, file.position) for file in tracker.scan(lambda _: True, 3)] == [("a.2", 2)]
+    with watching(tmp_path, **LOGS) as source:
+        found = values(source)
+        append(log, b"2\n")
+        if renames == 2:
+            log = log.rename(tmp_path / "a.1")
+        with patch("os.scandir", list_and_rotate):
+            found += values(source)
+        assert found + values(source) == ["1", "2"]
 
 
 def test_a_utf_32_file_is_not_mistaken_for_utf_16(tmp_path: Path) -> None:

@@ -8,8 +8,8 @@ from ottla.config.config_exception import ConfigException
 from ottla.connect import ConnectError
 from ottla.connect.connectors.folder.source import FolderSource
 from ottla.testing import check_source
+from tests.connect.connectors.folder.test_source import AT_ONCE, TOLERANT, values, watching
 from tests.connect.connectors.test_file_stream import append
-from tests.connect.connectors.test_folder_source import AT_ONCE, TOLERANT, values, watching
 
 CSV = {"format": "csv"}
 NO_HEADER = {"csv.first.row.as.header": "false", "csv.columns": "patient,bed"}
