@@ -70,7 +70,7 @@ def test_deleting_a_topic_requires_confirmation(ottla: Ottla, kafka: Kafka) -> N
 
 def test_lines_without_a_schema_are_written_unchanged(ottla: Ottla, kafka: Kafka) -> None:
     topic = kafka.topic()
-    output = ottla(f"produce {topic} --key-separator=: --header ward=3", b"a:1:2\r\n\nb:\xff")
+    output = ottla(f"produce {topic} --no-schema --key-separator=: --header ward=3", b"a:1:2\r\n\nb:\xff")
     assert output == (0, f"Wrote 2 records to {topic}, without a schema.\n")
     assert [(record.key, record.value, *record.headers) for record in kafka.read(topic)] == [
         (b"a", b"1:2", ("ward", b"3")),

@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from ottla.config.properties_file import format_properties, parse_properties
 
-TEXT = st.text(st.characters(max_codepoint=0xFFFF, exclude_categories=["Cs"]), min_size=1, max_size=12)
+TEXT = st.text(st.characters(exclude_categories=["Cs"]), min_size=1, max_size=12)
 
 
 @pytest.mark.parametrize(
@@ -23,7 +23,7 @@ TEXT = st.text(st.characters(max_codepoint=0xFFFF, exclude_categories=["Cs"]), m
     ],
 )
 def test_lines_are_split_as_in_java(line: str, key: str, value: str) -> None:
-    assert parse_properties(line.encode("latin-1")) == {key: value}
+    assert parse_properties(line.encode()) == {key: value}
 
 
 def test_comments_and_blank_lines_are_ignored() -> None:
@@ -42,6 +42,14 @@ def test_a_malformed_escape_is_rejected() -> None:
 @given(st.dictionaries(TEXT, TEXT))
 def test_properties_survive_a_round_trip(properties: dict[str, str]) -> None:
     assert parse_properties(format_properties(properties, 0)) == properties
+
+
+def test_a_character_above_u_ffff_is_written_as_a_surrogate_pair() -> None:
+    assert format_properties({"a": "ñ🚑"}, 0).endswith(b"a=\\u00F1\\uD83D\\uDE91\n")
+
+
+def test_a_path_that_is_not_utf_8_survives_a_round_trip() -> None:
+    assert parse_properties(format_properties({"a": "a\udcf1o"}, 0)) == {"a": "a\udcf1o"}
 
 
 def test_the_file_starts_with_an_empty_comment_and_a_timestamp() -> None:

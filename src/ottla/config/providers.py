@@ -10,6 +10,7 @@ from typing import Final
 
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.properties_file import parse_properties
+from ottla.config.text_files import decode_text
 
 PROVIDERS: Final = "config.providers"
 _PACKAGE: Final = "org.apache.kafka.common.config.provider"
@@ -140,16 +141,15 @@ def _allowed_paths(text: str) -> list[Path]:
 
 def _from_file(path: Path, key: str) -> str | None:
     try:
-        return parse_properties(path.read_bytes(), "utf-8").get(key)
-    except (OSError, ValueError) as error:
-        reason = error.strerror if isinstance(error, OSError) else "it is not a UTF-8 properties file"
-        raise ConfigException(f"Could not read properties from file {path}: {reason}") from None
+        return parse_properties(path.read_bytes(), path).get(key)
+    except OSError as error:
+        raise ConfigException(f"Could not read properties from file {path}: {error.strerror}") from None
 
 
 def _from_directory(directory: Path, key: str) -> str | None:
     path = directory / key
     try:
-        return path.read_bytes().decode(errors="replace") if path.name == key and path.is_file() else None
+        return decode_text(path.read_bytes(), path) if path.name == key and path.is_file() else None
     except OSError as error:
         raise ConfigException(f"Could not read file {path} for property {key}: {error.strerror}") from None
 

@@ -9,6 +9,7 @@ from typing import Any, Final
 from urllib.parse import urlencode
 
 from ottla.config.config_exception import ConfigException
+from ottla.config.text_files import decode_text
 from ottla.net.provider_endpoint import ProviderEndpoint, configured_endpoint
 
 _REFRESH_FACTOR: Final = 0.8
@@ -43,7 +44,7 @@ class AccessTokenSource:
 
     def _fetch(self) -> str:
         if self._endpoint.is_file:
-            return self._endpoint.fetch().decode().strip()
+            return decode_text(self._endpoint.fetch(), self._endpoint.url).strip()
 
         client = b64encode(":".join(self._client).encode()).decode()
         parameters = {"grant_type": "client_credentials", **({"scope": self._scope} if self._scope else {})}

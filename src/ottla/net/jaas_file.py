@@ -5,6 +5,7 @@ from typing import Final
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.system_properties import system_property
+from ottla.config.text_files import read_text_file
 from ottla.net.sasl.jaas import LoginModule, parse_jaas_file
 
 _MECHANISMS: Final = {
@@ -51,7 +52,6 @@ def _sections(environment: Mapping[str, str]) -> dict[str, list[LoginModule]]:
     if not path:
         return {}
     try:
-        with open(path, encoding="utf-8") as file:
-            return parse_jaas_file(file.read())
-    except (OSError, UnicodeDecodeError) as error:
+        return parse_jaas_file(read_text_file(path))
+    except OSError as error:
         raise ConfigException(f"Can't read the JAAS file {path} in KAFKA_OPTS: {error}") from None

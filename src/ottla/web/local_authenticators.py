@@ -41,13 +41,11 @@ class PasswordFile:
 
     def _read(self) -> dict[str, str]:
         try:
-            return parse_properties(self._path.read_bytes())
+            return parse_properties(self._path.read_bytes(), self._path)
         except OSError as error:
             raise ConfigException(
                 f"The password file {self._path} can't be read: {error.strerror}."
             ) from None
-        except ValueError:
-            raise ConfigException(f"The password file {self._path} is not a properties file.") from None
 
 
 class CertificateAuthenticator:

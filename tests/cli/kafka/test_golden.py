@@ -24,6 +24,7 @@ _FSYNC_DEFAULT = (
 )
 _FEATURE = re.compile(r"^Feature: (\S+)", re.MULTILINE)
 _UNSUPPORTED = re.compile(r"^\t(\w+\(\d+\)): UNSUPPORTED", re.MULTILINE)
+_JSON_CAUSE = re.compile(r"Caused by: \S+JsonParseException: .*\n")
 _SHARE_START = re.compile(r"^(busy +bills +\d +)0( +)0$", re.MULTILINE)
 """A share group's start offset and lag, which Ottla stores at the first fetch (docs/compatibility.md)."""
 
@@ -101,7 +102,10 @@ def _adapted(expected: Output, ours: Output) -> Output:
         out = line.sub(rf"\t{name}: UNSUPPORTED\1", out)
     for start in _SHARE_START.finditer(ours.out):
         out = out.replace(start.expand(r"\1-\2-"), start[0])
-    return Output(out, expected.err, expected.code)
+    err = expected.err
+    if cause := _JSON_CAUSE.search(ours.err):
+        err = err.removesuffix("\n") + cause[0] + "\n"
+    return Output(out, err, expected.code)
 
 
 def _lines(output: Output) -> list[str]:

@@ -55,6 +55,22 @@ def test_pem_files_are_read(files: Certificates) -> None:
     assert connect(server, TlsSettings(truststore_location=str(files.authority)))
 
 
+def test_pem_files_may_come_from_notepad(files: Certificates, tmp_path: Path) -> None:
+    def saved(path: Path, name: str, encoding: str = "utf-8-sig") -> str:
+        (tmp_path / name).write_text(path.read_text(), encoding, newline="\r\n")
+        return str(tmp_path / name)
+
+    client = TlsSettings(truststore_location=saved(files.authority, "ca.crt"))
+    assert connect(TlsSettings(keystore_location=saved(files.server, "both.pem")), client)
+
+    for suffix in (".key", ".crt"):
+        saved(files.server.with_suffix(suffix), f"tls{suffix}")
+    assert connect(TlsSettings(keystore_location=str(tmp_path)), client)
+
+    with pytest.raises(TlsError, match="Save it as UTF-8"):
+        server_context(TlsSettings(keystore_location=saved(files.server, "wide.pem", "utf-16")))
+
+
 def test_pem_strings_are_read(files: Certificates) -> None:
     key, certificate = files.server.with_suffix(".key"), files.server.with_suffix(".crt")
     server = TlsSettings(keystore_key=key.read_text(), keystore_certificate_chain=certificate.read_text())

@@ -36,11 +36,13 @@ from ottla.cli.toolkit.migration.data import (
 )
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
+from ottla.config.text_files import read_text_file
 from ottla.host.entropy import SystemEntropy
 from ottla.host.ports import StoreUnavailable
 from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.server.node.configuration.files import (
     environment_lines,
+    environment_properties,
     misspelt_variables,
     read_properties_file,
     variable_name,
@@ -335,19 +337,19 @@ def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, s
     """
     mounted = files.mounted.read_bytes() + b"\n" if files.mounted.exists() else b""
     content = mounted + environment_lines(environment)
-    configured = parse_properties(content)
+    configured = parse_properties(mounted, files.mounted) | environment_properties(environment)
 
     defaults = b""
     if "process.roles" not in configured:
         defaults = files.defaults.read_bytes() + b"\n"
-        fitted = controller_settings(parse_properties(defaults), configured)
+        fitted = controller_settings(parse_properties(defaults, files.defaults), configured)
         content += "".join(f"{key}={value}\n" for key, value in fitted.items()).encode()
 
     if not configured.keys() & {"log.dirs", "log.dir"}:
         directory = default_log_dir()
         if advice := unused_data_advice(directory, configured):
             raise CannotSetUp(advice)
-        if directory or "log.dirs" not in parse_properties(defaults):
+        if directory or "log.dirs" not in parse_properties(defaults, files.defaults):
             defaults += f"log.dirs={directory or IMAGE_VOLUME}\n".encode()
     elif "process.roles" not in configured and cluster_id_in([APACHE_DEFAULT]):
         # Ottla 0.1 ignored `log.dir` without roles, so this data belongs to the node. `log.dirs` still wins.
@@ -360,7 +362,7 @@ def use_secrets(environment: MutableMapping[str, str], directory: Path = _SECRET
     """Set the keystore and password variables from files in `directory`, if a listener uses TLS.
 
     Without KAFKA_SSL_KEYSTORE_FILENAME, the other `KAFKA_SSL_*` variables are used unchanged. Raises
-    CannotSetUp or OSError.
+    CannotSetUp, ConfigException or OSError.
     """
     if "SSL://" not in environment.get("KAFKA_ADVERTISED_LISTENERS", ""):
         return
@@ -383,7 +385,7 @@ def _use_store(store: str, environment: MutableMapping[str, str], directory: Pat
 
 
 def _read_password(variable: str, environment: MutableMapping[str, str], directory: Path) -> str:
-    return _pop_secret_path(variable, environment, directory).read_text().rstrip("\n")
+    return read_text_file(_pop_secret_path(variable, environment, directory)).rstrip("\n")
 
 
 def _pop_secret_path(variable: str, environment: MutableMapping[str, str], directory: Path) -> Path:

@@ -7,7 +7,7 @@ from codecs import BOM_UTF8
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import click
 
@@ -21,6 +21,7 @@ from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.blocking import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.serdes.serde import RegistryError
+from ottla.config.text_files import InvalidFile, decode_text
 from ottla.host.windows import END_OF_INPUT
 from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, encode
@@ -63,6 +64,8 @@ def command(
 ) -> int:
     """Write each non-empty line of standard input to a topic as a record.
 
+    The input must be UTF-8 text, unless you pass --no-schema.
+
     If the registry has a TOPIC-value or TOPIC-key subject, enter the value or key as JSON. It is validated
     and encoded with the latest schema, and the command stops at the first invalid line. If the topic's newest
     record has a schema id, the subject must exist. Pass --no-schema to skip this check.
@@ -88,16 +91,19 @@ def command(
 
     encoded_headers = [(name, os.fsencode(value)) for name, value in headers]
     if source.tombstone:
-        return _write_tombstones(target, topic, _read_keys(source.key, keys), headers=encoded_headers)
+        deleted = _read_keys(source.key, keys, is_text=not no_schema)
+        return _write_tombstones(target, topic, deleted, headers=encoded_headers)
 
     count = 0
     if is_typed := sys.stdin.isatty():
         click.echo(f"Type one record per line, {values}. {END_OF_INPUT} ends the input.", err=True)
     with nullcontext() if is_typed else progress(f"Writing to {topic}"), _producer(target, topic) as producer:
         write = producer.send if is_typed else producer.enqueue
-        for number, line in _numbered_lines():
+        for line in _numbered_lines():
             try:
-                record = source.parse(line)
+                if not no_schema:
+                    line.check_text()
+                record = source.parse(line.content)
                 write(
                     topic,
                     values(record.value),
@@ -107,7 +113,7 @@ def command(
                 )
             except (ReadRefused, RecordTooLarge, ValueError) as error:
                 raise click.ClickException(
-                    f"Line {number}: {error}\nRecords written before it: {count}"
+                    f"{line.explain(error)}\nRecords written before it: {count}"
                 ) from None
             count += 1
 
@@ -200,17 +206,19 @@ def _check_schemas(target: TargetCluster, topic: str, written: dict[str, _Serial
         raise click.ClickException(f"The newest {parts[-1]} in {topic} has a schema id.\n{remedy}")
 
 
-def _read_keys(key: str | None, serialize: _Serializer) -> list[bytes]:
+def _read_keys(key: str | None, serialize: _Serializer, *, is_text: bool) -> list[bytes]:
     """Return the encoded keys: the `--key` value if there is one, otherwise one key per input line."""
     if key is None and sys.stdin.isatty():
         click.echo(f"Type one key per line, {serialize}. {END_OF_INPUT} ends the input.", err=True)
 
     keys = []
-    for number, line in _numbered_lines() if key is None else [(1, os.fsencode(key))]:
+    for line in _numbered_lines() if key is None else [_Line(1, os.fsencode(key), is_whole_input=False)]:
         try:
-            keys.append(serialize(ExportedPart(line)) or b"")
+            if is_text:
+                line.check_text()
+            keys.append(serialize(ExportedPart(line.content)) or b"")
         except (ReadRefused, ValueError) as error:
-            raise click.ClickException(f"Line {number}: {error}\nNothing was written.") from None
+            raise click.ClickException(f"{line.explain(error)}\nNothing was written.") from None
     return keys
 
 
@@ -249,8 +257,34 @@ def _producer(target: TargetCluster, topic: str) -> Iterator[Producer]:
         yield producer
 
 
-def _numbered_lines() -> Iterator[tuple[int, bytes]]:
-    """Yield the non-empty lines of standard input, without line endings or a leading byte order mark."""
+class _Line(NamedTuple):
+    """An input line, without its line ending."""
+
+    number: int
+    content: bytes
+    is_whole_input: bool
+    """Whether the input has no line feed at all."""
+
+    def check_text(self) -> None:
+        """Raise InvalidFile if consumers would misread the line."""
+        try:
+            decode_text(self.content, "The input", line_number=self.number)
+        except InvalidFile as error:
+            raise InvalidFile(f"{error} For binary data, add --no-schema.") from None
+
+        # Carriage returns separate the lines of some files, but also the segments of one HL7 message.
+        if self.is_whole_input and b"\r" in self.content and b"MSH|" not in self.content:
+            raise InvalidFile(
+                "The input has carriage returns, but no line feeds. Save it with LF or CRLF line endings, "
+                "or add --no-schema to write it as one record."
+            )
+
+    def explain(self, error: Exception) -> str:
+        return str(error) if isinstance(error, InvalidFile) else f"Line {self.number}: {error}"
+
+
+def _numbered_lines() -> Iterator[_Line]:
+    """Yield the non-empty lines of standard input, without a leading byte order mark."""
     for number, line in enumerate(iter(lambda: sys.stdin.buffer.readline(_LINE_BYTES_MAX), b""), start=1):
         if len(line) == _LINE_BYTES_MAX:
             raise click.ClickException(f"Line {number} is too long for a record.")
@@ -258,4 +292,4 @@ def _numbered_lines() -> Iterator[tuple[int, bytes]]:
         if number == 1:
             content = content.removeprefix(BOM_UTF8)
         if content:
-            yield number, content
+            yield _Line(number, content, is_whole_input=number == 1 and not line.endswith(b"\n"))

@@ -83,7 +83,7 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
     By default, the console, registry and metrics ports are only opened if --port is 9092. The console and the
     registry start when they receive their first request.
     """
-    file = path if path and (path.endswith(".properties") or os.path.isfile(path)) else None
+    file = path if path and (path.lower().endswith(".properties") or os.path.isfile(path)) else None
     arguments = StartArguments(
         properties_file=file, overrides=["=".join(pair) for pair in overrides], **options
     )

@@ -19,6 +19,7 @@ from ottla.cli.toolkit.permissions import require_cluster_permission
 from ottla.client.administering.passwords import ScramMechanism, delete_password, set_password
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import describe_credentials
+from ottla.config.text_files import InvalidFile, decode_text
 from ottla.operations.apply.users import export_users
 from ottla.overview.lockout import (
     existing_acls,
@@ -200,8 +201,8 @@ def _read_password() -> str:
 
     data = sys.stdin.buffer.read(_PASSWORD_BYTES_MAX + 1)
     try:
-        password = data.decode("utf-8-sig").rstrip("\r\n")
-    except UnicodeDecodeError:
+        password = decode_text(data, "The password").rstrip("\r\n")
+    except InvalidFile:
         raise click.ClickException("The password on standard input must be UTF-8.") from None
 
     if not password or "\n" in password or len(data) > _PASSWORD_BYTES_MAX:

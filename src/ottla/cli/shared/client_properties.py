@@ -6,10 +6,11 @@ Properties that have no effect in Ottla are ignored, just as Kafka's clients ign
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from ottla.cli.shared.files import read_bytes
+from ottla.cli.shared.files import UnreadableFile, read_bytes
 from ottla.client.configuring.security_properties import security_arguments
 from ottla.client.core.settings import ClientSettings
 from ottla.config.providers import resolve_variables
+from ottla.config.text_files import InvalidFile
 from ottla.server.config.definitions import ConfigKey
 
 _ANY_INT = ("range", 0, None)
@@ -65,10 +66,13 @@ class ClientProperties:
 
 
 def read_properties(path: str) -> dict[str, str]:
-    """Read a properties file, raising UnreadableFile if it can't be read."""
+    """Read a properties file, raising UnreadableFile if it can't be read or parsed."""
     from ottla.config.properties_file import parse_properties
 
-    return parse_properties(read_bytes(path))
+    try:
+        return parse_properties(read_bytes(path), path)
+    except InvalidFile as error:
+        raise UnreadableFile(path, error) from None
 
 
 def key_values(arguments: list[str]) -> dict[str, str]:

@@ -10,6 +10,7 @@ from ottla.protocol.ids import TopicPartition
 OPERATION: Final = "org.apache.kafka.tools.AdminOperationException"
 COMMAND: Final = "org.apache.kafka.tools.AdminCommandFailedException"
 MAPPING: Final = "com.fasterxml.jackson.databind.JsonMappingException"
+_PARSING: Final = "com.fasterxml.jackson.core.JsonParseException"
 _NAMES: Final = {dict: "JSON object", list: "JSON array"}
 _BITS: Final = {"Integer": 32, "Long": 64}
 Part = TypeVar("Part", dict[str, Any], list[Any])
@@ -24,21 +25,25 @@ def file_text(path: str) -> str:
 
 
 def first_value(text: str) -> Any:
-    """Parse the first JSON value, ignoring the rest. Raises ValueError with a user-facing message."""
+    """Parse a JSON value, ignoring any remarks after it. Raises ValueError with a user-facing message."""
     if not text.strip():
         raise ValueError("The input string shouldn't be empty")
     try:
-        return json.JSONDecoder().raw_decode(text.lstrip())[0]
+        value, end = json.JSONDecoder().raw_decode(text, len(text) - len(text.lstrip()))
     except ValueError as error:
         raise ValueError(f"The input string is not a valid JSON: {error}") from None
 
+    if "{" in text[end:]:  # such as the current and the proposed assignment, which --generate prints
+        raise ValueError("The file contains more than one JSON value. Keep only the one that you need.")
+    return value
 
-def parse_json_value(text: str) -> Any:
-    """Like `first_value`, but raise JavaException if the text isn't valid JSON."""
+
+def parse_json_value(text: str, message: str = "The input string is not a valid JSON") -> Any:
+    """Like `first_value`, but raise JavaException with Kafka's `message`, and the details as its cause."""
     try:
         return first_value(text)
-    except ValueError:
-        raise JavaException("The input string is not a valid JSON", OPERATION) from None
+    except ValueError as error:
+        raise JavaException(message, OPERATION) from JavaException(str(error), _PARSING)
 
 
 def part(kind: type[Part], value: Any) -> Part:

@@ -3,12 +3,12 @@
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.logins import has_login
 from ottla.client.serdes.serde import RegistryError
+from ottla.config.text_files import read_text_file
 from ottla.schemas.parsed import Kind
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ class RegisteredJson:
 
 
 def _read(path: str | None) -> str | None:
-    return None if path is None else Path(path).read_text(encoding="utf-8-sig")
+    return None if path is None else read_text_file(path)
 
 
 @contextmanager

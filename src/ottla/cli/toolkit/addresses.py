@@ -11,7 +11,6 @@ credentials in the default file are only sent to the addresses listed in that sa
 
 import os
 import re
-from codecs import BOM_UTF8
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from difflib import get_close_matches
@@ -19,12 +18,11 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from ottla.cli.shared.files import UnreadableFile, read_bytes
+from ottla.cli.shared.files import UnreadableFile
 from ottla.cli.shared.logins import has_login
 from ottla.cli.toolkit.options import Callback, ConnectionOption
 from ottla.client.configuring.properties import environment_properties, without_other_services
 from ottla.config.config_exception import ConfigException
-from ottla.config.properties_file import parse_properties
 from ottla.config.providers import resolve_variables
 from ottla.host.health_socket import is_in_container
 
@@ -274,8 +272,10 @@ def _without_logins(urls: str) -> str:
 
 
 def _read_command_config(path: str) -> dict[str, str]:
+    from ottla.cli.shared.client_properties import read_properties  # slow to import
+
     try:
-        properties = parse_properties(read_bytes(path).removeprefix(BOM_UTF8))
+        properties = read_properties(path)
         for key in (service.key for service in _SERVICES):
             if key in properties:
                 properties[key] = resolve_variables(properties)[key]

@@ -81,14 +81,14 @@ def with_properties(
 
     Raises:
         OSError: The file can't be read.
-        ValueError: A property has an invalid value or a misspelt key.
+        ValueError: The file is not UTF-8, or a property has an invalid value or a misspelt key.
     """
     if isinstance(properties, Mapping):
         texts = {key: _to_string(value) for key, value in properties.items() if value is not None}
         if callable(token := properties.get("sasl.oauth.token")):
             given = {"sasl_oauth_token": token} | given
     else:
-        texts = parse_properties(Path(properties).read_bytes())
+        texts = parse_properties(Path(properties).read_bytes(), properties)
     texts = resolve_variables(texts)
 
     known = (

@@ -5,6 +5,7 @@ needed.
 """
 
 import re
+from codecs import BOM_UTF8
 from pathlib import Path
 from secrets import token_hex
 from stat import S_ISREG
@@ -104,10 +105,12 @@ def _read(kind: str, path: str) -> bytes:
     try:
         if not S_ISREG(Path(path).stat().st_mode):  # reading a pipe or device could block forever
             raise TlsError(f"Failed to load SSL {kind} {path}: it is not a regular file")
-        data = Path(path).read_bytes()
+        data = Path(path).read_bytes().removeprefix(BOM_UTF8)
     except OSError as error:
         raise TlsError(f"Failed to load SSL {kind} {path}: {error.strerror}") from None
 
     if _PEM not in data and not data.startswith(_BINARY):
+        if _PEM in data.replace(b"\0", b""):
+            raise TlsError(f"The SSL {kind} {path} is not UTF-8 text. Save it as UTF-8.")
         raise TlsError(f"The SSL {kind} {path} is not a PEM, PKCS12 or JKS file.")
     return data

@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 import yaml
 
+from ottla.config.text_files import InvalidFile, read_text_file
 from ottla.operations.apply.change import ApplyRefused, resource_error_context
 from ottla.operations.apply.declarations import Declarations
 
@@ -21,26 +22,26 @@ class Files:
         self.secrets: set[str] = set()
         """The values that were loaded with `!env` and `!file`."""
 
-        paths = [path for suffix in ("yaml", "yml") for path in root.rglob(f"*.{suffix}")]
+        paths = [path for path in root.rglob("*") if path.suffix.lower() in (".yaml", ".yml")]
         visible = [path for path in paths if not any(part[0] == "." for part in path.relative_to(root).parts)]
         if not visible and not root.is_file():
             raise ApplyRefused(f"There is no .yaml file in {root}.")
 
         for path in sorted(visible) or [root]:
+            text = read_text(path)
             with resource_error_context(str(path)):
-                for document in self._documents(path):
+                for document in self._documents(text, path.parent):
                     self._add(document, path.parent)
 
-    def _documents(self, path: Path) -> list[Any]:
+    def _documents(self, text: str, directory: Path) -> list[Any]:
         try:
-            return [
-                self._value(node, path.parent) for node in yaml.compose_all(read_text(path), yaml.BaseLoader)
-            ]
+            return [self._value(node, directory) for node in yaml.compose_all(text, yaml.BaseLoader)]
         except yaml.MarkedYAMLError as error:  # the full message quotes the line, which may contain a secret
             line = error.problem_mark.line + 1 if error.problem_mark else 1
-            raise ApplyRefused(
-                f"line {line}: {error.problem}. Put quotes around text with * or other special characters."
-            ) from None
+            remedy = "Put quotes around text with * or other special characters."
+            if error.problem_mark and text.startswith("\t", error.problem_mark.index):
+                remedy = "Indent with spaces instead of tabs."
+            raise ApplyRefused(f"line {line}: {error.problem}. {remedy}") from None
         except (yaml.YAMLError, RecursionError):
             raise ApplyRefused("The file contains control characters or a recursive alias.") from None
 
@@ -92,11 +93,11 @@ class Files:
 def read_text(path: Path) -> str:
     """Return the content of a file. Raises ApplyRefused."""
     try:
-        return path.read_text(encoding="utf-8-sig")
-    except (OSError, UnicodeError) as error:
-        raise ApplyRefused(
-            f"{path} can't be read: {getattr(error, 'strerror', 'It is not UTF-8')}."
-        ) from None
+        return read_text_file(path)
+    except InvalidFile as error:
+        raise ApplyRefused(str(error)) from None
+    except OSError as error:
+        raise ApplyRefused(f"{path} can't be read: {error.strerror}.") from None
 
 
 def format_yaml(section: str, content: object) -> str:

@@ -109,12 +109,12 @@ class SchemaPlanner:
     def _plan_subject(self, subject: str, *, exists: bool) -> Iterator[PlannedChange]:
         declared = self._wanted[subject]
         path = Path(declared.file)
-        if path.suffix not in KINDS_BY_SUFFIX:
+        if path.suffix.lower() not in KINDS_BY_SUFFIX:
             raise ApplyRefused("The file must end with .avsc for Avro, .json for JSON Schema, or .proto.")
 
         references = tuple((name, self._schemas[used]) for name, used in declared.references.items())
         schema = self._schemas[subject] = ResolvedSchema(
-            KINDS_BY_SUFFIX[path.suffix], read_text(path), references
+            KINDS_BY_SUFFIX[path.suffix.lower()], read_text(path), references
         )
         parsed(schema)
 

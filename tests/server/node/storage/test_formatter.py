@@ -203,3 +203,13 @@ def test_the_info_command_prints_the_directories_and_their_problems(tmp_path: Pa
         f"  {tmp_path}/missing does not exist",
         "",
     ]
+
+
+def test_a_directory_is_not_formatted_if_its_data_is_under_its_latin_1_name(tmp_path: Path) -> None:
+    run_format(a_node(tmp_path / "aÃ±o"), standalone=True)
+    with pytest.raises(StorageError, match=r"The data of .*/año/a is in .*/aÃ±o/a"):
+        run_format(a_node(tmp_path / "año"), standalone=True, ignore_formatted=True)
+
+    (tmp_path / "aÃ±o").rename(tmp_path / "año")
+    run_format(a_node(tmp_path / "año"), standalone=True, ignore_formatted=True)
+    run_format(a_node(tmp_path / "niño"), standalone=True)

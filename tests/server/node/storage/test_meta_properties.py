@@ -20,6 +20,11 @@ def test_a_file_written_by_kafka_can_be_parsed() -> None:
     assert parse_meta_properties(content) == MetaProperties(1, "c", 1, DIRECTORY)
 
 
+@pytest.mark.parametrize("stored", [rb"a\u00F1o", b"a\xf1o"])
+def test_a_stored_cluster_id_is_read_as_latin_1_like_in_kafka(stored: bytes) -> None:
+    assert parse_meta_properties(b"#s\xe1b\ncluster.id=" + stored).cluster_id == "año"
+
+
 def test_version_0_uses_broker_id_and_has_no_required_keys() -> None:
     assert parse_meta_properties(b"broker.id=7") == MetaProperties(0, None, 7, None)
     assert parse_meta_properties(b"version=0") == MetaProperties(0)

@@ -47,7 +47,10 @@ def command(
 def _read_directory(directory: Path) -> dict[str, ConnectorDeclaration]:
     wanted = {}
     paths: dict[str, Path] = {}
-    for path in sorted([*directory.glob("[!.]*.json"), *directory.glob("[!.]*.properties")]):
+    for path in sorted(directory.glob("[!.]*")):
+        if path.suffix.lower() not in (".json", ".properties"):
+            continue
+
         properties, target = read_connector(str(path))
         if (first := paths.setdefault(properties["name"], path)) != path:
             raise ApplyRefused(f"{first} and {path} have the same name. Change one of them.")

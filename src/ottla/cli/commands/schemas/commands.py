@@ -12,6 +12,7 @@ from ottla.cli.toolkit.output import Screen, table, wrap_paragraph
 from ottla.client.schemas.rest_client import RegistryClient, SchemaResponse, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, format_schema_lines
 from ottla.client.serdes.serde import RegistryError
+from ottla.config.text_files import read_text_file
 from ottla.ottla_command import ottla_command
 from ottla.schemas.errors import Code
 from ottla.schemas.schema import LATEST, Reference, SchemaDefinition
@@ -77,18 +78,18 @@ def register(
     client: RegistryClient, subject: str, path: Path, reference: tuple[str, ...], dry_run: bool
 ) -> Output:
     """Register a schema file: .avsc, .json or .proto."""
-    if path.suffix not in KINDS_BY_SUFFIX:
+    if path.suffix.lower() not in KINDS_BY_SUFFIX:
         raise click.UsageError(
             "The file name must end with .avsc for Avro, .json for JSON Schema, or .proto."
         )
 
     try:
-        text = path.read_text(encoding="utf-8-sig")
+        text = read_text_file(path)
     except OSError as error:
         raise ValueError(f"{path} can't be read: {error.strerror}.") from None
 
     references = tuple(_reference(client, argument) for argument in reference)
-    schema = SchemaDefinition(kind=KINDS_BY_SUFFIX[path.suffix], text=text, references=references)
+    schema = SchemaDefinition(kind=KINDS_BY_SUFFIX[path.suffix.lower()], text=text, references=references)
     if (problems := find_schema_problems(client, subject, schema)) or dry_run:
         return Output(
             format_verdict(subject, problems), {"subject": subject, "problems": problems}, bool(problems)

@@ -4,6 +4,7 @@ import asyncio
 import sys
 from collections.abc import Callable
 from functools import partial
+from itertools import count
 
 from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
@@ -15,6 +16,7 @@ from ottla.cli.shared.log_line import log
 from ottla.cli.shared.producer_properties import is_idempotent
 from ottla.client import Producer, RecordMetadata
 from ottla.config.config_exception import ConfigException
+from ottla.config.text_files import InvalidFile, decode_text
 from ottla.protocol.errors import ApiError
 
 _CALLBACK = "org.apache.kafka.clients.producer.internals.ErrorLoggingCallback"
@@ -86,9 +88,10 @@ class _Session:
 
     async def run(self) -> None:
         async with producer(self._properties, "console-producer") as client:
+            numbers = count(1)
             try:
                 async for line in lines(self._print_prompt):
-                    await self._send(client, self._reader(line))
+                    await self._send(client, self._reader(_decode(line, next(numbers))))
             except JavaException as failure:
                 # Report the invalid line now, before the records from earlier lines are flushed.
                 sys.stderr.write(format_stack_trace(failure))
@@ -114,6 +117,14 @@ class _Session:
                 trace = format_stack_trace(error)
                 raise JavaException(trace.rstrip("\n"), "java.util.concurrent.ExecutionException") from error
             _log_send_error(topic, line, error)
+
+
+def _decode(line: bytes, number: int) -> str:
+    try:
+        return decode_text(line, "The input", line_number=number)
+    except InvalidFile as error:
+        written = " The lines before it were sent." if number > 1 else ""
+        raise JavaException(f"{error}{written}", "java.io.IOException") from None
 
 
 def _log_if_failed(topic: str, line: Line, result: RecordMetadata | ApiError) -> None:

@@ -9,7 +9,7 @@ _STDIN = 0
 _CHUNK = 65_536
 
 
-async def lines(before_each: Callable[[], None]) -> AsyncIterator[str]:
+async def lines(before_each: Callable[[], None]) -> AsyncIterator[bytes]:
     """Yield each line without its line ending, which may be LF, CR or CRLF.
 
     `before_each` is called before waiting for each line, so that the caller can print a prompt.
@@ -30,12 +30,12 @@ async def lines(before_each: Callable[[], None]) -> AsyncIterator[str]:
         *complete_lines, rest = (rest + chunk).replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
         ended_with_cr = chunk.endswith(b"\r")
         for line in complete_lines:
-            yield line.decode("utf-8", "replace")
+            yield line
             before_each()
 
         if not chunk:
             if rest:
-                yield rest.decode("utf-8", "replace")
+                yield rest
                 before_each()
             return
 

@@ -15,11 +15,7 @@ def read_partitions(path: str) -> list[TopicPartition]:
     except JavaException as failure:
         raise runtime_failure(failure) from failure
 
-    try:
-        document = values.first_value(text)
-    except ValueError:
-        raise JavaException("Replica election data is empty", values.OPERATION) from None
-
+    document = values.parse_json_value(text, "Replica election data is empty")
     try:
         partitions = _partitions(document)
     except JavaException as failure:

@@ -7,7 +7,8 @@ from itertools import count, repeat
 from random import Random  # noqa: TID251  # a seed repeats the same records
 
 from ottla.cli.java.exceptions import IllegalArgument
-from ottla.cli.shared.files import UnreadableFile, read_text
+from ottla.cli.shared.files import UnreadableFile, read_bytes
+from ottla.config.text_files import InvalidFile, decode_text
 
 _LETTERS = bytes(65 + value % 26 for value in range(256))
 
@@ -43,9 +44,11 @@ def payloads_from_file(path: str, delimiter: str, random: Random) -> Iterator[by
     """
     sys.stdout.write(f"Reading payloads from: {os.path.abspath(path)}\n")
     try:
-        text = read_text(path)
+        text = decode_text(read_bytes(path), path)  # a payload may contain carriage returns
     except UnreadableFile:
         text = ""
+    except InvalidFile as error:
+        raise IllegalArgument(str(error)) from None
     if not text:
         raise IllegalArgument("File does not exist or empty file provided.")
 

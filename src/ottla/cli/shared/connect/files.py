@@ -6,15 +6,13 @@ from pathlib import Path
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
+from ottla.config.text_files import decode_text
 from ottla.connect.core.config_state import TargetState
 
 
 def read_properties(path: str) -> dict[str, str]:
     """Read the settings from a properties file, raising ConfigException if it is unreadable or invalid."""
-    try:
-        return parse_properties(_read(path))
-    except ValueError as error:
-        raise ConfigException(f"{path}: {error}") from None
+    return parse_properties(_read(path), path)
 
 
 def read_connector(path: str) -> tuple[dict[str, str], TargetState | None]:
@@ -23,12 +21,16 @@ def read_connector(path: str) -> tuple[dict[str, str], TargetState | None]:
     As in Kafka, the file may be in properties format or JSON. The JSON may be either just the settings, or
     the body of a `POST /connectors` request. Raises ConfigException if the file is unreadable or invalid.
     """
-    if not path.endswith(".json") and not _read(path).lstrip().startswith(b"{"):
-        properties = read_properties(path)
+    content = _read(path)
+    if not path.lower().endswith(".json") and not content.removeprefix(BOM_UTF8).lstrip().startswith(b"{"):
+        properties = parse_properties(content, path)
         target = None
     else:
+        text = decode_text(content, path)
         try:
-            properties, target = _from_json(json.loads(_read(path)))
+            properties, target = _from_json(json.loads(text))
+        except json.JSONDecodeError as error:
+            raise ConfigException(f"{path} is not valid JSON: {error}") from None
         except ValueError as error:
             raise ConfigException(f"{path}: {error}") from None
 
@@ -65,6 +67,6 @@ def _texts(keys: dict[str, object]) -> dict[str, str]:
 
 def _read(path: str) -> bytes:
     try:
-        return Path(path).read_bytes().removeprefix(BOM_UTF8)
+        return Path(path).read_bytes()
     except OSError as error:
         raise ConfigException(f"{path} can't be read: {error.strerror}.") from None

@@ -1,5 +1,6 @@
 """Reads properties from server.properties and `KAFKA_*` variables, as Kafka's Docker image does."""
 
+import os
 from collections.abc import Mapping
 from typing import Final
 
@@ -31,15 +32,15 @@ def read_properties_file(path: str) -> dict[str, str]:
             content = file.read()
     except OSError as error:
         raise ConfigException(f"Can't read the properties file {path}: {error.strerror}") from error
-    try:
-        return parse_properties(content)
-    except ValueError as error:
-        raise ConfigException(f"Can't read the properties file {path}: {error}") from error
+    return parse_properties(content, path)
 
 
 def environment_properties(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the properties that the `KAFKA_*` environment variables define."""
-    return parse_properties(environment_lines(environment))
+    """Return the properties that the `KAFKA_*` environment variables define. Raises ConfigException."""
+    properties = dict[str, str]()
+    for name in variable_names(environment).values():
+        properties |= parse_properties(environment_lines({name: environment[name]}), name)
+    return properties
 
 
 def environment_lines(environment: Mapping[str, str]) -> bytes:
@@ -48,7 +49,7 @@ def environment_lines(environment: Mapping[str, str]) -> bytes:
     In a variable's name, `_` stands for a dot, `__` for an underscore and `___` for a hyphen.
     """
     variables = variable_names(environment)
-    return "".join(f"{key}={environment[name]}\n" for key, name in variables.items()).encode()
+    return os.fsencode("".join(f"{key}={environment[name]}\n" for key, name in variables.items()))
 
 
 def misspelt_variables(environment: Mapping[str, str]) -> dict[str, str]:

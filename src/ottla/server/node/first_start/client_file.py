@@ -21,7 +21,7 @@ def update_client_file(path: str, *, bootstrap: str, registry_url: str) -> None:
         registry_url: The URL of the node's schema registry, or `none`.
     """
     file = Path(path).resolve()
-    before = file.read_bytes().decode("latin-1")
+    before = file.read_bytes().decode("utf-8-sig", "surrogateescape")  # comments may contain any bytes
 
     text = _with_address(before, "bootstrap.servers", bootstrap)
     text = _with_address(text, "schema.registry.url", registry_url)
@@ -36,7 +36,7 @@ def update_client_file(path: str, *, bootstrap: str, registry_url: str) -> None:
             text = _with_defaults(text, {f"{_TRUST_STORE}type": "PEM", f"{_TRUST_STORE}location": authority})
 
     if text != before:  # the file is the only copy of the password, so replace it atomically
-        write_private(f"{file}.tmp", text.encode("latin-1"))
+        write_private(f"{file}.tmp", text.encode(errors="surrogateescape"))
         os.replace(f"{file}.tmp", file)
 
 
@@ -69,4 +69,4 @@ def _append(text: str, lines: str) -> str:
 
 
 def _parse(text: str) -> dict[str, str]:
-    return parse_properties(text.encode("latin-1"))
+    return parse_properties(text.encode(errors="surrogateescape"))

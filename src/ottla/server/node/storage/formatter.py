@@ -3,6 +3,7 @@
 The messages match Kafka's. `meta.properties` is written last, because it marks a directory as formatted.
 """
 
+import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
@@ -110,6 +111,7 @@ def format_storage(
     directories = load_log_directories(disk, [*node.log_dirs, node.metadata_log_dir])
     verify(directories, options.cluster_id, node.node_id)
     _reject_formatted(directories, options, print_line)
+    _reject_misplaced_data(directories, disk)
     for directory in directories.empty:
         if not options.restored and disk.exists(f"{directory}/{RESTORING_FILE}"):
             raise StorageError(
@@ -210,6 +212,17 @@ def _reject_formatted(found: MetaPropertiesEnsemble, options: FormatOptions, pri
         print_line(f"I/O error trying to read log directory {directory}. Ignoring...")
     if found.failed and not found.empty and not found.formatted:
         raise StorageError("No available log directories to format.")
+
+
+def _reject_misplaced_data(found: MetaPropertiesEnsemble, disk: Disk) -> None:
+    """Refuse to start afresh if the data is under the name that results from reading `log.dirs` as Latin-1.
+
+    Apache Kafka and Ottla 0.1 read it that way, so `año` became `aÃ±o`.
+    """
+    for directory in found.empty:
+        garbled = os.fsencode(directory).decode("latin-1")
+        if garbled != directory and load_log_directories(disk, [garbled]).formatted:
+            raise StorageError(f"The data of {directory} is in {garbled}. Move it to {directory}.")
 
 
 def _meta_properties(

@@ -55,7 +55,8 @@ class MetaProperties:
 def parse_meta_properties(content: bytes) -> MetaProperties:
     """Parse the file. Raises InvalidMetaProperties."""
     try:
-        properties = parse_properties(content)
+        # Kafka reads this file as Latin-1, and all nodes must read the same cluster id.
+        properties = parse_properties(content.decode("latin-1").encode(), META_PROPERTIES_FILE)
     except ValueError as error:
         raise InvalidMetaProperties(str(error)) from error
 
