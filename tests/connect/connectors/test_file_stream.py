@@ -41,6 +41,20 @@ def test_a_line_is_read_only_once_it_is_complete(file: Path) -> None:
         assert found + lines(source) == ["é", "b"]
 
 
+def test_a_byte_order_mark_is_not_part_of_the_first_line(file: Path) -> None:
+    file.write_text("José\n", encoding="utf-8-sig")
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
+        assert lines(source) == ["José"]
+
+
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16"])
+def test_a_line_that_is_not_utf_8_is_an_invalid_record(file: Path, encoding: str) -> None:
+    file.write_text("José\n", encoding=encoding)
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t", "errors.tolerance": "all"}) as source:
+        assert lines(source) == []
+        assert "Save the file as UTF-8" in str(source.failed_records[0].rejection)
+
+
 def test_a_line_may_be_longer_than_one_read(file: Path) -> None:
     file.write_text("a" * 3_000_000 + "\n")
     with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:

@@ -70,12 +70,21 @@ class FileStreamSource(Source):
             self._head = _head_of(self._descriptor, min(end, _HEAD_BYTES))
 
         for line in lines:
+            content = line.rstrip(b"\r\n")
+            try:
+                value: str | bytes = content.decode("utf-8" if self._position else "utf-8-sig")
+                rejection = None
+            except UnicodeDecodeError:
+                value = content
+                rejection = "The line is not UTF-8 text. Save the file as UTF-8."
+
             self._position += len(line)
             records.append(
                 SourceRecord(
                     topic=self.topic,
-                    value=line.rstrip(b"\r\n").decode(errors="replace"),
-                    value_schema=_STRING,
+                    value=value,
+                    value_schema=None if rejection else _STRING,
+                    rejection=rejection,
                     source_partition=self._partition,
                     source_offset={"position": self._position, "head": self._head},
                 )
