@@ -205,6 +205,16 @@ def store_old_offset(source: SourceDriver, name: str, data: bytes) -> None:
     source.restart()
 
 
+def test_a_log_may_be_rotated_onto_a_name_from_which_nothing_was_read(tmp_path: Path) -> None:
+    (tmp_path / "a.log.1").write_text("cut of")
+    os.utime(tmp_path / "a.log.1", (60, 60))
+    (tmp_path / "a.log").write_text("1\n")
+    with watching(tmp_path, **LOGS) as source:
+        found = values(source)
+        (tmp_path / "a.log").replace(tmp_path / "a.log.1")
+        assert found + values(source) == ["1"]
+
+
 @pytest.mark.parametrize("restarts", [False, True])
 def test_repeated_rotation_reads_each_line_once(restarts: bool, tmp_path: Path) -> None:
     names = [tmp_path / name for name in ("a.log", "a.log.1", "a.log.2")]

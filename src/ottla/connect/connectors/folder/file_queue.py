@@ -205,9 +205,10 @@ class FileQueue:
             if file.position and _id_order(file.id) > _id_order(self._newest_moved):
                 self._write_marker(file.id)
 
-            claimed, file.path = file.path, file.path.rename(target)
+            file.path.rename(target)
             with suppress(OSError):
-                claimed.parent.rmdir()
+                file.path.parent.rmdir()
+            file.path = target
         self._moved[file.id] = file
 
     def _target(self, file: TrackedFile) -> Path:

@@ -140,7 +140,7 @@ class Tracker:
                 return file
 
         with opened(self._folder / name, status) as descriptor:
-            matching = [file for file in versions if file.begins(descriptor, status)]
+            matching = [file for file in versions if file.known.size and file.begins(descriptor, status)]
         longest = max(matching, key=lambda file: (file.position, file.known.size), default=None)
         for file in matching:
             if longest is not None and file is not longest:  # an upload has grown into the file it replaced
