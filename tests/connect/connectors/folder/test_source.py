@@ -68,12 +68,13 @@ def test_a_file_that_grows_byte_by_byte_yields_the_same_rows(encoding: str, tmp_
 @settings(max_examples=25)
 @given(st.lists(st.lists(st.text('a,"\r\n é', max_size=400), min_size=2, max_size=2), max_size=8))
 def test_rows_read_back_as_they_were_written(rows: list[list[str]]) -> None:
+    not_blank = [row for row in rows if "".join(row).strip(" ")]
     text = io.StringIO()
     csv.writer(text).writerows([["x", "y"], *rows])
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "a").write_bytes(text.getvalue().encode())
         with watching(Path(folder), format="csv", **{"record.max.bytes": 2_000}) as source:
-            assert [list(row.values()) for row in values(source)] == rows
+            assert [list(row.values()) for row in values(source)] == not_blank
 
 
 @pytest.mark.parametrize("is_running", [True, False])

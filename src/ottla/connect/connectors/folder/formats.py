@@ -1,15 +1,17 @@
-"""Parses the lines of a file as strings, JSON, or CSV rows (RFC 4180)."""
+"""Parses the lines of a file as strings or as JSON."""
 
-import csv
 import json
-from collections.abc import Sequence
+import string
 from decimal import Decimal
 from typing import Any, Final
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
 
-_STRING: Final = Schema(Type.STRING)
+STRING: Final = Schema(Type.STRING)
+CTRL_Z: Final = "\x1a"
+"""The character with which DOS programs and Windows' `copy` end a file."""
+BLANKS: Final = string.whitespace + CTRL_Z
 SKIP: Final = object()
 """A sentinel that `parse` returns for lines that don't produce a record."""
 
@@ -25,15 +27,17 @@ class NotCsv(DataError):
 class Lines:
     """Parses each line as a plain string."""
 
-    schema: Schema | None = _STRING
+    schema: Schema | None = STRING
 
     def parse(self, text: str) -> Any:
         """Parse a record's line or lines into its value, raising DataError if they are invalid."""
-        return text.rstrip("\r\n")
+        if text.startswith(CTRL_Z) and self.is_blank(text):
+            return SKIP
+        return text.rstrip(CTRL_Z).rstrip("\r\n")
 
     def is_blank(self, text: str) -> bool:
         """Return whether `text` can follow a record on its line without changing the record."""
-        return not text.strip("\r\n")
+        return not text.strip("\r\n" + CTRL_Z)
 
     def is_complete(self, text: str) -> bool:
         """Return whether a line without a line break is certain to contain its whole record."""
@@ -47,74 +51,28 @@ class JsonLines(Lines):
     schema = None
 
     def parse(self, text: str) -> Any:
+        if self.is_blank(text):
+            return SKIP
         try:
-            return (
-                json.loads(text, parse_float=_parse_fraction, parse_constant=_reject_constant)
-                if text.strip()
-                else SKIP
+            return json.loads(
+                text.rstrip(CTRL_Z), parse_float=_parse_fraction, parse_constant=_reject_constant
             )
         except (ValueError, ArithmeticError, RecursionError):
             raise DataError("The line is not JSON.") from None
 
     def is_blank(self, text: str) -> bool:
-        return not text.strip()
+        return not text.strip().strip(BLANKS)
 
     def is_complete(self, text: str) -> bool:
-        if not text.rstrip(" \t").endswith(("}", "]")):  # a number, for example, could get more digits
+        if not text.rstrip(" \t" + CTRL_Z).endswith(
+            ("}", "]")
+        ):  # a number, for example, could get more digits
             return False
         try:
             self.parse(text)
         except DataError:
             return False
         return True
-
-
-class Csv(Lines):
-    """Parses each row as a struct of strings. Without `columns`, the first row supplies the field names."""
-
-    def __init__(
-        self, delimiter: str, columns: Sequence[str], *, is_empty_null: bool, ignores_quotes: bool
-    ) -> None:
-        self._delimiter = delimiter
-        self._quoting: Final = csv.QUOTE_NONE if ignores_quotes else csv.QUOTE_MINIMAL
-        self._is_empty_null = is_empty_null
-        self._named_by = "csv.columns" if columns else "the header"
-        self.schema = self._struct_of(columns) if columns else None
-
-    def parse(self, text: str) -> Any:
-        try:
-            row = next(csv.reader([text], delimiter=self._delimiter, quoting=self._quoting, strict=True))
-        except csv.Error as error:
-            if "unexpected end of data" in str(error):
-                raise Incomplete("A quoted field is missing its closing quote.") from None
-            raise NotCsv(f"The row is not CSV: {error}.") from None
-
-        if not row:
-            return SKIP
-        if self.schema is None:
-            self.schema = self._struct_of(_unique_names(row))
-            return SKIP
-
-        names = self.schema.fields
-        if len(row) != len(names):
-            raise DataError(f"The row has {len(row)} fields, but {self._named_by} has {len(names)}.")
-        cells = [cell or None for cell in row] if self._is_empty_null else row
-        return dict(zip(names, cells, strict=True))
-
-    def _struct_of(self, names: Sequence[str]) -> Schema:
-        cell = _STRING.as_optional() if self._is_empty_null else _STRING
-        return Schema(Type.STRUCT, fields=dict.fromkeys(names, cell))
-
-
-def _unique_names(header: list[str]) -> list[str]:
-    """Return unique field names by appending the column number to empty or repeated names."""
-    names: dict[str, None] = {}
-    for number, name in enumerate(header, 1):
-        unique = name
-        while not unique or unique in names:
-            unique += f"_{number}"
-        names[unique] = None
-    return list(names)
 
 
 def _parse_fraction(text: str) -> float | Decimal:

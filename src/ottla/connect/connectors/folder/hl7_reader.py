@@ -50,6 +50,8 @@ class Hl7Reader:
         message, _, rest = data.rpartition(b"\x1c")  # captured MLLP traffic includes framing bytes
         if not message or rest.strip(PADDING):
             message = data
+        if (ctrl_z := message.find(b"\x1a", len(message.rstrip(PADDING)))) >= 0:  # DOS ends files with it
+            message = message[:ctrl_z]
 
         try:
             parsed = parse_single(message.removesuffix(b"\x0b"), self.encoding, overrides=self._overrides)

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError, DataError
-from ottla.connect.connectors.folder.formats import SKIP, Csv, Incomplete, Lines, NotCsv
+from ottla.connect.connectors.folder.csv_format import Csv
+from ottla.connect.connectors.folder.formats import SKIP, Incomplete, Lines, NotCsv
 from ottla.connect.connectors.lines import PADDING, complete_lines, padding_size
 
 _MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
@@ -67,8 +68,8 @@ class Reader:
         yield from self._skip(position, start)
         position = max(position, start)
 
-        if position > start and self._needs_header:
-            self._read_header(start, position)
+        if position > start and self._is_at_start:
+            self._reread_start(start, position)
         yield from self._ranges(position, is_in_line=is_in_line, is_finished=is_finished)
 
     def has_open_record(self, position: int) -> bool:
@@ -127,20 +128,28 @@ class Reader:
 
         index = 0
         while index < len(lines) and not lines[index].startswith(PADDING):  # the next read skips padding
+            needed_header = self._needs_header
             parsed, count = self._parse(lines, index, may_grow=not is_last and (index > 0 or not is_full))
             if parsed is None:
                 return
             index += count
+            if needed_header and not self._needs_header:
+                self._check_header(lines[index:] if is_last else [*lines[index:], rest])
             yield parsed._replace(is_in_line=True) if index == len(lines) and rest and is_last else parsed
 
-    def _read_header(self, position: int, end: int) -> None:
+    def _reread_start(self, position: int, end: int) -> None:
+        """Parse a CSV file's first lines again, because they contain its delimiter and its header."""
         start = -1
         while start < position:
             start = position
             for parsed in self._ranges(start, is_in_line=False, is_finished=False):
                 position += len(parsed.data)
-                if self._format.schema is not None or position >= end:
+                if not self._is_at_start or position >= end:
                     return
+
+    def _check_header(self, following: list[bytes]) -> None:
+        assert isinstance(self._format, Csv), "only CSV has a header"
+        self._format.check_header(line.decode(self.encoding, errors="replace") for line in following)
 
     def _is_complete(self, line: bytes) -> bool:
         text = line.decode(self.encoding, errors="replace")
@@ -182,6 +191,10 @@ class Reader:
 
     def _closes_quote(self, line: bytes) -> bool:
         return '"' in line.decode(self.encoding, errors="replace").replace('""', "")
+
+    @property
+    def _is_at_start(self) -> bool:
+        return isinstance(self._format, Csv) and self._format.is_at_start
 
     @property
     def _needs_header(self) -> bool:

@@ -5,7 +5,7 @@ import csv
 import os
 from fnmatch import fnmatchcase
 from pathlib import Path
-from typing import Final, Literal
+from typing import Literal
 
 from ottla import __version__
 from ottla.config.config_exception import ConfigException
@@ -13,9 +13,10 @@ from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
-from ottla.connect.api.schema import Schema, Type
+from ottla.connect.connectors.folder.csv_format import Csv, Spellings
 from ottla.connect.connectors.folder.delivery import Delivery, Parsed
-from ottla.connect.connectors.folder.formats import SKIP, Csv, JsonLines, Lines
+from ottla.connect.connectors.folder.file_kinds import START_BYTES, check_kind, is_system_file
+from ottla.connect.connectors.folder.formats import SKIP, STRING, JsonLines, Lines
 from ottla.connect.connectors.folder.hl7_reader import Hl7Reader
 from ottla.connect.connectors.folder.reader import Reader
 from ottla.connect.connectors.folder.tracked_file import OPTIONAL_NUMBERS, TrackedFile, printable
@@ -23,9 +24,6 @@ from ottla.connect.connectors.folder.waiting import Waiting
 from ottla.connect.connectors.hl7.patient_key import PatientKey
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
-
-_GZIP_MAGIC: Final = b"\x1f\x8b\x08"
-_STRING: Final = Schema(Type.STRING)
 
 
 def _check_encoding(name: str) -> None:
@@ -52,7 +50,8 @@ class FolderSource(Source, PatientKey):
     """Reads each file in a directory once, following files that grow or are rotated.
 
     Files are never modified, and are only moved if you set `finished.path`. Each record carries a `file.name`
-    header. Subdirectories, links and names that start with a dot are skipped.
+    header. Subdirectories, links, names that start with a dot, and the files that Windows and Office create
+    for themselves are skipped.
     """
 
     class_name = "ottla.connect.FolderSource"
@@ -73,8 +72,12 @@ class FolderSource(Source, PatientKey):
     `lines` reads each line as a string, and `json` parses each line as JSON. `csv` turns each row into a
     struct of strings, and `hl7` turns each HL7 v2 message into a record.
     """
-    csv_delimiter: str = setting(default=",", check=_check_delimiter)
-    """The character that separates the fields in a row, or `tab`."""
+    csv_delimiter: str | None = setting(default=None, check=_check_delimiter)
+    """The character that separates the fields in a row, or `tab`.
+
+    By default, it is a comma, unless the header has none and contains `;`, a tab or `|`. A first line such as
+    `sep=;` overrides this setting.
+    """
     csv_first_row_as_header: bool = True
     """Whether the first row contains the field names. If it doesn't, set `csv.columns`."""
     csv_columns: list[str] = setting(default=[], check=_check_columns)
@@ -136,6 +139,7 @@ class FolderSource(Source, PatientKey):
 
     def open(self) -> None:
         csv.field_size_limit(max(csv.field_size_limit(), self.record_max_bytes))
+        self._spellings = Spellings()
         self._delivery = Delivery(
             self.task,
             self.folder,
@@ -158,20 +162,19 @@ class FolderSource(Source, PatientKey):
             )
 
     def _is_wanted(self, name: str) -> bool:
-        return fnmatchcase(name.casefold(), self.pattern.casefold())
+        return fnmatchcase(name.casefold(), self.pattern.casefold()) and not is_system_file(name)
 
     def _parse(self, file: TrackedFile, descriptor: int, is_finished: bool) -> Parsed:
         """Read a file's next records, and advance its position."""
-        if os.pread(descriptor, len(_GZIP_MAGIC), 0) == _GZIP_MAGIC:
-            raise ConnectError(
-                "The file is compressed with gzip, which is not supported. "
-                "To ignore compressed files, set a pattern that doesn't match them."
-            )
+        if file.position < START_BYTES:
+            # Without a header, a CSV file's first cell may be JSON.
+            readable_formats = {self.format, "json"} if self.csv_columns else {self.format}
+            check_kind(os.pread(descriptor, START_BYTES, 0), readable_formats)
 
         format_ = self._new_format()
         reader = self._new_reader(descriptor, format_)
         name = printable(file.name)
-        headers = (Header("file.name", name, _STRING),)
+        headers = (Header("file.name", name, STRING),)
         start = file.position
         records = []
 
@@ -223,6 +226,7 @@ class FolderSource(Source, PatientKey):
             return Csv(
                 delimiter,
                 self.csv_columns,
+                self._spellings,
                 is_empty_null=self._is_empty_null,
                 ignores_quotes=self.csv_ignore_quotations,
             )
