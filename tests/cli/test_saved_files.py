@@ -51,7 +51,8 @@ UNREADABLE: dict[str, Callable[[str], bytes]] = {
     "cp1252 with CRLF": lambda text: text.replace("\n", "\r\n").encode("cp1252"),
     "UTF-16 from PowerShell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
     "UTF-16 without a mark": lambda text: text.encode("utf-16-le"),
-    "a Word document": lambda text: b"PK\3\4\x14\0" + text.encode(),
+    "UTF-16, big-endian": lambda text: text.encode("utf-16-be"),
+    "a Word document": lambda text: b"PK\3\4\x14\0\xdf\xa4\xd2" + text.encode(),
 }
 
 
@@ -314,6 +315,13 @@ def test_produce_writes_an_hl7_message_as_one_record(kafka: Kafka, tmp_path: Pat
 
 
 @pytest.mark.integration
+def test_a_record_may_contain_null_characters(kafka: Kafka, tmp_path: Path) -> None:
+    values = [b"key\0value", b"\0\0\0\0\1{}"]
+    path = saved(tmp_path, "input", b"\n".join(values))
+    assert produce(kafka, path) == console_produce(kafka, path) == values
+
+
+@pytest.mark.integration
 def test_produce_passes_any_bytes_with_no_schema(kafka: Kafka, tmp_path: Path) -> None:
     value = b"\xff\xfea\0\rb"
     assert produce(kafka, saved(tmp_path, "input", value), "--no-schema") == [value]
@@ -326,7 +334,9 @@ def test_the_console_producer_skips_a_byte_order_mark(kafka: Kafka, tmp_path: Pa
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("form", "line"), [("cp1252 with CRLF", 3), ("UTF-16 from PowerShell", 1)])
+@pytest.mark.parametrize(
+    ("form", "line"), [("cp1252 with CRLF", 3), ("UTF-16 from PowerShell", 1), ("UTF-16 without a mark", 1)]
+)
 def test_the_console_producer_rejects_other_encodings(
     kafka: Kafka, form: str, line: int, tmp_path: Path
 ) -> None:

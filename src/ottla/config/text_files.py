@@ -6,8 +6,8 @@ from typing import Final
 
 from ottla.config.config_exception import ConfigException
 
-_NOT_TEXT: Final = re.compile("[\0\udc80-\udcff]")
-"""Matches an undecodable byte, or a null character: UTF-16 can be valid UTF-8, but is full of nulls."""
+_NOT_TEXT: Final = re.compile(r"[\udc80-\udcff]|\A\0?[^\0]\0([^\0]\0|\Z)")
+"""Matches an undecodable byte, or the alternating nulls of UTF-16, which are valid UTF-8."""
 _LINE_BREAK: Final = re.compile(r"\r\n?|\n")
 
 
