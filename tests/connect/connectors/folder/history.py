@@ -5,10 +5,9 @@ a commit, and before and after each system call that changes a directory.
 """
 
 import asyncio
-import logging
 import os
 from collections import Counter, deque
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -59,8 +58,9 @@ class _Task:
 
     connector = "files"
 
-    def __init__(self, stored: dict[str, Position]) -> None:
-        self.submitted = SubmittedRecords(SourceOffset({"file": id_}, stored[id_]) for id_ in stored)
+    def __init__(self, stored: dict[Hashable, SourceOffset]) -> None:
+        self.submitted = SubmittedRecords(stored.values())
+        self.warning: str | None = None
         self.offset = self.submitted.offset
         self.offsets = self.submitted.offsets
         self.stored_offset = self.submitted.stored_offset
@@ -70,8 +70,8 @@ class _Task:
     def allows(self, _: Path) -> bool:
         return True
 
-    def warn(self, _: str | None) -> None:
-        """Ignore the status."""
+    def warn(self, text: str | None) -> None:
+        self.warning = text
 
     async def advance(self, partition: Position, offset: Position | None, row: str | None = None) -> None:
         entry = Submitted(offset, has_offset=True, on_durable=None, is_acknowledged=False)
@@ -99,7 +99,7 @@ class History:
         )
         self._topic: list[str] = []
         self._reported_lost: Counter[str] = Counter()
-        self._stored: dict[str, Position] = {}
+        self._stored: dict[Hashable, SourceOffset] = {}
         self._task = _Task({})
         self._source: FolderSource | None = None
         self._has_faults = True
@@ -110,8 +110,6 @@ class History:
         with pytest.MonkeyPatch.context() as patch, asyncio.Runner() as self._runner:
             for call in _CALLS:
                 patch.setattr(os, call, partial(self._intercept, call, getattr(os, call)))
-            # A kill can come between noticing a loss and failing, which leaves only the log line.
-            patch.setattr(logging.getLogger("ottla.connect"), "error", lambda _, text: self._check_stop(text))
             try:
                 self._live()
                 self._check_complete()
@@ -170,6 +168,10 @@ class History:
     def _missing(self) -> Counter[str]:
         return Counter(self._expected()) - Counter(self._topic) - self._reported_lost
 
+    def _lost(self) -> Counter[str]:
+        gone = Counter(row for version in self._writer.versions if version.is_gone for row in version.rows)
+        return gone & (self._missing() + self._reported_lost)
+
     def _check_complete(self) -> None:
         must(not self._missing(), NO_LOST_ROW, self._missing())
         if self._habit.is_queue:
@@ -191,10 +193,7 @@ class History:
         if "Set last.line.wait.ms" in message and self._habit.wait_ms is None:
             raise _ChoiceNeeded
 
-        gone = [version for version in self._writer.versions if version.is_gone]
-        lost = Counter(row for version in gone for row in version.rows) & (
-            self._missing() + self._reported_lost
-        )
+        lost = self._lost()
         rewritten = (version.name for version in self._writer.versions if version.is_rewritten)
         has_cause = bool(lost) or any(f"/{name} " in message for name in rewritten)
         must("replaced or deleted" in message and has_cause, NO_FALSE_STOP, message)
@@ -207,6 +206,8 @@ class History:
         self._is_source_running = True
         try:
             self._runner.run(self._poll_source())
+            if "replaced or deleted" in (self._task.warning or ""):  # a kill may prevent the failure
+                self._reported_lost |= self._lost()
         except _Killed:
             self._kill()
         except ConnectError as error:
@@ -251,10 +252,10 @@ class History:
         self._task.uncommitted.clear()
 
         offsets = self._task.submitted.take_offsets()
-        for partition, offset in list(offsets.values())[:limit]:
-            self._stored.pop(partition["file"], None)
-            if offset is not None:
-                self._stored[partition["file"]] = offset
+        for key, entry in list(offsets.items())[:limit]:
+            self._stored.pop(key, None)
+            if entry.offset is not None:
+                self._stored[key] = entry
         self._task.submitted.mark_stored(offsets)
 
     def _crash_in_commit(self) -> None:

@@ -3,12 +3,14 @@
 import os
 import re
 from pathlib import Path
+from zlib import crc32
 
 import pytest
 
 from ottla.config.config_exception import ConfigException
 from ottla.connect import ConnectError
 from ottla.connect.connectors.folder.source import FolderSource
+from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.tasks.pipeline import StageError
 from ottla.testing import SourceDriver
 from tests.connect.connectors.folder.conftest import Clock
@@ -129,9 +131,9 @@ def test_a_name_of_the_maximum_length_is_only_shortened_in_finished_path(name: s
 def test_after_a_restore_the_task_stops_and_names_the_files_to_move_back(
     clock: Clock, finished: Path
 ) -> None:
-    with moving(finished, pattern="*.txt") as source:
+    with moving(finished, pattern="*_lab.txt") as source:
         for name in ("forgotten", "stored", "later", "last"):
-            (finished.parent / f"{name}.txt").write_text(f"{name}\n")
+            (finished.parent / f"{name}_lab.txt").write_text(f"{name}\n")
             clock.now_s += 2 * 86_400
             values(source)
             if name == "stored":
@@ -147,6 +149,20 @@ def test_after_a_restore_the_task_stops_and_names_the_files_to_move_back(
         Path(marker).unlink()
         source.restart()
         assert values(source) == ["later", "last"]
+        assert all(path.name.count(".") == 2 for path in finished.iterdir())
+
+
+def test_after_a_restore_a_half_read_file_is_finished_first(finished: Path) -> None:
+    for name, text in {"a": "1\n2\n", "b": "3\n"}.items():
+        (finished.parent / name).write_text(text)
+    with moving(finished) as source:
+        values(source)
+        for key, (partition, offset) in source._stored.items():
+            earlier = {"position": 2, "checksum": crc32(b"1\n")} if offset["filename"] == "a" else {}
+            source._stored[key] = SourceOffset(partition, offset | {"position": 0, "checksum": 0} | earlier)
+        source.restart()
+
+        assert values(source) == ["2", "3"]
 
 
 def test_the_setting_can_only_be_removed_once_no_file_is_being_read(finished: Path) -> None:
@@ -158,6 +174,8 @@ def test_the_setting_can_only_be_removed_once_no_file_is_being_read(finished: Pa
         values(source)
 
     with watching(finished.parent) as source:
+        assert values(source) == []
+    with moving(finished) as source:  # the offsets are gone, but Kafka wasn't restored
         assert values(source) == []
 
 
@@ -200,17 +218,25 @@ def test_empty_unmatched_and_recently_changed_files_stay(finished: Path) -> None
         assert (values(source), contents(finished)) == ([], [])
 
 
-def test_an_invalid_row_can_be_corrected_where_the_error_says(finished: Path) -> None:
+def test_an_invalid_row_can_be_corrected_where_the_error_says(clock: Clock, finished: Path) -> None:
     (finished.parent / "a").write_text("[1]\nnot JSON\n\n")
-    with moving(finished, format="json") as source:
+    with moving(finished, format="json", **A_MINUTE) as source:
+        values(source)
+        clock.now_s += 60
         for _ in range(2):
             with pytest.raises(StageError) as stop:
                 values(source)
             source.restart()
         assert contents(finished) == []
 
-        Path(re.search(r"(/\S+), line 2", str(stop.value))[1]).write_text("[1]\n[2]\n")
-        assert values(source)[-1] == [2]
+        path = Path(re.search(r"(/\S+), line 2", str(stop.value))[1])
+        path.rename(f"{path}.bak")  # as editors do
+        path.write_text("[1]\n[2]\n")
+        assert values(source) == [[2]]
+
+        clock.now_s += 2 * 86_400
+        source.restart()
+        assert (values(source), contents(finished)) == ([], [b"[1]\n[2]\n"])
 
 
 def test_a_failed_move_warns_and_is_retried_while_reading_continues(finished: Path) -> None:

@@ -5,9 +5,9 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from ottla.connect.connectors.folder.changes import Changes
 from ottla.connect.connectors.folder.delivery import Delivery
 from ottla.connect.connectors.folder.file_queue import FileQueue
+from ottla.connect.connectors.folder.losses import Losses
 from ottla.connect.connectors.folder.tracked_file import TrackedFile
 from ottla.connect.connectors.folder.tracker import Tracker
 from ottla.connect.connectors.folder.waiting import Waiting
@@ -70,11 +70,13 @@ def read_without_waiting(patch: pytest.MonkeyPatch) -> None:
 
 
 def let_newer_files_overtake(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Delivery, "_make_all_wait", lambda delivery: delivery._hold([delivery._unread.popleft()]))
+    patch.setattr(
+        Delivery, "_make_all_wait", lambda delivery, _: delivery._hold([delivery._unread.popleft()])
+    )
 
 
 def keep_quiet_about_a_loss(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Changes, "lose", lambda *_: None)
+    patch.setattr(Losses, "add", lambda *_: None)
 
 
 def forget_what_waits_at_a_restart(patch: pytest.MonkeyPatch) -> None:

@@ -78,8 +78,10 @@ def test_without_a_choice_an_open_record_that_stays_stops_the_task(clock: Clock,
     with watching(tmp_path) as source:
         assert values(source) == ["90"]
         clock.now_s += 60
-        with pytest.raises(ConnectError, match=r"hasn't changed for a minute\. Set last\.line\.wait\.ms"):
-            values(source)
+        for _ in range(2):  # the worker restarts a failed task, which must not look healthy then
+            with pytest.raises(ConnectError, match=r"hasn't changed for a minute\. Set last\.line\.wait\.ms"):
+                values(source)
+            source.restart()
 
 
 def test_the_status_shows_an_open_record_that_stays_in_a_log(clock: Clock, tmp_path: Path) -> None:
@@ -113,6 +115,45 @@ def test_the_task_fails_once_if_a_waiting_record_is_replaced_or_deleted(
             values(source)
         source.restart()
         assert ({"bed": "3"} in values(source)) == (name == "older")
+        assert f"/{name} was replaced or deleted" in str(source.warning)
+
+
+@pytest.mark.parametrize(("retry", "later_s"), [("125\n", 0), ("90\n", 86_401)], ids=["retried", "a day"])
+def test_the_warning_about_a_loss_ends_when_the_records_return_or_after_a_day(
+    retry: str, later_s: int, clock: Clock, tmp_path: Path
+) -> None:
+    (tmp_path / "a").write_text("12")
+    with watching(tmp_path, **A_MINUTE) as source:
+        values(source)
+        (tmp_path / "a").unlink()
+        with pytest.raises(ConnectError, match="replaced or deleted"):
+            values(source)
+        source.restart()
+
+        (tmp_path / "a").write_text(retry)
+        clock.now_s += later_s
+        assert (values(source), source.warning, len(source.offsets())) == ([retry.strip()], None, 1)
+
+
+def test_the_status_shows_a_file_that_holds_up_others_by_growing(clock: Clock, tmp_path: Path) -> None:
+    write_backlog(tmp_path, "1", "2\n")
+    with watching(tmp_path, **A_MINUTE) as source:
+        for _ in range(4):
+            assert source.warning is None
+            assert values(source) == []
+            append(tmp_path / "older", b"1")
+            clock.now_s += 45
+        assert "/older keeps growing" in str(source.warning)
+
+
+def test_a_file_that_has_waited_is_skipped_once_the_pattern_excludes_it(tmp_path: Path) -> None:
+    write_backlog(tmp_path, "1", "2\n")
+    with watching(tmp_path, **A_MINUTE) as before:
+        values(before)
+        with watching(tmp_path, pattern="older", **AT_ONCE) as after:
+            after._stored = before._stored
+            after.restart()
+            assert values(after) == ["1"]
 
 
 def test_the_task_fails_if_a_half_read_file_is_replaced(tmp_path: Path) -> None:
@@ -178,9 +219,9 @@ def test_a_complete_json_object_or_array_is_read_at_once(last: str, encoding: st
     (tmp_path / "a").write_text(f"1\n{last}", encoding=encoding)
     with (
         watching(tmp_path, format="json") as source,
-        watching(tmp_path, format="json", **LOGS) as strict,
+        watching(tmp_path, format="json", **LOGS) as log,
     ):
-        assert (values(source), values(strict)) == ([1, json.loads(last)], [1])
+        assert values(source) == values(log) == [1, json.loads(last)]
 
 
 @pytest.mark.parametrize("last", ["12", '"bed"', "true", '{"bed": {"id": 1}', "[[1]", "}", "{}{}", "  "])

@@ -11,6 +11,7 @@ from ottla.connect import ConnectError
 from ottla.connect.core.source_offsets import SourceOffset, encode_key
 from ottla.testing import SourceDriver
 from tests.connect.connectors.folder.test_source import A_MINUTE, AT_ONCE, LOGS, values, watching
+from tests.connect.connectors.test_file_stream import append
 from tests.support.seeded import blocks
 
 _STATES = ("yes", "no", "n/a", "unknown")
@@ -188,6 +189,33 @@ def test_a_cumulative_export_delivers_only_its_additions(replace, tmp_path: Path
             found += values(source)
 
     assert found == ["10 mg"] * 3
+
+
+def test_a_cumulative_export_continues_after_its_name_was_unused_for_a_while(tmp_path: Path) -> None:
+    (tmp_path / "doses.csv").write_text("10 mg\n")
+    with watching(tmp_path, pattern="*.csv", **AT_ONCE) as source:
+        found = values(source)
+        (tmp_path / "doses.csv").rename(tmp_path / "doses.bak")
+        found += values(source)
+        (tmp_path / "doses.csv").write_text("10 mg\n20 mg\n")
+
+        assert found + values(source) == ["10 mg", "20 mg"]
+
+
+@pytest.mark.parametrize(("choice", "name"), [({}, "tuesday.csv"), (AT_ONCE, "tuesday.csv.part")])
+def test_a_header_alone_is_no_evidence_of_a_rename(choice: dict[str, int], name: str, tmp_path: Path) -> None:
+    (tmp_path / "monday.csv").write_text("glucose\n")
+    os.utime(tmp_path / "monday.csv", (60, 60))
+    with watching(tmp_path, format="csv", pattern="*.csv", **choice) as source:
+        values(source)
+        (tmp_path / "monday.csv").unlink()
+        (tmp_path / name).write_text("glucose\n12")
+        source.restart()
+        found = values(source)
+
+        append(tmp_path / name, b"5\n")
+        (tmp_path / name).rename(tmp_path / "tuesday.csv")
+        assert found + values(source) == [{"glucose": "125"}]
 
 
 def test_an_offset_without_a_modification_time_resumes_a_half_read_file(tmp_path: Path) -> None:

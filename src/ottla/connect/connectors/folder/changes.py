@@ -16,13 +16,12 @@ _TIME: Final = "%Y%m%dT%H%M%S%f"
 
 
 class Changes:
-    """The offsets to store or delete, and the files that vanished with unread records."""
+    """The offsets to store or delete."""
 
     def __init__(self, ids: Iterable[str]) -> None:
         newest = max(filter(ID.fullmatch, ids), default="19700101T000000000000-")
         self._last_time = datetime.strptime(newest.partition("-")[0], _TIME).replace(tzinfo=UTC)
         self._is_kept: dict[TrackedFile, bool] = {}
-        self.lost: list[TrackedFile] = []
 
     def new_partition(self, now_s: float) -> Position:
         """Return a partition whose id sorts after all earlier ones, even if the clock was set back."""
@@ -34,9 +33,6 @@ class Changes:
 
     def delete(self, file: TrackedFile) -> None:
         self._is_kept[file] = False
-
-    def lose(self, file: TrackedFile) -> None:
-        self.lost.append(file)
 
     def pop(self) -> list[tuple[Position, Position | None]]:
         """Return the offsets that have changed since the last call. None deletes an offset."""

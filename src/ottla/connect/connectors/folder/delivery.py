@@ -9,12 +9,10 @@ end is complete, or a stalled upload that says 12 instead of 125, so `last.line.
 | -1 | is never read, and the status shows it if it stays | don't wait |
 | none | stops the task if it stays | stop the task, if their order matters |
 
-The offsets remember all records that wait, so the task fails if one is replaced or deleted, even across a
-restart. It fails only once: that loss can't be undone, and the other files must go on.
+The offsets remember all records that wait, so their loss is noticed even across a restart (`losses.py`).
 """
 
 import asyncio
-import logging
 import os
 from collections import deque
 from collections.abc import Callable, Iterable
@@ -27,12 +25,18 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.api.task import SourceTask
 from ottla.connect.connectors.folder.changes import Changes
-from ottla.connect.connectors.folder.file_queue import READING, FileQueue, claimed_paths
+from ottla.connect.connectors.folder.file_queue import (
+    READING,
+    FileQueue,
+    claimed_paths,
+    marker_path,
+    without_id,
+)
+from ottla.connect.connectors.folder.losses import Losses
 from ottla.connect.connectors.folder.tracked_file import Changed, TrackedFile, opened, printable
 from ottla.connect.connectors.folder.tracker import Tracker
 from ottla.connect.connectors.folder.waiting import CHOICES, Waiting
 
-_log = logging.getLogger("ottla.connect")
 _RECORDS_PER_POLL: Final = 2_000
 _BYTES_PER_POLL: Final = 1_000_000
 
@@ -66,28 +70,37 @@ class Delivery:
         self._task = task
         self._folder = folder
         self._waiting = waiting
-        self._is_wanted = is_wanted
+        self._is_wanted = is_wanted if finished is None else lambda name: is_wanted(without_id(name))
         self._parse = parse
         self._is_ordered = is_ordered
 
         self._unread: deque[TrackedFile] = deque()
         self._open_file: TrackedFile | None = None
         """The first file since the last scan with an open record that newer files haven't waited for."""
+        self._blocker: tuple[TrackedFile, float] | None = None
+        """The file that newer files last had to wait for, and since when."""
+        self._is_blocked = False
         self._failure: ConnectError | None = None
         """The error to raise once the records before it have been returned."""
 
-        files = [
-            TrackedFile.from_offset(*stored, folder) for stored in task.offsets() if "checksum" in stored[1]
-        ]
+        stored = [TrackedFile.from_offset(*pair, folder) for pair in task.offsets() if "checksum" in pair[1]]
+        files = [file for file in stored if "lost" not in file.partition]
         self._changes = Changes(file.id for file in files)
+        self._losses = Losses([file for file in stored if "lost" in file.partition], self._changes)
         self._queue = None
         if finished is None:
             files = self._without_queue(files)
         else:
-            self._queue = FileQueue(folder, finished, task, self._changes, is_wanted)
+            self._queue = FileQueue(folder, finished, task, self._changes, self._is_wanted)
             files = self._queue.recover(files, current_ports().wall_s())
         self._tracker = Tracker(
-            folder, files, self._changes, is_wanted, waiting, remembers_missing=finished is None
+            folder,
+            files,
+            self._changes,
+            self._losses,
+            self._is_wanted,
+            waiting,
+            remembers_missing=finished is None,
         )
 
     async def poll(self) -> list[SourceRecord]:
@@ -96,12 +109,10 @@ class Delivery:
 
         now_s = current_ports().wall_s()
         await self._store_changes()
-        if not self._unread and not self._changes.lost:
+        if not self._unread and not self._losses.unreported:
             await asyncio.to_thread(self._scan, self._queue.delivered() if self._queue else [], now_s)
             await self._store_changes()
-            if self._changes.lost:
-                _log.error("%s", self._describe_loss())
-        if self._changes.lost:
+        if self._losses.unreported:
             self._report_loss()
             return []
 
@@ -118,6 +129,9 @@ class Delivery:
             raise ConnectError(
                 f"{self._folder / READING} still has files. Set finished.path again until it has none."
             )
+        marker = marker_path(self._folder, self._task.connector)
+        if marker.exists() and self._task.allows(marker):
+            marker.unlink()
         for file in files:
             if file.claimed_s is not None:
                 self._changes.delete(file)
@@ -130,38 +144,39 @@ class Delivery:
                 await self._task.advance(partition, offset)
 
     def _report_loss(self) -> None:
-        """Fail once no stored offset remembers the lost records, so that a restart can continue."""
-        stored = (self._task.stored_offset(file.partition) for file in self._changes.lost)
-        if not any(offset and "held" in offset for offset in stored):
-            raise ConnectError(self._describe_loss())
-        self._task.warn(self._describe_loss())
-
-    def _describe_loss(self) -> str:
-        first, *others = self._changes.lost
-        more = f" and {len(others)} more" if others else ""
-        return (
-            f"{self._folder / printable(first.name)}{more} was replaced or deleted before all its records "
-            "were read. Deliver the missing records again, and restart the task. If files are complete when "
-            "they appear, set last.line.wait.ms=0, so that no record waits."
-        )
+        """Fail once the offsets remember the loss instead of the lost records, so that a restart goes on."""
+        for file in self._losses.unreported:
+            is_held = "held" in (self._task.stored_offset(file.partition) or {})
+            if is_held or self._task.stored_offset({"lost": file.id}) is None:
+                self._task.warn(self._losses.describe())
+                return
+        raise ConnectError(self._losses.describe())
 
     def _warning(self, now_s: float) -> str | None:
+        problems = [self._losses.describe(), self._queue.warning if self._queue else None]
         file = self._open_file
         if file is not None and self._waiting.is_for_logs and self._waiting.has_stayed(file, now_s):
-            return (
+            problems.append(
                 f"The last record in {self._folder / printable(file.name)} has no end, so it isn't read. If "
                 "the file is complete, set last.line.wait.ms to 0 or more."
             )
-        return None if self._queue is None else self._queue.warning
+        if self._is_blocked and self._blocker and self._waiting.is_overdue(self._blocker[1], now_s):
+            problems.append(
+                f"{self._folder / printable(self._blocker[0].name)} keeps growing, and newer files wait for "
+                "it. If it is a log, set last.line.wait.ms=-1."
+            )
+        return " ".join(filter(None, problems)) or None
 
     # Finding the files
 
     def _scan(self, delivered: list[TrackedFile], now_s: float) -> None:
         self._open_file = None
+        self._is_blocked = False
+        self._losses.review(now_s)
         unread = self._tracker.unread(now_s)
         if self._queue is not None:
             self._queue.move(delivered)
-            if not self._changes.lost:
+            if not self._losses.unreported:
                 self._claim_complete(self._queue, now_s)
             unread = self._queue.unread(now_s)
         self._unread += unread
@@ -172,7 +187,14 @@ class Delivery:
         for file in claimed:
             self._tracker.release(file)
         if self._waiting.wait_ms:
-            self._hold(files[len(claimed) :])
+            self._hold_behind_first(files[len(claimed) :], now_s)
+
+    def _hold_behind_first(self, files: list[TrackedFile], now_s: float) -> None:
+        self._hold(files)
+        if len(files) > 1:
+            self._is_blocked = True
+            if self._blocker is None or self._blocker[0] is not files[0]:
+                self._blocker = (files[0], now_s)
 
     def _hold(self, files: Iterable[TrackedFile]) -> None:
         for file in files:
@@ -201,7 +223,7 @@ class Delivery:
     def _step(self, file: TrackedFile, now_s: float) -> list[SourceRecord]:
         """Read on in the first unread file, and remove it from the unread files if that is all for now."""
         if file.may_be_upload and not self._is_new_version(file, now_s):
-            self._make_all_wait()
+            self._make_all_wait(now_s)
             return []
 
         start = file.position
@@ -236,8 +258,8 @@ class Delivery:
         return parsed
 
     def _on_open_record(self, file: TrackedFile, now_s: float) -> None:
-        if self._waiting.is_chosen and not self._waiting.is_for_logs:
-            self._make_all_wait()
+        if self._waiting.expects_an_end:
+            self._make_all_wait(now_s)
             return
 
         if not self._waiting.is_chosen:
@@ -247,8 +269,8 @@ class Delivery:
         self._open_file = self._open_file or file
         self._unread.popleft()
 
-    def _make_all_wait(self) -> None:
-        self._hold(self._unread)
+    def _make_all_wait(self, now_s: float) -> None:
+        self._hold_behind_first(list(self._unread), now_s)
         self._unread.clear()
 
     def _is_new_version(self, file: TrackedFile, now_s: float) -> bool:

@@ -3,8 +3,8 @@
 A file passes three places, and keeps its id throughout:
 
 1. It waits in the folder until it is complete.
-2. It is claimed, by renaming it to `.reading/ID/NAME`, and only then read. The sender can no longer replace
-   it, so whatever arrives under its name is a new delivery.
+2. It is claimed, by renaming it into `.reading`, and only then read. The sender can no longer replace it,
+   so whatever arrives under its name is a new delivery.
 3. Once its last offset is stored, it moves to `finished.path`, with the id in its name.
 
 Each step is one rename, so a new task finds every file by its id, wherever the last task was killed. A moved
@@ -16,6 +16,7 @@ has been restored to an earlier time, and the topic lacks rows that the source h
 
 import errno
 import os
+import re
 import stat
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
@@ -23,11 +24,13 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Final
 from urllib.parse import quote
+from zlib import crc32
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.task import SourceTask
 from ottla.connect.connectors.folder.changes import ID, Changes
 from ottla.connect.connectors.folder.tracked_file import (
+    REMEMBERED_S,
     Changed,
     TrackedFile,
     modified_us,
@@ -35,7 +38,6 @@ from ottla.connect.connectors.folder.tracked_file import (
     printable,
     scan_interval_s,
 )
-from ottla.connect.connectors.folder.tracker import REMEMBERED_S
 
 READING: Final = ".reading"
 _NAME_BYTES_MAX: Final = 255
@@ -57,7 +59,7 @@ class FileQueue:
         self._folder = folder
         self._finished = finished
         self._reading = folder / READING
-        self._marker = self._reading / f"{quote(task.connector, safe='')[:200]}.last"
+        self._marker = marker_path(folder, task.connector)
         self._task = task
         self._changes = changes
         self._is_wanted = is_wanted
@@ -86,7 +88,7 @@ class FileQueue:
                 directory.rmdir()  # a kill can leave an empty one behind
 
         for path in claimed_paths(self._folder):
-            id_ = path.parent.name
+            id_ = path.parent.stem
             if id_ in by_id or self._is_wanted(path.name):  # others belong to another connector
                 file = by_id.pop(id_, None) or TrackedFile({"file": id_}, path.name, path)
                 self._claimed.append(self._take(file, path, now_s))
@@ -109,7 +111,7 @@ class FileQueue:
         return claimed
 
     def _claim(self, file: TrackedFile, now_s: float) -> bool:
-        path = self._reading / file.id / file.name
+        path = self._reading / _directory_name(file.id, file.name) / file.name
         status = _status(file.path)
         if status is None or not file.is_as_seen(status):
             return False
@@ -136,11 +138,9 @@ class FileQueue:
         self._claimed = [file for file in self._claimed if self._refresh(file, now_s)]
         if not 0 <= now_s - self._moved_checked_s < scan_interval_s(len(self._moved)):
             self._moved_checked_s = now_s
-            for file in list(self._moved.values()):
-                if self._refresh(file, now_s) and (
-                    file.has_unread_bytes or file.path.parent != self._finished
-                ):
-                    self._claimed.insert(0, self._moved.pop(file.id))
+            present = [file for file in list(self._moved.values()) if self._refresh(file, now_s)]
+            due = [file.id for file in present if file.has_unread_bytes or file.path.parent != self._finished]
+            self._claimed[:0] = map(self._moved.pop, sorted(due, key=_id_order))
             self._forget_old(now_s)
         return [file for file in self._claimed if file.has_unread_bytes]
 
@@ -167,7 +167,7 @@ class FileQueue:
 
     def _take(self, file: TrackedFile, path: Path, now_s: float) -> TrackedFile:
         file.path = path
-        file.missing_since_s = file.place_us = None
+        file.held = file.missing_since_s = file.place_us = None
         file.claimed_s = file.claimed_s or now_s
         self._changes.update(file)
         return file
@@ -187,8 +187,6 @@ class FileQueue:
                 self._require_allowed(file.path)
                 with opened(file.path, status) as descriptor:
                     if not file.begins(descriptor, status):
-                        if file.held is not None and file.seen is not None:  # just before it was claimed
-                            self._changes.lose(file)
                         file.rewind()
         except Changed:
             return True
@@ -213,7 +211,7 @@ class FileQueue:
 
     def _target(self, file: TrackedFile) -> Path:
         """Return a file's last path. It depends only on the stored offset, so that `recover` can find it."""
-        name = Path(printable(file.name))
+        name = Path(without_id(printable(file.name)))
         encoded = f"{name.stem}.{file.id}{name.suffix[:_SUFFIX_LENGTH_MAX]}".encode()
         return self._finished / encoded[-_NAME_BYTES_MAX:].decode(errors="ignore")
 
@@ -250,7 +248,7 @@ class FileQueue:
             if (found := ID.search(name))
             and oldest < found[0]
             and found[0] not in stored
-            and self._is_wanted(name.replace(f".{found[0]}", ""))
+            and self._is_wanted(name)
         )
         names = [printable(name) for _, name in undelivered[:_LISTED_NAMES_MAX]]
         if len(undelivered) > len(names):
@@ -263,8 +261,22 @@ class FileQueue:
 
 
 def claimed_paths(folder: Path) -> Iterator[Path]:
-    """Yield the files in `.reading`."""
-    return (folder / READING).glob("*/*")
+    """Yield the claimed files in `.reading`, but not the copies that an editor leaves beside them."""
+    paths = (folder / READING).glob("*/*")
+    return (path for path in paths if path.parent.name == _directory_name(path.parent.stem, path.name))
+
+
+def marker_path(folder: Path, connector: str) -> Path:
+    return folder / READING / f"{quote(connector, safe='')[:200]}.last"
+
+
+def without_id(name: str) -> str:
+    """Return the name that a file had before it was moved, in case someone has moved it back."""
+    return re.sub(rf"\.{ID.pattern}", "", name)
+
+
+def _directory_name(id_: str, name: str) -> str:
+    return f"{id_}.{crc32(os.fsencode(name)):08x}"
 
 
 def _id_order(id_: str) -> tuple[bool, str]:

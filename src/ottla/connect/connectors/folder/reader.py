@@ -42,9 +42,7 @@ class Reader:
         encoding: str,
         record_bytes_max: int,
         skipped_lines: int,
-        needs_line_break: bool,
     ) -> None:
-        self._needs_line_break = needs_line_break
         self._descriptor = descriptor
         self._skipped_lines = skipped_lines
         self._format = format_
@@ -153,7 +151,7 @@ class Reader:
 
     def _is_complete(self, line: bytes) -> bool:
         text = line.decode(self.encoding, errors="replace")
-        return not self._needs_line_break and self._format.is_complete(text)
+        return self._format.is_complete(text)
 
     def _rest_of_line(self, data: bytes, *, is_in_line: bool) -> ParsedRange:
         is_blank = self._format.is_blank(data.decode(self.encoding, errors="replace"))

@@ -186,7 +186,7 @@ class FolderSource(Source, PatientKey):
             elif isinstance(value, Message):
                 key, value = self.key_of(value), to_json(value)
 
-            file.advance(parsed.data, is_in_line=parsed.is_in_line)
+            file.advance(parsed.data, is_record=value is not SKIP, is_in_line=parsed.is_in_line)
             if value is not SKIP:
                 records.append(
                     SourceRecord(
@@ -217,7 +217,6 @@ class FolderSource(Source, PatientKey):
             encoding=self.encoding,
             record_bytes_max=self.record_max_bytes,
             skipped_lines=self.csv_skip_lines,
-            needs_line_break=Waiting(self.last_line_wait_ms).is_for_logs,
         )
 
     def _new_format(self) -> Lines:

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from itertools import accumulate
+from math import ceil
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Self
 from urllib.parse import quote
@@ -13,8 +14,10 @@ from zlib import crc32
 from ottla.connect.api.records import Position
 from ottla.connect.connectors.lines import complete_lines
 
+REMEMBERED_S: Final = 86_400
+"""How long the source remembers a file that is gone."""
 OPTIONAL_NUMBERS: Final = frozenset(
-    {"modified", "held", "held_checksum", "place", "missing_since", "claimed"}
+    {"modified", "held", "held_checksum", "held_at", "place", "missing_since", "claimed"}
 )
 """The numbers that an offset may have besides its position and checksum."""
 _FIRST_LINES: Final = ("line_1", "line_2")
@@ -57,6 +60,8 @@ class TrackedFile:
     checksum: int = 0
     is_in_line: bool = False
     """Whether the read position is in the middle of a line."""
+    has_records: bool = False
+    """Whether the bytes that were read are more than a header, which most other files begin with too."""
     modified_us: int = 0
     first_lines: dict[str, int] = field(default_factory=dict)
     """The checksums of up to two lines, which tell most other files from an unfinished copy of this one."""
@@ -64,6 +69,8 @@ class TrackedFile:
     """The content that the file had while its unread records were held back, until they have been read."""
     place_us: int | None = None
     """The modification time when it was first held back. It keeps that place in the order while it grows."""
+    changed_s: float = 0
+    """When the file was last seen to change. Its modification time may come from another machine's clock."""
     missing_since_s: float | None = None
     claimed_s: float | None = None
     """When the file entered the queue of `finished.path`."""
@@ -71,8 +78,6 @@ class TrackedFile:
     # The remaining fields are not stored.
     seen: os.stat_result | None = None
     """The file's status when its content was last verified. None if the file is missing."""
-    changed_s: float = 0
-    """When `seen` last changed. The modification time won't do, because another machine may have set it."""
     edges: bytes = b""
     """The first and last bytes read."""
     may_be_upload: bool = False
@@ -89,12 +94,14 @@ class TrackedFile:
             position=offset["position"],
             checksum=offset["checksum"],
             is_in_line="in_line" in offset,
+            has_records=offset["position"] > 0 and "no_records" not in offset,
             modified_us=offset.get("modified", 0),
             first_lines={line: offset[line] for line in _FIRST_LINES if line in offset},
             held=Prefix(offset["held"], offset.get("held_checksum", 0)) if "held" in offset else None,
             place_us=offset.get("place"),
             missing_since_s=offset.get("missing_since"),
             claimed_s=offset.get("claimed"),
+            changed_s=offset.get("held_at", 0),
         )
 
     @property
@@ -114,10 +121,13 @@ class TrackedFile:
             "modified": self.modified_us,
             **self.first_lines,
         }
+        if not self.has_records:
+            offset["no_records"] = True
         if self.is_in_line:
             offset["in_line"] = True
         if self.held is not None:
             offset["held"], offset["held_checksum"] = self.held
+            offset["held_at"] = ceil(self.changed_s)
         if self.place_us is not None:
             offset["place"] = self.place_us
         if self.missing_since_s is not None:
@@ -139,7 +149,8 @@ class TrackedFile:
     def is_fully_read(self) -> bool:
         return self.seen is not None and self.position >= self.seen.st_size
 
-    def advance(self, data: bytes, *, is_in_line: bool = False) -> None:
+    def advance(self, data: bytes, *, is_record: bool, is_in_line: bool) -> None:
+        self.has_records |= is_record
         self.position += len(data)
         self.checksum = crc32(data, self.checksum)
         self.is_in_line = is_in_line
@@ -160,15 +171,16 @@ class TrackedFile:
 
     def rewind(self) -> None:
         self.position = self.checksum = 0
-        self.is_in_line = False
+        self.is_in_line = self.has_records = False
         self.held = None
         self.edges = b""
         self.counted_lines = (0, 0)
 
     def see(self, status: os.stat_result, now_s: float) -> None:
         """Note that the file with this status begins with the known bytes."""
-        if not self.is_as_seen(status):
-            self.changed_s = now_s
+        is_as_held = self.held is not None and self.held.size == status.st_size
+        is_resumed = self.seen is None and is_as_held and self.modified_us == modified_us(status)
+        self.changed_s = min(self.changed_s, now_s) if is_resumed or self.is_as_seen(status) else now_s
         self.seen = status
         self.modified_us = modified_us(status)
         self.missing_since_s = None

@@ -20,11 +20,12 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
-from typing import Final
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.connectors.folder.changes import Changes
+from ottla.connect.connectors.folder.losses import Losses
 from ottla.connect.connectors.folder.tracked_file import (
+    REMEMBERED_S,
     Changed,
     TrackedFile,
     modified_us,
@@ -35,7 +36,6 @@ from ottla.connect.connectors.folder.tracked_file import (
 )
 from ottla.connect.connectors.folder.waiting import CHOICES, Waiting
 
-REMEMBERED_S: Final = 86_400
 _Listing = dict[str, os.stat_result]
 _Found = dict[str, TrackedFile]
 _Rank = tuple[int, bool]
@@ -50,6 +50,7 @@ class Tracker:
         folder: Path,
         files: Iterable[TrackedFile],
         changes: Changes,
+        losses: Losses,
         is_wanted: Callable[[str], bool],
         waiting: Waiting,
         *,
@@ -58,12 +59,17 @@ class Tracker:
         self._folder = folder
         self._files = dict.fromkeys(files)
         self._changes = changes
+        self._losses = losses
         self._is_wanted = is_wanted
         self._waiting = waiting
         self._remembered_s = REMEMBERED_S if remembers_missing else -1
         self._scanned = (0, 0.0)
         """The directory's modification time at the last scan, and the time of that scan."""
         self._unread: list[TrackedFile] = []
+
+        for file in list(self._files):
+            if not file.position and not is_wanted(file.name):  # the pattern has changed
+                self._forget(file)
 
     def unread(self, now_s: float) -> list[TrackedFile]:
         """Return the files with unread bytes, oldest first."""
@@ -185,9 +191,15 @@ class Tracker:
             return True
         if self._rank(file) < replaced:  # rotation replaces older files, so an old version has come back
             return False
+
+        is_unchanged = modified == file.modified_us
+        if not (file.has_records or file.held or is_unchanged or file.name in listed):
+            return False
         if not self._is_wanted(name):
-            return modified >= file.modified_us
-        if modified == file.modified_us or file.name in listed:
+            # A complete file needs no following, and its successor under the old name may continue it.
+            is_done = is_unchanged and file.position == listed[name].st_size and self._waiting.expects_an_end
+            return modified >= file.modified_us and not is_done
+        if is_unchanged or file.name in listed:
             return True
         if not self._waiting.is_chosen:
             raise ConnectError(
@@ -208,7 +220,7 @@ class Tracker:
     def _mark_missing(self, file: TrackedFile, now_s: float) -> None:
         is_half_read = file.position > 0 and file.has_unread_bytes and not self._waiting.is_for_logs
         if file.held is not None or is_half_read:
-            self._changes.lose(file)
+            self._losses.add(file, now_s)
         file.held = file.place_us = file.seen = None
         file.missing_since_s = now_s
         self._changes.update(file)

@@ -26,6 +26,14 @@ class Waiting:
     def is_for_logs(self) -> bool:
         return self.wait_ms is not None and self.wait_ms < 0
 
+    @property
+    def expects_an_end(self) -> bool:
+        return self.wait_ms is not None and self.wait_ms >= 0
+
+    def is_overdue(self, since_s: float, now_s: float) -> bool:
+        """Return whether a wait has lasted much longer than the chosen time."""
+        return (now_s - since_s) * 1000 >= (self.wait_ms or 0) + _PATIENCE_MS
+
     def is_complete(self, file: TrackedFile, now_s: float) -> bool:
         return self.wait_ms is not None and 0 <= self.wait_ms <= (now_s - file.changed_s) * 1000
 
