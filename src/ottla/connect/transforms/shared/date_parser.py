@@ -59,6 +59,7 @@ _RANGES: Final = {
     "s": ("second", 0, 59),
     "S": ("millisecond", 0, 999),
 }
+_REPEATED: Final = "The format has a field twice, but the two values differ. Check the letters in format."
 
 _HOUR: Final = r"(?:[01]\d|2[0-3])"
 _ISO_OFFSETS: Final = [rf"Z|[+-]{_HOUR}{minutes}" for minutes in ("", r"[0-5]\d", r":[0-5]\d")]
@@ -109,6 +110,8 @@ class DateParser:
 
         letters = [_SAME_AS.get(field.letter, field.letter) for field in self._fields]
         found = dict(zip(letters, numbers, strict=True))
+        if len(found) < len(letters) and [found[letter] for letter in letters] != numbers:
+            raise ValueError(_REPEATED)
         day = _day(found)
 
         # `_day` rolls 31 April over into May and ignores redundant fields, so compare its result with each.
@@ -172,6 +175,8 @@ def _offset_minutes(zone: str) -> int:
 
 def _time_ms(found: dict[str, int]) -> int:
     hour = found.get("H", found.get("h", 0) + found.get("a", 0))
+    if found.get("h", hour % 12) != hour % 12:
+        raise ValueError(_REPEATED)
     if "a" in found and found["a"] != hour // 12 % 2 * 12:
         raise ValueError("The hour contradicts AM or PM. For a twelve-hour clock, use hh instead of HH.")
 
