@@ -35,7 +35,12 @@ def test_an_encrypted_store_exposes_neither_records_nor_the_key(tmp_path: Path) 
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("written", "given", "message"),
-    [(KEY, b"another", "doesn't match"), (KEY, None, "is encrypted"), (None, KEY, "is not encrypted")],
+    [
+        (KEY, b"another", "doesn't match"),
+        (KEY, b"\xef\xbb\xbf" + KEY, "byte order mark.*UTF-16"),
+        (KEY, None, "is encrypted"),
+        (None, KEY, "is not encrypted"),
+    ],
 )
 def test_only_the_right_key_opens_a_backup(
     written: bytes | None, given: bytes | None, message: str, tmp_path: Path

@@ -109,3 +109,23 @@ def test_a_non_http_response_counts_as_a_connection_failure() -> None:
                 await SigningKeys(endpoint, 10, Clock(), Tasks(fail)).start()
 
     asyncio.run(story())
+
+
+def test_a_key_file_may_have_a_byte_order_mark_but_must_be_utf_8(tmp_path: Path) -> None:
+    async def story() -> None:
+        file, tasks = tmp_path / "keys.json", Tasks(fail)
+        provider = IdentityProvider()
+        provider.properties(file)
+        text = file.read_text()
+        keys = SigningKeys(ProviderEndpoint(file.as_uri()), 3_600_000, Clock(), tasks)
+
+        file.write_text(text, encoding="utf-16")
+        with pytest.raises(ValueError, match="Save it as UTF-8"):
+            await keys.start()
+
+        file.write_text(text, encoding="utf-8-sig")
+        await keys.start()
+        assert keys.find(KEY_ID) == provider.public_key
+        await tasks.cancel()
+
+    asyncio.run(story())

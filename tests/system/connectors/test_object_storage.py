@@ -118,7 +118,9 @@ def test_a_private_ca_is_trusted_only_if_it_is_configured(tmp_path: Path) -> Non
     with S3Server(tmp_path, certificates) as secured:
         with pytest.raises(ConnectError, match=r"not trusted.*ssl\.truststore\.location"):
             SinkDriver(S3SinkConnector, secured.keys, timeout_ms=60_000)
-        keys = secured.keys | role_at(secured.url) | {"ssl.truststore.location": str(certificates.authority)}
+        saved = tmp_path / "saved.pem"  # with a byte order mark, and a comment in another encoding
+        saved.write_bytes(certificates.authority.read_text().encode("utf-8-sig") + b"# Espa\xf1a\n")
+        keys = secured.keys | role_at(secured.url) | {"ssl.truststore.location": str(saved)}
         with SinkDriver(S3SinkConnector, keys, timeout_ms=60_000) as sink:
             sink.write(7)
             sink.commit()

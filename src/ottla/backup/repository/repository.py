@@ -74,7 +74,10 @@ class Repository:
         sealing = _sealing(secret, header.salt)
         cluster_id = sealing.unseal(_HEADER, header.cluster_id)
         if cluster_id is None:
-            raise BackupError(f"The key doesn't match this backup, or {_HEADER} is damaged.")
+            raise BackupError(
+                f"The key doesn't match this backup, or {_HEADER} is damaged. If the key file was saved "
+                "again, check whether it has gained or lost a byte order mark or the UTF-16 encoding."
+            )
         return cls(store, header=content, sealing=sealing, cluster_id=cluster_id.decode())
 
     @classmethod

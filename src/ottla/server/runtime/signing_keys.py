@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import jwt
 
+from ottla.config.text_files import decode_text
 from ottla.net.provider_endpoint import ProviderEndpoint
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
@@ -66,7 +67,7 @@ def _fetch(endpoint: ProviderEndpoint) -> dict[str | None, Any]:
     """Download the signing keys from the URL `endpoint`. Raises OSError, ValueError."""
     content = endpoint.fetch()
     try:
-        key_set = jwt.PyJWKSet.from_json(content.decode())
+        key_set = jwt.PyJWKSet.from_json(decode_text(content, "The content"))
     except Exception as error:  # noqa: BLE001  # PyJWT raises assorted errors for unexpected JSON
         raise ValueError(f"{endpoint.url} has no usable keys: {error}") from None
     return {key.key_id: key.key for key in key_set.keys if key.public_key_use in (None, "sig")}

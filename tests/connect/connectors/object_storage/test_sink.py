@@ -421,3 +421,10 @@ def test_parquet_accepts_a_timestamptz_in_any_year(tmp_path: Path, text: str, ep
         sink.commit()
     [path] = tmp_path.rglob("*.parquet")
     assert parquet.ParquetFile(path).read()["at"][0].value == epoch_s * 1_000_000
+
+
+def test_a_truststore_in_utf_16_names_the_encoding(tmp_path: Path) -> None:
+    (tmp_path / "ca.pem").write_text("-----BEGIN CERTIFICATE-----\n", encoding="utf-16")
+    keys = {"s3.bucket.name": "b", "ssl.truststore.location": str(tmp_path / "ca.pem")}
+    with pytest.raises(ConfigException, match="Save it as UTF-8"):
+        S3SinkConnector.from_properties(keys).new_store()

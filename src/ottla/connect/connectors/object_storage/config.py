@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 from obstore.store import LocalStore, S3Store
 
 from ottla.config.settings import Configurable
+from ottla.config.text_files import read_pem_file
 from ottla.connect import ConfigException, ConnectError, Secret, setting
 from ottla.connect.connectors.object_storage.formats import ByteLines, Format, JsonLines
 from ottla.connect.connectors.object_storage.store import Store
@@ -338,7 +339,7 @@ class StorageConfig(Configurable):
         if self._proxy:
             client["proxy_url"] = self._proxy
         if self.ssl_truststore_location is not None:
-            client["root_certificate"] = self.ssl_truststore_location.read_bytes()
+            client["root_certificate"] = read_pem_file(self.ssl_truststore_location)
             if b"BEGIN CERTIFICATE" not in client["root_certificate"]:
                 raise ConnectError("ssl.truststore.location must be a PEM file with certificates.")
 

@@ -6,13 +6,13 @@ Each segment is encrypted with AES-256-GCM, using its own key, which is wrapped 
 import os
 from base64 import b64decode, b64encode
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any, Final
 
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from ottla.config.config_exception import ConfigException
+from ottla.config.text_files import read_pem_file
 from ottla.extras import install_advice
 from ottla.protocol.records.buffer import Buffer
 from ottla.server.config.tiering import KeyFiles
@@ -101,9 +101,12 @@ def _read_pair(files: KeyFiles) -> Any:
         raise ConfigException(f"Encrypted tiers need pycryptodome. {install_advice('tiering')}") from None
 
     try:
-        public, private = (RSA.import_key(Path(path).read_bytes()) for path in files)
+        contents = [read_pem_file(path) for path in files]
     except OSError as error:
         raise ConfigException(f"Can't read the key {error.filename}: {error.strerror}.") from None
+
+    try:
+        public, private = map(RSA.import_key, contents)
     except (ValueError, IndexError, TypeError):
         raise ConfigException(
             f"{' and '.join(files)} must be RSA keys in PEM format, without a password."
