@@ -47,12 +47,30 @@ def test_a_byte_order_mark_is_not_part_of_the_first_line(file: Path) -> None:
         assert lines(source) == ["José"]
 
 
-@pytest.mark.parametrize("encoding", ["cp1252", "utf-16"])
-def test_a_line_that_is_not_utf_8_is_an_invalid_record(file: Path, encoding: str) -> None:
-    file.write_text("José\n", encoding=encoding)
+def test_a_line_that_is_not_utf_8_is_an_invalid_record_that_names_its_file_and_line(file: Path) -> None:
+    file.write_bytes(b"a\r\nb\rc\n")
     with SourceDriver(FileStreamSource, {"file": file, "topic": "t", "errors.tolerance": "all"}) as source:
-        assert lines(source) == []
-        assert "Save the file as UTF-8" in str(source.failed_records[0].rejection)
+        source.read(3)
+        source.restart()
+        append(file, b"Jos\xe9\nk\0v\0x\nJos\xe9\n")
+        assert lines(source, 1) == ["k\0v\0x"]
+        file.rename(file.with_suffix(".1"))
+        file.write_bytes(b"Jos\xe9\nd\n")
+        assert lines(source, 1) == ["d"]
+        assert [record.rejection for record in source.failed_records] == [
+            f"{file} is not UTF-8 text (line {number}). Save it as UTF-8." for number in (4, 6, 1)
+        ]
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
+@pytest.mark.parametrize("text", ["ana\r\nluis\r\n", "Юлия\n" * 2])
+def test_utf_16_stops_the_task_even_if_errors_are_tolerated(file: Path, encoding: str, text: str) -> None:
+    file.write_bytes(text.encode(encoding))
+    with (
+        SourceDriver(FileStreamSource, {"file": file, "topic": "t", "errors.tolerance": "all"}) as source,
+        pytest.raises(ConnectError, match=r"lines\.txt is in UTF-16\. Save it as UTF-8"),
+    ):
+        source.poll()
 
 
 def test_a_line_may_be_longer_than_one_read(file: Path) -> None:

@@ -11,6 +11,7 @@ from zlib import crc32
 from ottla import KAFKA_VERSION
 from ottla.client.runtime.ports import current_ports
 from ottla.config.settings import check_not_empty, setting
+from ottla.config.text_files import InvalidFile, decode_text, describe_invalid_line, is_utf_16
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position, SourceRecord
@@ -46,6 +47,9 @@ class FileStreamSource(Source):
 
         self._path = self.file
         self._descriptor = -1
+        self._open_path = self.file
+        self._counted_lines = (0, 0)
+        """A position in the open file, and the number of lines before it."""
         self._last_seen_s = current_ports().wall_s()
         self._partition: Position = {"filename": str(self.file)}
         self._position = 0
@@ -66,17 +70,18 @@ class FileStreamSource(Source):
         lines = self._read()[: max(1, self.batch_size)]
         self._tail = (self._tail + b"".join(lines[-_TAIL_BYTES:]))[-_TAIL_BYTES:]
         if lines:
+            self._check_encoding()
             end = self._position + sum(map(len, lines))
             self._head = _head_of(self._descriptor, min(end, _HEAD_BYTES))
 
         for line in lines:
             content = line.rstrip(b"\r\n")
             try:
-                value: str | bytes = content.decode("utf-8" if self._position else "utf-8-sig")
+                value: str | bytes = decode_text(content, self._open_path)
                 rejection = None
-            except UnicodeDecodeError:
+            except InvalidFile:
                 value = content
-                rejection = "The line is not UTF-8 text. Save the file as UTF-8."
+                rejection = describe_invalid_line(self._open_path, self._line_number())
 
             self._position += len(line)
             records.append(
@@ -95,6 +100,7 @@ class FileStreamSource(Source):
         if self._descriptor >= 0:
             os.close(self._descriptor)
             self._descriptor = -1
+            self._counted_lines = (0, 0)
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         if "position" not in offset:
@@ -112,6 +118,22 @@ class FileStreamSource(Source):
             raise ConnectError("Partition objects cannot be null")
         if "filename" not in partition:
             raise ConnectError("Partition objects should contain the key 'filename'")
+
+    def _check_encoding(self) -> None:
+        """Stop at a file in UTF-16, because some of its lines would pass for UTF-8."""
+        first, line_feed, rest = os.pread(self._descriptor, _HEAD_BYTES, 0).partition(b"\n")
+        if is_utf_16(first + line_feed + rest[:1]):  # a line feed has two bytes in UTF-16
+            raise ConnectError(f"{self._open_path} is in UTF-16. Save it as UTF-8, or use FolderSource.")
+
+    def _line_number(self) -> int:
+        """Return the number of the line at the read position. Each call continues the previous count."""
+        start, count = self._counted_lines
+        for position in range(start, self._position, _READ_BYTES[0]):
+            size = min(_READ_BYTES[0], self._position - position)
+            data = os.pread(self._descriptor, size + 1, position)  # a CRLF may span two reads
+            count += data.count(b"\n", 0, size) + data.count(b"\r", 0, size) - data.count(b"\r\n")
+        self._counted_lines = (self._position, count)
+        return count + 1
 
     def _read(self) -> list[bytes]:
         now_s = current_ports().wall_s()
@@ -160,6 +182,7 @@ class FileStreamSource(Source):
                 if self._head is None or not self._has_head(descriptor):  # skip copies of the open file
                     self.close()
                     self._descriptor = descriptor
+                    self._open_path = path
                     self._position = 0
                     self._tail = b""
                     self._head = None
@@ -200,6 +223,7 @@ class FileStreamSource(Source):
         except FileNotFoundError:
             return False
 
+        self._open_path = self._path
         if not self._has_head(self._descriptor):
             self.close()
             if not self._open_rotated():
@@ -214,6 +238,7 @@ class FileStreamSource(Source):
                 if path.name.startswith(self._path.stem) and path.is_file() and self.task.allows(path):
                     with suppress(FileNotFoundError, PermissionError):
                         self._descriptor = os.open(path, os.O_RDONLY)
+                        self._open_path = path
                         if self._has_head(self._descriptor):
                             return True
                         self.close()
