@@ -86,6 +86,8 @@ def test_an_offset_of_the_first_release_resumes_in_the_middle_of_a_file(start: s
         ("sep=;\na,b;c\n1;2\n", {"csv.delimiter": ","}, [{"a,b": "1", "c": "2"}]),
         ("id;;\n1;;\n", {}, [{"id": "1", "_2": "", "_3": ""}]),
         ("id;name;\n1;Ana;x\n", {}, [{"id": "1", "name": "Ana", "_3": "x"}]),
+        ("name;ward;\nAna;B;\n", {}, [{"name": "Ana", "ward": "B", "_3": ""}]),
+        (",name,ward\nx,Ana,B\n", {}, [{"_1": "x", "name": "Ana", "ward": "B"}]),
         (",name\n0,Ana\n", {}, [{"_1": "0", "name": "Ana"}]),
         ("id, id\n1, B\n", {}, [{"id": "1", "id_2": " B"}]),
         ("note\nsep=;\nJos\x1a\n", {}, [{"note": "sep=;"}, {"note": "Jos\x1a"}]),
@@ -126,6 +128,43 @@ def test_a_title_stops_the_task_before_any_row_is_delivered(
     assert "Census" not in str(raised.value)
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Census;2026;\nid;name;ward\n1;Ana;B\n",
+        "Census,Ward B,11/02/2026,,\nid,name,ward,bed,SpO2\n1,Ana,B,2,98\n",
+        "Census;2026;\n11/02/2026;Monday;\n;;\nid;2025;2026\n1;2;3\n",
+        "Census,2026,\n,name,ward\n0,Ana,B\n",
+    ],
+)
+def test_a_padded_title_with_several_cells_stops_the_task(text: str, tmp_path: Path) -> None:
+    with pytest.raises(ConnectError, match=r"title.*csv\.skip\.lines"):
+        read(tmp_path, text, **TOLERANT)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        'id,note\n1,"open\n2,x\n3,5"\n',
+        'id,note\n1,"\n2,"\n',
+        'id;size;ward\r\n1;"small;A\r\n\r\n2;x; B\r\n3;2";C\r\n',
+        'name,size,ward\n"Gil, Ana","small,A\nLuis,2","B, north"\n',
+        'size,id\n"small,1\n2",2\n',
+    ],
+)
+def test_a_stray_quote_that_would_merge_rows_stops_the_task(text: str, tmp_path: Path) -> None:
+    with pytest.raises(ConnectError, match=r"line 2: .*csv\.ignore\.quotations"):
+        read(tmp_path, text)
+
+
+@pytest.mark.parametrize(
+    "note", ["two\nlines", "3 High Street\nLeeds, UK", "a,b\nc,d", "weight\n61,5\nstable", "a\n\nb\n", "\n"]
+)
+def test_a_real_cell_may_span_lines(note: str, tmp_path: Path) -> None:
+    assert read(tmp_path, f'id,note\n1,"{note}"\n') == [{"id": "1", "note": note}]
+    assert read(tmp_path, f'note,id\n"{note}",1\n') == [{"id": "1", "note": note}]
+
+
 def test_a_row_that_does_not_fit_the_header_names_the_possible_causes(tmp_path: Path) -> None:
     with pytest.raises(ConnectError, match=r"line 2: .*csv\.delimiter.*csv\.skip\.lines"):
         read(tmp_path, "Census, Monday\nid;name\n1;Ana\n")
@@ -140,6 +179,17 @@ def test_a_header_that_changes_its_letter_case_stops_the_task_until_it_is_restar
             source.read()
         source.restart()
         assert values(source) == [{"ID": "2", "name": "Luis"}]
+
+
+@pytest.mark.parametrize("header", ["ID,Ward,name,bed", "id,Ward", "id,Ward,bed"])
+def test_a_change_of_letter_case_is_noticed_when_the_columns_change_too(header: str, tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("id,ward,name\n1,B,Ana\n")
+    with watching(tmp_path, format="csv") as source:
+        (tmp_path / "b").write_text("id,ward,name,born\n1,B,Ana,1980\n")
+        assert len(values(source)) == 2
+        (tmp_path / "c").write_text(f"{header}\n{header}\n")
+        with pytest.raises(ConnectError, match=r"/c: .*letter case"):
+            values(source)
 
 
 def test_different_tables_may_spell_a_shared_name_differently(tmp_path: Path) -> None:

@@ -14,6 +14,7 @@ from ottla.connect.connectors.folder.formats import BLANKS, CTRL_Z, SKIP, STRING
 _DELIMITERS: Final = ",;\t|"
 _DECLARATION: Final = re.compile(r'"?sep=([^"\r\n])"?[,;\s]*', re.IGNORECASE)
 _QUOTED_CELL: Final = re.compile(rf'(?<![^{_DELIMITERS}]) *+"(?:[^"]|"")*+"?')
+_LINE_BREAKS: Final = re.compile(r"[\r\n]+")
 _SAMPLED_ROWS: Final = 20
 _NAME_THE_COLUMNS: Final = (
     "skip it with csv.skip.lines, and set csv.columns and csv.first.row.as.header=false"
@@ -24,15 +25,17 @@ class Spellings:
     """The headers that a task has read. Field names are case-sensitive, so `ID` wouldn't update `id`."""
 
     def __init__(self) -> None:
-        self._by_folded_names: dict[frozenset[str], set[str]] = {}
+        self._headers: set[frozenset[str]] = set()
 
     def check(self, names: Sequence[str]) -> None:
-        """Raise ConnectError if an earlier header had the same names in another letter case."""
-        if self._by_folded_names.setdefault(frozenset(map(str.casefold, names)), set(names)) != set(names):
+        """Raise ConnectError if an earlier header of the same table had a name in another letter case."""
+        header = frozenset(names)
+        if header not in self._headers and any(_is_respelled(header, earlier) for earlier in self._headers):
             raise ConnectError(
                 "The header differs from an earlier file's in letter case, which would rename the fields. To "
                 f"accept that, restart the task. To ignore the header, {_NAME_THE_COLUMNS}."
             )
+        self._headers.add(header)
 
 
 class Csv(Lines):
@@ -82,6 +85,13 @@ class Csv(Lines):
                 f"The row has {len(row)} fields, but {'the header' if self._header else 'csv.columns'} has "
                 f"{len(names)}. If no row fits, set csv.delimiter, or skip a title with csv.skip.lines."
             )
+        spans_lines = _LINE_BREAKS.search(text.rstrip("\r\n"))
+        if spans_lines and any(self._holds_rows(row, column) for column in range(len(row))):
+            raise DataError(
+                "A quoted cell spans lines that each look like a whole row. If quotes are part of the data, "
+                "set csv.ignore.quotations=true. If it is one cell, add a space after each delimiter in it."
+            )
+
         cells = [cell or None for cell in row] if self._is_empty_null else row
         return dict(zip(names, cells, strict=True))
 
@@ -89,7 +99,7 @@ class Csv(Lines):
         """Raise ConnectError if the header that was just parsed is a title, or is spelled differently."""
         if self._is_title(list(islice(following_lines, _SAMPLED_ROWS))):
             raise ConnectError(
-                "The first row seems to be a title, because the rows below it have many more cells. Set "
+                "The first row seems to be a title, because the rows below it have more cells. Set "
                 "csv.skip.lines to the number of lines above the header. If that row is the header, set "
                 f"csv.delimiter, or {_NAME_THE_COLUMNS}."
             )
@@ -116,8 +126,19 @@ class Csv(Lines):
             )
         return found[0] if found else ","
 
+    def _holds_rows(self, row: list[str], column: int) -> bool:
+        """Return whether a stray quote has merged whole rows into a cell, as in `1,"open` above `2,5"`."""
+        cell = row[column]
+        if cell.count(self._delimiter) == cell.count(self._delimiter + " "):  # prose, such as an address
+            return False
+
+        lines = _LINE_BREAKS.split(
+            self._delimiter * column + cell + self._delimiter * (len(row) - 1 - column)
+        )
+        return len(lines) > 1 and all(line.count(self._delimiter) == len(row) - 1 for line in lines)
+
     def _is_title(self, lines: list[str]) -> bool:
-        """Return whether the rows in `lines` fill at least twice as many columns as the header names."""
+        """Return whether `lines` fill twice as many columns as the header names, or hold the real header."""
         if not self._header[0] and all(self._header[1:]):  # a data frame's index column has no name
             return False
 
@@ -126,7 +147,10 @@ class Csv(Lines):
         named = _filled(self._header)
         for delimiter in _DELIMITERS if is_unknown else self._delimiter:
             with suppress(csv.Error):  # an invalid row is reported when it is parsed
-                rows = csv.reader(lines, delimiter=delimiter, quoting=self._quoting)
+                rows = list(csv.reader(lines, delimiter=delimiter, quoting=self._quoting))
+                if not self._header[-1] and _names_column(rows, len(self._header) - 1):
+                    return True
+
                 widths = [width for width in map(_filled, rows) if width]
                 wide = sum(width >= 2 * named for width in widths)
 
@@ -151,6 +175,18 @@ class Csv(Lines):
     def _struct_of(self, names: Sequence[str]) -> Schema:
         cell = STRING.as_optional() if self._is_empty_null else STRING
         return Schema(Type.STRUCT, fields=dict.fromkeys(names, cell))
+
+
+def _is_respelled(header: frozenset[str], earlier: frozenset[str]) -> bool:
+    """Return whether two headers share most of the shorter one's names, but not all in the same case."""
+    shared = set(map(str.casefold, header)) & set(map(str.casefold, earlier))
+    return 2 * len(shared) > min(len(header), len(earlier)) and len(header & earlier) < len(shared)
+
+
+def _names_column(rows: list[list[str]], column: int) -> bool:
+    """Return whether the first row that fills `column` can be a header: it starts without an id or date."""
+    row = next((row for row in rows if _filled(row[column : column + 1])), None)
+    return row is not None and not any(map(str.isdigit, row[0]))
 
 
 def _filled(row: list[str]) -> int:
