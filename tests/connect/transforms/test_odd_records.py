@@ -102,7 +102,8 @@ STEPS = [
         "HeaderFrom$Value fields=a headers=a operation=move",
         "InsertField$Value topic.field=a timestamp.field=b",
     ),
-    *("MaskField$Value fields=a", "MaskField$Value fields=a replacement=1", "ReplaceField$Value renames=a:b"),
+    *(f"MaskField$Value fields=a optional.fields=a{more}" for more in ("", " replacement=1")),
+    "ReplaceField$Value renames=a:b",
     *("SetSchemaMetadata$Value schema.version=1", "ValueToKey fields=a", "TimestampRouter"),
 ]
 

@@ -3,13 +3,19 @@
 import json
 import re
 from collections import Counter
+from functools import partial
 from typing import Any
 
 import pytest
 
 from ottla.config.settings import definitions
 from ottla.connect import ConfigException, DataError, Header, Predicate, SinkRecord, converters, transforms
+from ottla.connect.converters import simple_header_converter
 from ottla.connect.converters.values import hash_map
+from ottla.connect.converters.values.nulls import field_value
+from ottla.connect.converters.values.parse_string import parse_string
+from ottla.connect.transforms import cast, flatten, insert_header
+from ottla.connect.transforms.shared.hidden_fields import HidesFields
 from ottla.java.double import exact_float32
 from tests.support.oracle.apache_kafka import PREVIOUS, run_tool
 from tests.support.oracle.connect_cases import HEADER, Cases, Json
@@ -25,6 +31,7 @@ ONLY_JAVA_FAILS = re.compile(
 )
 """The differences in docs/compatibility.md, by their errors."""
 ONLY_WE_FAIL = re.compile(r"can't write a value of type bytes|outside the years 1 to 9999")
+_ON_ONE_SIDE = ("converter.type", "optional.fields")
 ADDRESS_OF_BYTES = b"[B@"
 DAY_BEFORE_1970 = re.compile(rb"19[0-6]\d-\d\d-\d\d(?:T([\d:.]+Z))?")
 LARGE_FLOAT = re.compile(rb"(\d\.\d+E\d+)")
@@ -37,8 +44,19 @@ def ask_java(questions: list[Any]) -> list[Any]:
     return [json.loads(line) for line in done.stdout.split("\n")[:-1]]
 
 
+@pytest.fixture(autouse=True)
+def without_our_safeguards(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give up the documented differences that `test_nothing_silent.py` tests, to compare all the rest."""
+    monkeypatch.setattr(HidesFields, "require", lambda *_: None)
+    monkeypatch.setattr(cast, "_parse_boolean", lambda text: text.lower() == "true")
+    for module in (flatten, simple_header_converter):
+        monkeypatch.setattr(module, "field_value", partial(field_value, replaces=True))
+    for module in (insert_header, simple_header_converter):
+        monkeypatch.setattr(module, "parse_header_value", parse_string)
+
+
 def create(settings: Json) -> Any:
-    return PLUGINS[settings["type"]].from_properties(settings)
+    return PLUGINS[settings["type"]].from_properties({"replace.null.with.default": "true"} | settings)
 
 
 def run(case: Json) -> Any:
@@ -161,6 +179,8 @@ def test_the_comparison_notices_a_map_in_the_wrong_order(java: Any, monkeypatch:
 
 def test_plugin_settings_match_kafka_in_name_type_default_and_importance(java: Any) -> None:
     def default(key: Any) -> str | None:
+        if key.key == "replace.null.with.default":
+            return "true"  # ours is unset, which keeps more nulls
         if key.is_required or key.default is None:
             return "required" if key.is_required else None
         return ",".join(key.default) if key.type == "LIST" else json.dumps(key.default).strip('"')
@@ -168,7 +188,7 @@ def test_plugin_settings_match_kafka_in_name_type_default_and_importance(java: A
     for name, plugin in PLUGINS.items():
         our = [[each.key, each.type, default(each), each.importance] for each in definitions(plugin)]
         their = [each[:4] for each in java[0][name]]
-        our, their = (sorted(each for each in keys if each[0] != "converter.type") for keys in (our, their))
+        our, their = (sorted(each for each in keys if each[0] not in _ON_ONE_SIDE) for keys in (our, their))
         assert our == their, name
 
 

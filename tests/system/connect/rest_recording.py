@@ -62,6 +62,11 @@ DIFFERENCES = [
         ),
     ),
     Difference(
+        "validate a (converter|transformation|predicate)",
+        "nulls are not replaced by default, and a mask has the setting optional.fields",
+        lambda kafka, ours: _without_safeguards(ours) == _without_safeguards(kafka),
+    ),
+    Difference(
         "validate a wrong override",
         "it is an error of its key, where Kafka fails with 500",
         lambda _, ours: _wrong_keys(ours) == {"producer.override.linger.ms"},
@@ -78,6 +83,12 @@ DIFFERENCES = [
         lambda kafka, ours: len(_wrong_keys(kafka)) == len(_wrong_keys(ours)) > 0,
     ),
 ]
+
+
+def _without_safeguards(response: dict[str, Any]) -> dict[str, Any]:
+    own = (".replace.null.with.default", ".optional.fields")
+    values = {key: value for key, value in response["body"]["values"].items() if not key.endswith(own)}
+    return response | {"body": response["body"] | {"values": values}}
 
 
 def record(directory: Path, *, is_apache: bool) -> dict[str, Any]:

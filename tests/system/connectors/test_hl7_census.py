@@ -12,7 +12,6 @@ from ottla.connect import Record
 from ottla.connect.connectors.hl7.extract_fields import ExtractHl7Fields
 from ottla.connect.connectors.hl7.source import MllpSource
 from ottla.connect.connectors.sql.sink.sink import SqlSink
-from ottla.connect.transforms.cast import Cast
 from ottla.testing import SinkDriver, SourceDriver
 from tests.connect.connectors.hl7.samples import frame
 from tests.docs.page import blocks
@@ -104,12 +103,6 @@ def test_the_documented_table_of_times_is_accurate() -> None:
         assert row["born"] == date.fromisoformat(day)
 
 
-@pytest.mark.parametrize("flag", ["Y", "yes", "1"])
-def test_cast_turns_a_flag_into_false_as_the_page_warns(flag: str) -> None:
-    cast = Cast.from_properties({"spec": "boolean"})
-    assert cast.apply(Record(topic="adt", value=flag)).value is False
-
-
 @pytest.mark.needs("postgres")
 def test_a_merged_id_keeps_its_bed_until_the_view_excludes_it(database: Database, sink: SinkDriver) -> None:
     page = PAGE.read_text(encoding="utf-8")
@@ -128,6 +121,7 @@ def test_a_merged_id_keeps_its_bed_until_the_view_excludes_it(database: Database
         "auto.create": "true",
         "pk.fields": "old_id",
         "predicates.movement.pattern": "A40",
+        "transforms": "keep,row",
         "transforms.row.type": "ExtractHl7Fields",
         "transforms.row.fields": fields,
     }

@@ -1,22 +1,28 @@
 """The default header converter."""
 
+from contextlib import suppress
 from datetime import date, time
 from decimal import Decimal
-from typing import Any
+from typing import Any, Final
 
 from ottla.connect.api.converter import Converter
+from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.values.invalid_value import TOO_DEEP, InvalidValue
-from ottla.connect.converters.values.parse_string import parse_string
+from ottla.connect.converters.values.nulls import field_value
+from ottla.connect.converters.values.parse_string import Typed, parse_string
 from ottla.connect.converters.values.python_types import simplify_value
 from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
 from ottla.connect.converters.values.to_string import to_string
+
+_STRING: Final = Schema(Type.STRING)
 
 
 class SimpleHeaderConverter(Converter):
     """Writes headers as text.
 
-    When reading, this converter infers numbers, booleans, times, arrays and maps from the text.
+    When reading, this converter infers a number, boolean, time, array or map if that gives the same text when
+    it is written again. So `7` becomes a number, but `007` stays a string.
     """
 
     class_name = "org.apache.kafka.connect.storage.SimpleHeaderConverter"
@@ -34,9 +40,18 @@ class SimpleHeaderConverter(Converter):
 
     def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:
         try:
-            return (None, None) if data is None else parse_string(data.decode())
+            return (None, None) if data is None else parse_header_value(data.decode())
         except UnicodeDecodeError:
             return Schema(Type.BYTES), data
+
+
+def parse_header_value(text: str) -> Typed:
+    """Infer a text's schema and value, unless that would change the text."""
+    schema, value = parse_string(text)
+    with suppress(DataError, RecursionError):
+        if value is not None and format_header_value(schema, value) == text:
+            return schema, value
+    return _STRING, text
 
 
 def format_header_value(schema: Schema | None, value: Any, is_embedded: bool = False) -> str:
@@ -59,10 +74,7 @@ def format_header_value(schema: Schema | None, value: Any, is_embedded: bool = F
 def _entry_texts(schema: Schema | None, value: dict[Any, Any]) -> list[str]:
     entries: list[tuple[Any, Schema | None, Any]]
     if schema is not None and schema.type is Type.STRUCT:
-        entries = [
-            (name, field, field.default if value.get(name) is None else value[name])
-            for name, field in schema.fields.items()
-        ]
+        entries = [(name, field, field_value(value, name, field)) for name, field in schema.fields.items()]
     else:
         entries = [(key, schema and schema.value_schema, item) for key, item in value.items()]
 

@@ -206,9 +206,9 @@ class Formats:
 
     def encode(self, schema: Schema | None, value: Any) -> tuple[str, bytes | None]:
         """Serialize a value, and return the name of the chosen format along with the bytes."""
-        for converter in self._json_converters if schema is not None else ():
+        if schema is not None:
             with suppress(Exception):  # the value may not fit its schema
-                return "json-with-schema", converter.serialize("", schema, value)
+                return "json-with-schema", self._json_converter.serialize("", schema, value)
         if value is None or isinstance(value, bytes):
             return "bytes", value
         if isinstance(value, str):
@@ -225,20 +225,17 @@ class Formats:
             return None, data.decode(errors="surrogatepass")
         if format_name == "json":
             return None, read_typed(data)
-        return self._json_converters[0].deserialize("", data)
+        return self._json_converter.deserialize("", data)
 
     @cached_property
-    def _json_converters(self) -> list[Converter]:
-        """Two JSON converters: one that keeps nulls, and one that replaces them with field defaults."""
-        converter = self._worker.plugins.find(Converter, "JsonConverter")
-        return [converter.from_properties({"replace.null.with.default": flag}) for flag in ("false", "true")]
+    def _json_converter(self) -> Converter:
+        return self._worker.plugins.find(Converter, "JsonConverter").from_properties({})
 
 
 def restored_headers(converter: Converter, topic: str, headers: RawHeaders) -> tuple[Header, ...]:
     """Decode headers so that `converter` serializes them to the same bytes again. Raises StageError.
 
-    Plain decoding isn't enough, because a converter may guess types. For example, `SimpleHeaderConverter`
-    reads the string `007` as the number 7.
+    Plain decoding isn't enough, because a converter may guess types, and read `007` as the number 7.
     """
     try:
         return tuple(_restored_header(converter, topic, name, data) for name, data in headers)

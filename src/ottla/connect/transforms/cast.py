@@ -25,6 +25,10 @@ from ottla.java.double import exact_float32, parse_double, short_float32
 
 _TARGETS: Final = (*BITS, *FLOATS, Type.BOOLEAN, Type.STRING)
 _INTEGER: Final = re.compile(r"([+-]?)0*(\d{1,19})")
+_BOOLEANS: Final = {
+    **dict.fromkeys(("true", "t", "yes", "y", "1"), True),
+    **dict.fromkeys(("false", "f", "no", "n", "0"), False),
+}
 _PURPOSE: Final = "cast types"
 
 
@@ -62,7 +66,8 @@ class Cast(KeyOrValue, ReadsFields):
     """A list of `field:type` pairs such as `bpm:int16,bed:string`, or a single type for the whole value.
 
     The supported types are `int8`, `int16`, `int32`, `int64`, `float32`, `float64`, `boolean` and `string`.
-    Bytes can only be cast to a string, which is encoded in Base64.
+    Bytes can only be cast to a string, which is encoded in Base64. To become a boolean, a string must be
+    `true`, `t`, `yes`, `y`, `1` or one of their opposites, in any letter case.
     """
 
     def __post_init__(self) -> None:
@@ -127,7 +132,7 @@ def _cast(schema: Schema | None, value: Any, target: Type) -> Any:
 
 def _from_text(text: str, target: Type) -> Any:
     if target is Type.BOOLEAN:
-        return text.lower() == "true"
+        return _parse_boolean(text)
     if target in FLOATS:
         try:
             return _from_number(parse_double(text.strip(BLANKS)), target)
@@ -136,6 +141,13 @@ def _from_text(text: str, target: Type) -> Any:
     elif (match := _INTEGER.fullmatch(text)) and fits(number := int(match[1] + match[2]), BITS[target]):
         return number
     raise InvalidValue(f"Value was out of range for requested data type {target}, or is not a number.")
+
+
+def _parse_boolean(text: str) -> bool:
+    try:
+        return _BOOLEANS[text.strip().lower()]
+    except KeyError:
+        raise InvalidValue(f"A boolean must be one of {', '.join(_BOOLEANS)}.") from None
 
 
 def _from_number(number: float | Decimal, target: Type) -> Any:

@@ -8,6 +8,7 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
+from ottla.connect.converters.values.nulls import field_value
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
 
@@ -37,9 +38,10 @@ class ExtractField(KeyOrValue, ReadsFields):
                 raise DataError(f"Unknown field: {self.field}")
             schema = schema.fields[name]
             if fields is not None:
-                value = fields.get(name)
-                if value is None and (self.replace_null_with_default or depth < len(self._path)):
-                    value = schema.default
+                replaces = self.replace_null_with_default
+                if replaces is False and depth < len(self._path):
+                    replaces = True  # as in Kafka, the setting only applies to the last step
+                value = field_value(fields, name, schema, replaces)
         return schema, value
 
 

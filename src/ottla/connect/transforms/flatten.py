@@ -8,6 +8,7 @@ from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
+from ottla.connect.converters.values.nulls import field_value
 from ottla.connect.converters.values.python_types import as_dict
 from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
@@ -54,10 +55,9 @@ class Flatten(KeyOrValue):
     def _add_fields(self, flat: dict[str, Any], schema: Schema, struct: Any, prefix: str) -> dict[str, Any]:
         fields = require_struct(schema, struct, _PURPOSE)
         for name, child in schema.fields.items():
-            value = fields.get(name)
             if child.type is not Type.STRUCT:
-                flat[self._name(prefix, name)] = child.default if value is None else value
-            elif value is not None:
+                flat[self._name(prefix, name)] = field_value(fields, name, child)
+            elif (value := fields.get(name)) is not None:
                 self._add_fields(flat, child, value, self._name(prefix, name))
         return flat
 

@@ -13,8 +13,9 @@ from ottla.connect.converters.values.numbers import BITS, parse_decimal, truncat
 from ottla.connect.converters.values.python_types import simplify_value
 from ottla.connect.converters.values.times import timestamp_at
 from ottla.connect.transforms.shared.checks import check_names, check_not_blank
+from ottla.connect.transforms.shared.hidden_fields import HidesFields
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
-from ottla.connect.transforms.shared.structs import ReadsFields, require_map
+from ottla.connect.transforms.shared.structs import require_map
 from ottla.java.double import short_float32
 
 _PURPOSE: Final = "mask fields"
@@ -22,7 +23,7 @@ _EMPTY: Final = {datetime: timestamp_at(0), date: timestamp_at(0).date(), time: 
 _MASKED_TYPES: Final = (str, bool, int, float, Decimal, list, dict)
 
 
-class MaskField(KeyOrValue, ReadsFields):
+class MaskField(KeyOrValue, HidesFields):
     """Masks fields with a fixed value, or with their type's empty value, such as `0`.
 
     Nulls are passed through unchanged.
@@ -38,10 +39,12 @@ class MaskField(KeyOrValue, ReadsFields):
             return schema, None
         if schema is None:
             entries = require_map(value, _PURPOSE)
+            self.require(self.fields, entries, record)
             masked = {name: self._mask(name, None, entries.get(name)) for name in self.fields}
             return None, hash_map_with_changes(entries, hash_map(masked, max(copy_capacity(masked), 16)))
 
         fields = self.fields_of(schema, value, _PURPOSE)
+        self.require(self.fields, fields, record)
         for name in self.fields:
             if name in fields:
                 fields[name] = self._mask(name, schema.fields.get(name), fields[name])

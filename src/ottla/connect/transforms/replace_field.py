@@ -9,8 +9,9 @@ from ottla.connect.api.schema import Schema
 from ottla.connect.converters.values.hash_map import hash_map
 from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.checks import check_no_empty_names, split_pair
+from ottla.connect.transforms.shared.hidden_fields import HidesFields
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
-from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
+from ottla.connect.transforms.shared.structs import require_map, struct_like
 
 _PURPOSE: Final = "field replacement"
 
@@ -22,7 +23,7 @@ def _parse_renames(renames: list[str]) -> dict[str, str]:
     return dict(map(split_pair, renames))
 
 
-class ReplaceField(KeyOrValue, ReadsFields):
+class ReplaceField(KeyOrValue, HidesFields):
     """Removes and renames fields."""
 
     exclude: list[str] = setting(default=[], other_key="blacklist", check=check_no_empty_names)
@@ -42,8 +43,12 @@ class ReplaceField(KeyOrValue, ReadsFields):
             return schema, None
         if schema is None:
             entries = require_map(value, _PURPOSE)
+            self.require(self.exclude, entries, record)
             return None, hash_map(dict(self._kept(entries)), len(entries))
-        return self._schemas.get(schema), dict(self._kept(self.fields_of(schema, value, _PURPOSE)))
+
+        fields = self.fields_of(schema, value, _PURPOSE)
+        self.require(self.exclude, fields, record)
+        return self._schemas.get(schema), dict(self._kept(fields))
 
     def _kept(self, fields: Mapping[str, Any]) -> list[tuple[str, Any]]:
         renames = self._renames

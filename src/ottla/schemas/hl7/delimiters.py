@@ -47,7 +47,10 @@ class Delimiters:
             parts = self._formatting.split(text)
             parts[::2] = [part.translate(self._escapes) for part in parts[::2]]
             return "".join(parts)
+        return self.escape_all(text)
 
+    def escape_all(self, text: str) -> str:
+        """Like `escape`, for plain text, in which a backslash is only a backslash."""
         escaped = text.translate(self._escapes)
         if not self.escape_character and escaped != text:
             raise Hl7Error("A value contains a delimiter, but MSH-2 doesn't define an escape character.")

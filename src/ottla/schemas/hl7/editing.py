@@ -23,7 +23,7 @@ def with_value(message: Message, path: str, value: str) -> Message:
     """Return a copy of the message with the whole part at `path` set to `value`. Raises Hl7Error."""
     if not value.isascii() and message.encoding == "utf-8" and not message.header.field(18).endswith("8"):
         message = message.in_encoding("utf-8")  # MSH-18 implied ASCII until now
-    return _with_text(message, path, message.delimiters.escape(value))
+    return _with_text(message, path, message.delimiters.escape_all(value))
 
 
 def with_copy(message: Message, path: str, source: str) -> Message:

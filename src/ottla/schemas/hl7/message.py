@@ -137,6 +137,20 @@ class Message:
             return self.delimiters.unescape(field, self.encoding)
         return self.value(part_of(field, self.delimiters.repetition, repetition), component, subcomponent)
 
+    def has_other_parts(self, path: str) -> bool:
+        """Return whether `get` leaves out a value, although the path doesn't name a component."""
+        place = parse_path(path)
+        segments = self.all(place.segment)
+        if place.is_whole or place.is_delimiter or place.depth > 1 or len(segments) < place.occurrence:
+            return False
+
+        delimiters = self.delimiters
+        text = segments[place.occurrence - 1].field(place.field)
+        if place.depth:
+            text = part_of(text, delimiters.repetition, place.repetition)
+        separators = delimiters.repetition + delimiters.component + delimiters.subcomponent
+        return any(separator in text.rstrip(separators) for separator in separators)
+
     def value(self, repetition: str, component: int = 1, subcomponent: int = 1) -> str:
         """Return one component or subcomponent of a field's repetition."""
         text = part_of(repetition, self.delimiters.component, component)

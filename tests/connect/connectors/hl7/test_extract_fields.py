@@ -9,8 +9,9 @@ import pytest
 from ottla.connect import ConfigException, DataError, Record
 from ottla.connect.api.schema import DATE_SCHEMA, TIMESTAMP_SCHEMA
 from ottla.connect.connectors.hl7.extract_fields import ExtractHl7Fields
+from ottla.connect.connectors.hl7.set_field import SetHl7Field
 
-FIELDS = ["seen:EVN-2", "born:PID-7", "patient:PID-3"]
+FIELDS = ["seen:EVN-2", "born:PID-7", "patient:PID-3.1"]
 TRANSFORM = ExtractHl7Fields(fields=FIELDS, timestamps=["seen"], dates=["born"], timezone="Europe/Madrid")
 PRECISIONS = {
     8: timedelta(days=1),
@@ -109,3 +110,42 @@ def test_dates_need_no_time_zone() -> None:
     transform = ExtractHl7Fields(fields=["born:PID-7"], dates=["born"])
     record = transform.apply(Record(topic="adt", value="MSH|^~\\&|ADT\rPID|||||||19800203\r"))
     assert record.value == {"born": date(1980, 2, 3)}
+
+
+def extracted(path: str, field: str) -> object:
+    record = Record(topic="results", value=f"MSH|^~\\&|LAB\rOBX|1|SN|||{field}\r")
+    return ExtractHl7Fields(fields=[f"value:{path}"]).apply(record).value["value"]
+
+
+@pytest.mark.parametrize(
+    ("path", "field"),
+    [("OBX-5", "^182"), ("OBX-5", "<^0.01"), ("OBX-5", "a~b"), ("OBX-5", "a&b"), ("OBX-5[2]", "a~<^0.01")],
+)
+def test_a_value_that_would_lose_a_part_is_rejected(path: str, field: str) -> None:
+    with pytest.raises(DataError, match=r"OBX-5\.\* .* OBX-5(\[2\])?\.1"):
+        extracted(path, field)
+
+
+@pytest.mark.parametrize(
+    ("path", "field", "value"),
+    [
+        ("OBX-5", "4.1^^~", "4.1"),
+        ("OBX-5", "a\\S\\b", "a^b"),
+        ("OBX-5.1", "<^0.01", "<"),
+        ("OBX-5.*", "<^0.01", "<^0.01"),
+        ("OBX-5[1]", "a~b", "a"),
+        ("OBX[2]-5", "a^b", None),
+        ("MSH-2", "", "^~\\&"),
+    ],
+)
+def test_a_path_that_loses_nothing_or_names_its_part_is_read(
+    path: str, field: str, value: str | None
+) -> None:
+    assert extracted(path, field) == value
+
+
+@pytest.mark.parametrize("value", ["C:\\H\\scan.pdf", "\\\\Zlab\\out"])
+def test_a_backslash_in_a_value_that_is_set_never_becomes_an_escape(value: str) -> None:
+    record = Record(topic="results", value="MSH|^~\\&|LAB\rOBX|1\r")
+    text = SetHl7Field(field="OBX-5", value=value).apply(record).value
+    assert text.endswith("|" + value.replace("\\", "\\E\\") + "\r")

@@ -1,6 +1,8 @@
 """The transformation that converts an HL7 message to a row."""
 
+import re
 from datetime import UTC, date
+from typing import Final
 
 from ottla import __version__
 from ottla.config.config_exception import ConfigException
@@ -12,8 +14,11 @@ from ottla.connect.api.transformation import Transformation
 from ottla.connect.connectors.hl7.data_errors import as_data_error
 from ottla.connect.connectors.time_zones import time_zone
 from ottla.schemas.hl7.json_form import as_message
-from ottla.schemas.hl7.message import parse_path
+from ottla.schemas.hl7.message import Message, parse_path
 from ottla.schemas.hl7.times import parse_dtm
+
+_PRECISIONS: Final = frozenset("YLDHMS")
+_REPETITION: Final = re.compile(r"\[\d+\]$")
 
 
 def _paths(entries: list[str]) -> dict[str, str]:
@@ -34,7 +39,7 @@ class ExtractHl7Fields(Transformation):
 
     fields: list[str] = setting(check=_paths, importance="HIGH")
     """The values to extract, as `name:path` pairs such as `family:PID-5.1,bed:PV1-3.3`. Empty values and `""`
-    become null."""
+    become null. If a field has several parts, its path must name one, or all with `.*`."""
     timestamps: list[str] = setting(default=[])
     """The names in `fields` to convert from HL7 times to timestamps, such as `admitted,discharged`."""
     dates: list[str] = setting(default=[])
@@ -71,9 +76,21 @@ class ExtractHl7Fields(Transformation):
             return record
 
         with as_data_error():
-            get = as_message(record.value).get
-        row = {name: self._convert(name, get(path)) for name, path in self._paths.items()}
+            message = as_message(record.value)
+        for name, path in self._paths.items():
+            if message.has_other_parts(path) and not self._is_time_with_precision(message, name):
+                raise DataError(
+                    f"The field {name} has several components or repetitions, and {path} would only keep the "
+                    f"first. Write {_REPETITION.sub('', path)}.* for all of them, or {path}.1 for the first."
+                )
+
+        row = {name: self._convert(name, message.get(path)) for name, path in self._paths.items()}
         return record.replace(value=row, value_schema=self._schema)
+
+    def _is_time_with_precision(self, message: Message, name: str) -> bool:
+        """Return whether a time's second component is its precision, which only repeats its length."""
+        is_time = name in self.timestamps or name in self.dates
+        return is_time and message.get(f"{self._paths[name]}.2") in _PRECISIONS
 
     def _convert(self, name: str, text: str) -> str | date | None:
         if text in ("", '""'):

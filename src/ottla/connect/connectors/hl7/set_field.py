@@ -24,7 +24,7 @@ class SetHl7Field(Transformation):
     `[*]` means every segment or repetition, as in `NK1[*]-2[*].1`.
     """
     value: str | None = setting(default=None, importance="HIGH")
-    """The new text, which may be empty. Delimiters in it are escaped."""
+    """The new text, which may be empty. Delimiters and backslashes in it are escaped."""
     value_from: str | None = setting(default=None, check=parse_path)
     """The path of a part to copy, with all its components. Use this instead of `value`."""
 

@@ -45,8 +45,8 @@ class JsonConverter(Converter):
     `schemas.enable=true`."""
     decimal_format: Literal["BASE64", "NUMERIC"] = setting(default="BASE64", importance="LOW")
     """How to write a Decimal that has a schema: as its unscaled bytes in Base64, or as a JSON number."""
-    replace_null_with_default: bool = setting(default=True, importance="LOW")
-    """Whether to replace nulls with their schema's default value."""
+    replace_null_with_default: bool | None = setting(default=None, importance="LOW")
+    """Whether a null gets its schema's default. If unset, only an optional field keeps its null."""
 
     def __post_init__(self) -> None:
         self._writers = Writers(self.replace_null_with_default, self.decimal_format == "NUMERIC")

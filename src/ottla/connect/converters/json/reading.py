@@ -10,6 +10,7 @@ from typing import Any, Final
 from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
 from ottla.connect.converters.values.hash_map import hash_map, typed_hash_map
 from ottla.connect.converters.values.invalid_value import InvalidValue
+from ottla.connect.converters.values.nulls import absent_defaults, for_null
 from ottla.connect.converters.values.numbers import BITS, FLOATS, decimal_from_bytes, fits, to_float
 from ottla.connect.converters.values.times import DAY_MS, timestamp_at
 from ottla.java.double import short_float32
@@ -26,7 +27,7 @@ ALLOWANCE: Final = 16 * 1024 * 1024
 class Rules:
     """Settings and state shared by all readers of one converter."""
 
-    replaces_null: bool
+    replaces_null: bool | None
     allowance: int = ALLOWANCE
     """How much more the current record may grow, roughly in characters.
 
@@ -65,7 +66,7 @@ def reader_of(schema: Schema | None, rules: Rules) -> Reader:
         return lambda node: read_schemaless(node, rules.fractions)
 
     read = _logical_reader(schema) or _plain_reader(schema, rules)
-    default = schema.default if rules.replaces_null else None
+    default = for_null(schema, rules.replaces_null)
     is_mutable = default.__class__ in (list, dict)
     size = 0 if schema.default is None else _default_size(schema)  # a later writer may insert the default
     rules.spend(_SCHEMA_SIZE + size)
@@ -122,6 +123,8 @@ def _struct_reader(schema: Schema, rules: Rules) -> Reader:
         (name, *_passthrough_values(field), reader_of(field, rules)) for name, field in schema.fields.items()
     ]
     size = sum(len(name) + 8 for name in schema.fields)
+    defaults = absent_defaults(schema, rules.replaces_null)
+    default_sizes = {name: _default_size(schema.fields[name]) for name in defaults}
 
     def read_struct(node: Any) -> Any:
         rules.spend(size)
@@ -135,6 +138,10 @@ def _struct_reader(schema: Schema, rules: Rules) -> Reader:
                     value[name] = read(child)
                 except InvalidValue as error:
                     raise error.within(name) from None
+        for name, default in defaults.items():
+            if name not in node:
+                rules.spend(default_sizes[name])
+                value[name] = deepcopy(default)
         return value
 
     return read_struct

@@ -17,6 +17,7 @@ from ottla.connect.converters.values.invalid_value import (
     InvalidValue,
     invalid_type_error,
 )
+from ottla.connect.converters.values.nulls import absent_defaults, for_null
 from ottla.connect.converters.values.numbers import (
     BITS,
     FLOATS,
@@ -114,7 +115,7 @@ def _write_float(value: float) -> Any:
 class Writers:
     """Compiles a writer function for each schema. Writers raise DataError on invalid values."""
 
-    replaces_null: bool
+    replaces_null: bool | None
     has_numeric_decimals: bool
 
     def of(self, schema: Schema | None) -> Writer:
@@ -123,7 +124,7 @@ class Writers:
             return write_schemaless
 
         write = self._of_present(schema)
-        default = schema.default if self.replaces_null else None
+        default = for_null(schema, self.replaces_null)
 
         def write_nullable(value: Any) -> Any:
             if value is not None:
@@ -158,12 +159,12 @@ class Writers:
         fields = [
             (name, *self._passthrough_values(field), self.of(field)) for name, field in schema.fields.items()
         ]
-        nulls = dict.fromkeys(schema.fields)
+        absent = dict.fromkeys(schema.fields) | absent_defaults(schema, self.replaces_null)
 
         def write_struct(value: Any) -> Any:
-            tree = nulls | (value if value.__class__ is dict else as_builtin(dict, Type.STRUCT, value))
-            if len(tree) > len(nulls):
-                unknown = next(name for name in tree if name not in nulls)
+            tree = absent | (value if value.__class__ is dict else as_builtin(dict, Type.STRUCT, value))
+            if len(tree) > len(absent):
+                unknown = next(name for name in tree if name not in absent)
                 raise InvalidValue(UNKNOWN_FIELD).within(unknown)
             for name, classes, low, high, write in fields:
                 item: Any = tree[name]
@@ -181,7 +182,7 @@ class Writers:
     def _passthrough_values(self, schema: Schema) -> tuple[set[type], int, int]:
         """Return the classes and the integer range that a schema's writer passes through unchanged."""
         classes: set[type] = set()
-        if schema.optional and (schema.default is None or not self.replaces_null):
+        if schema.optional and for_null(schema, self.replaces_null) is None:
             classes.add(type(None))
         if schema.name in LOGICAL_NAMES:
             return classes, 0, 0

@@ -7,6 +7,7 @@ from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.converters.values.invalid_value import type_name
+from ottla.connect.converters.values.nulls import field_value
 from ottla.connect.converters.values.python_types import as_dict
 
 _ADVICE = "Use a converter that yields fields, such as JsonConverter, or wrap the value with HoistField."
@@ -15,17 +16,16 @@ _ADVICE = "Use a converter that yields fields, such as JsonConverter, or wrap th
 class ReadsFields(Transformation):
     """A transformation that reads the fields of a struct."""
 
-    replace_null_with_default: bool = True
-    """Whether a null field is replaced with the default value from its schema."""
+    replace_null_with_default: bool | None = None
+    """Whether a null field gets its schema's default. If unset, only an optional field keeps its null."""
 
     def fields_of(self, schema: Schema, value: Any, purpose: str) -> dict[str, Any]:
         """Return a new dict containing all of a struct's fields. Raises DataError."""
         given = require_struct(schema, value, purpose)
         fields = dict.fromkeys(schema.fields) | given
-        if self.replace_null_with_default:
-            for name, field in schema.fields.items():
-                if fields[name] is None:
-                    fields[name] = field.default
+        for name, field in schema.fields.items():
+            if fields[name] is None:
+                fields[name] = field_value(given, name, field, self.replace_null_with_default)
         return fields
 
 

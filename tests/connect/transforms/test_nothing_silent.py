@@ -1,0 +1,149 @@
+"""Tests that transformations and converters never leak or change a value without an error."""
+
+import json
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from ottla.connect import (
+    ConnectError,
+    DataError,
+    Schema,
+    Sink,
+    SinkRecord,
+    Source,
+    SourceRecord,
+    Type,
+    transforms,
+)
+from ottla.connect.converters.json.converter import JsonConverter
+from ottla.connect.converters.simple_header_converter import SimpleHeaderConverter
+from ottla.testing import SinkDriver, SourceDriver
+
+PLUGINS = {plugin.class_name.rpartition(".")[2]: plugin for plugin in transforms.PLUGINS}
+TEXT = Schema(Type.STRING)
+CHANGE = {"before": None, "after": {"national_id": "123"}, "op": "c"}
+each_mask = pytest.mark.parametrize(("kind", "key"), [("MaskField", "fields"), ("ReplaceField", "exclude")])
+
+
+def apply(name, settings, value, schema=None):
+    record = SourceRecord(topic="t", value=value, value_schema=schema)
+    return PLUGINS[name].from_properties(settings).apply(record)
+
+
+class OnePatient(Source):
+    async def poll(self):
+        return [SourceRecord(topic="t", value={"national_id": "123"})]
+
+
+class Collector(Sink):
+    async def write(self, records: list[SinkRecord]) -> None:
+        raise AssertionError(records)
+
+
+@each_mask
+@pytest.mark.parametrize("schema", [None, Schema(Type.STRUCT, fields={"national_id": TEXT})])
+def test_a_misspelt_field_fails_instead_of_leaking(kind, key, schema):
+    with pytest.raises(ConnectError, match=r"no field nationalid.*optional\.fields") as error:
+        apply(f"{kind}$Value", {key: "nationalid"}, {"national_id": "123"}, schema)
+    assert "123" not in str(error.value)
+
+
+@each_mask
+def test_the_error_for_a_change_event_names_the_capture_masks(kind, key):
+    with pytest.raises(ConnectError, match=r"column\.exclude\.list"):
+        apply(f"{kind}$Value", {key: "national_id"}, CHANGE)
+
+
+@each_mask
+@pytest.mark.parametrize(
+    "value", [None, {"id": None}, {"id": "1", "phone": "2"}, {"id": "1", "contact": {"id": "2"}}]
+)
+def test_tombstones_nulls_rare_fields_and_nested_namesakes_pass(kind, key, value):
+    result = apply(f"{kind}$Value", {key: "id,phone", "optional.fields": "phone"}, value).value
+    assert not result or not (result.get("id") or result.get("phone"))
+
+
+@each_mask
+def test_a_source_stops_even_if_it_tolerates_errors(kind, key):
+    config = {"transforms": "t", "transforms.t.type": f"{kind}$Value", f"transforms.t.{key}": "nationalid"}
+    with SourceDriver(OnePatient, config | {"errors.tolerance": "all"}) as source:
+        with pytest.raises(ConnectError, match="no field nationalid"):
+            source.poll()
+        assert source.failed_records == []
+
+
+@each_mask
+def test_a_sink_follows_its_error_policy_and_never_writes_the_record(kind, key):
+    config = {"transforms": "t", "transforms.t.type": f"{kind}$Value", f"transforms.t.{key}": "nationalid"}
+    with SinkDriver(Collector, config | {"topics": "t", "errors.tolerance": "all"}) as sink:
+        sink.write({"national_id": "123"})
+        assert sink.failed_offsets == [0]
+
+
+@pytest.mark.parametrize(("texts", "expected"), [("true T Yes y 1", True), ("FALSE f no N 0", False)])
+def test_cast_reads_the_usual_flags(texts, expected):
+    assert {apply("Cast$Value", {"spec": "boolean"}, text).value for text in texts.split()} == {expected}
+
+
+@pytest.mark.parametrize("text", ["", "U", "sí", "2", "unknown"])
+def test_cast_rejects_any_other_text_as_a_boolean(text):
+    with pytest.raises(DataError, match="yes"):
+        apply("Cast$Value", {"spec": "boolean"}, text)
+
+
+@pytest.mark.parametrize(
+    "text", ["007", "+34600", "1.50", "1e3", " 7", "null", "[007]", '{"a": [1.10]}', "12345678.12345678"]
+)
+def test_a_header_keeps_its_text(text):
+    converter = SimpleHeaderConverter()
+    assert converter.deserialize("t", text.encode()) == (TEXT, text)
+
+
+def test_an_inserted_header_keeps_its_text():
+    assert apply("InsertHeader", {"header": "h", "value.literal": "007"}, None).headers[0].value == "007"
+
+
+@pytest.mark.parametrize(("text", "value"), [("7", 7), ("true", True), ("1.5", 1.5), ("[1,2]", [1, 2])])
+def test_a_header_that_prints_back_the_same_gets_its_type(text, value):
+    assert SimpleHeaderConverter().deserialize("t", text.encode())[1] == value
+
+
+@given(st.text('0123456789.-+eE[]{}",:\\ TZnul'))
+def test_any_header_survives_a_round_trip(text):
+    converter = SimpleHeaderConverter()
+    assert converter.serialize("t", *converter.deserialize("t", text.encode())) == text.encode()
+
+
+FLAG = Schema(Type.BOOLEAN, optional=True, default=False)
+PATIENT = Schema(
+    Type.STRUCT, fields={"allergic": FLAG, "absent": FLAG, "required": Schema(Type.BOOLEAN, default=True)}
+)
+GIVEN = {"allergic": None, "required": None}
+KEPT = {"allergic": None, "absent": False, "required": True}
+
+
+def test_json_keeps_an_explicit_null_and_gives_an_absent_field_its_default():
+    converter = JsonConverter()
+    envelope = json.loads(converter.serialize("t", PATIENT, GIVEN))
+    assert envelope["payload"] == KEPT
+    assert converter.deserialize("t", json.dumps(envelope | {"payload": GIVEN}).encode())[1] == KEPT
+
+
+@pytest.mark.parametrize(
+    ("name", "settings"),
+    [("Flatten$Value", {}), ("Cast$Value", {"spec": "absent:boolean"}), ("ReplaceField$Value", {})],
+)
+def test_transformations_keep_an_explicit_null(name, settings):
+    assert apply(name, settings, GIVEN, PATIENT).value == KEPT
+
+
+@pytest.mark.parametrize("field", KEPT)
+def test_an_extracted_field_keeps_an_explicit_null(field):
+    assert apply("ExtractField$Value", {"field": field}, GIVEN, PATIENT).value is KEPT[field]
+
+
+def test_nulls_are_replaced_on_request():
+    converter = JsonConverter(replace_null_with_default=True, schemas_enable=False)
+    assert json.loads(converter.serialize("t", PATIENT, GIVEN))["allergic"] is False
