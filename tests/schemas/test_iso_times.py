@@ -20,6 +20,7 @@ from ottla.connect.connectors.object_storage.time_folders import time_in_field
 from ottla.connect.connectors.postgres.transforms.event_router import EventRouter
 from ottla.connect.connectors.sql.parameters import Binding
 from ottla.connect.connectors.sql.source.fields import Fields
+from ottla.connect.converters.values.time_zones import LocalZone
 from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.records.scanning.times import parse_time
 from ottla.schemas.avro.types import Type as AvroType
@@ -59,6 +60,8 @@ WRONG_SEPARATORS = ["", "-", "+", ":", ".", "0"]
 ZONES = ["{zone}", "{t:%z}", " {zone}", " {t:%z}", "{zone}:00"]
 UTC_ZONES = ["Z", " UTC", "+00", "-00:00"]
 
+IN_UTC = LocalZone("db.timezone", "UTC")
+
 
 def written(style: str, moment: datetime) -> str:
     return style.format(
@@ -81,14 +84,14 @@ def rounded(moment: datetime, precision_ms: int) -> datetime:
 
 def sql_sink(column: object, text: str) -> str:
     binding = Binding(
-        column="seen", sql_type=column, logical_type=None, is_event=False, dialect="postgresql", zone=UTC
+        column="seen", sql_type=column, logical_type=None, is_event=False, dialect="postgresql", zone=IN_UTC
     )
     return str(binding.parameter(text))
 
 
 def sql_source(column: object, text: str) -> Any:
     fields = Fields(
-        dialect="sqlite", zone=UTC, numeric_mapping="none", timestamp_granularity="connect_logical"
+        dialect="sqlite", zone=IN_UTC, numeric_mapping="none", timestamp_granularity="connect_logical"
     )
     convert = fields.of(column).convert
     assert convert is not None

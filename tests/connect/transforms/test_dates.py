@@ -12,7 +12,7 @@ from ottla.connect.transforms.timestamp_router import TimestampRouter
 
 
 def converter(pattern: str, target: str = "Timestamp") -> TimestampConverter:
-    return TimestampConverter.from_properties({"target.type": target, "format": pattern})
+    return TimestampConverter.from_properties({"target.type": target, "format": pattern, "timezone": "UTC"})
 
 
 def converted(pattern: str, value: Any, target: str = "Timestamp") -> Any:

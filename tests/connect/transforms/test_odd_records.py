@@ -94,7 +94,7 @@ STEPS = [
         for kind in ("int8", "float32", "boolean", "string")
     ),
     *(
-        f"TimestampConverter$Value field=a format=YYYY-ww target.type={kind}"
+        f"TimestampConverter$Value field=a format=YYYY-ww timezone=Europe/Madrid target.type={kind}"
         for kind in ("string", "unix", "Time")
     ),
     *("ExtractField$Value field=a.a field.syntax.version=V2", "Flatten$Value", "HoistField$Value field=a"),

@@ -31,7 +31,8 @@ ONLY_JAVA_FAILS = re.compile(
 )
 """The differences in docs/compatibility.md, by their errors."""
 ONLY_WE_FAIL = re.compile(r"can't write a value of type bytes|outside the years 1 to 9999")
-_ON_ONE_SIDE = ("converter.type", "optional.fields")
+_ON_ONE_SIDE = ("converter.type", "optional.fields", "timezone")
+_KAFKA_DEFAULTS = {"replace.null.with.default": "true", "timezone": "UTC"}
 ADDRESS_OF_BYTES = b"[B@"
 DAY_BEFORE_1970 = re.compile(rb"19[0-6]\d-\d\d-\d\d(?:T([\d:.]+Z))?")
 LARGE_FLOAT = re.compile(rb"(\d\.\d+E\d+)")
@@ -56,7 +57,7 @@ def without_our_safeguards(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def create(settings: Json) -> Any:
-    return PLUGINS[settings["type"]].from_properties({"replace.null.with.default": "true"} | settings)
+    return PLUGINS[settings["type"]].from_properties(_KAFKA_DEFAULTS | settings)
 
 
 def run(case: Json) -> Any:

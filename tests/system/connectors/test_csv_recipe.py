@@ -63,8 +63,7 @@ def test_times_in_a_local_format_keep_their_time_zone(
     database.execute(TABLE)
     source = settings(SOURCE) | settings(LOCAL_FORMATS)
     if has_offset:
-        source = {name: value for name, value in source.items() if not name.startswith("transforms.local.")}
-        source["transforms"] = source["transforms"].removesuffix(",local")
+        del source["transforms.parse.timezone"]
         source["transforms.parse.format"] += " Z"
 
     exports = tmp_path / source["folder"]

@@ -121,6 +121,7 @@ def test_parquet_uses_native_types_for_numeric_times_and_keeps_all_other_values(
     row: Row, tmp_path: Path
 ) -> None:
     drop = {"transforms": "t", "transforms.t.type": "ReplaceField$Value", "transforms.t.exclude": "empty"}
+    drop["transforms.t.optional.fields"] = "empty"
     row.write(S3SinkConnector, {"store.folder": tmp_path, **PARQUET, **drop})
     [path] = tmp_path.rglob("*.parquet")
     table = parquet.ParquetFile(path).read()

@@ -32,6 +32,7 @@ def config(database: Database | MariaDb, keys: dict[str, object]) -> dict[str, o
 
 
 def source_of(database: Database | MariaDb, mode: str = "incrementing", **keys: object) -> SourceDriver:
+    keys = {"db_timezone": "UTC"} | keys
     keys |= {"mode": mode, "poll_interval_ms": 0, "timestamp_column_name": "changed"}
     return SourceDriver(SqlSource, config(database, keys), timeout_ms=30_000)
 
@@ -109,7 +110,7 @@ def test_all_column_types_survive_a_table_copy(database: Database, keys: dict[st
     )
     for table in ("test", "created"):
         schemas = {"value_converter_schemas_enable": True, "value_converter": "JsonConverter"}
-        with sink_of(database, topics=table, auto_create=True, **schemas) as sink:
+        with sink_of(database, topics=table, auto_create=True, db_timezone="UTC", **schemas) as sink:
             sink.write(record.value, schema=record.value_schema)
     assert database.execute("select test::text from test") == database.execute(
         "select kinds::text from kinds"
@@ -245,7 +246,7 @@ def test_a_type_and_its_domain_store_the_same_value(
     database: Database, kind: str, value: object, stored: str
 ) -> None:
     database.execute(f"create extension hstore; create domain d as {kind}; create table test (a {kind}, b d)")
-    with sink_of(database) as sink:
+    with sink_of(database, db_timezone="UTC") as sink:
         sink.write({"a": value, "b": value})
     with database.connect(options="-c TimeZone=UTC") as connection:
         assert connection.execute("select a::text, b::text from test").fetchall() == [(stored, stored)]
@@ -283,7 +284,7 @@ def test_the_sink_adapts_to_a_column_type_change(database: Database) -> None:
     database.execute(f"""
         create table t (n numeric, at timestamp); alter database {database.name} set timezone = 'Asia/Tokyo'
     """)
-    with sink_of(database, topics="t") as sink:
+    with sink_of(database, topics="t", db_timezone="UTC") as sink:
         sink.write(*[{"at": "1970-01-01T00:00Z"}] * 10)
         database.execute("truncate t; alter table t alter at type timestamptz")
         sink.write({"at": "1970-01-01T00:00Z"})

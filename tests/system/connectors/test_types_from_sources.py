@@ -7,7 +7,7 @@ import socket
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
-from datetime import date, datetime, time
+from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -43,6 +43,7 @@ CONVERTERS = {
         "type": "TimestampConverter$Value",
         "field": field,
         "target.type": target,
+        "timezone": "UTC",
         "format": pattern,
     }.items()
 }
@@ -133,7 +134,7 @@ class Feed:
 
 
 CSV = "born,dose,admitted\n03/02/1980,0830,20260211213015\n"
-POLLED = {"mode": "incrementing", "table.whitelist": "stays"}
+POLLED = {"mode": "incrementing", "table.whitelist": "stays", "db.timezone": "UTC"}
 # The sink writes to the same database. If its table were captured too, the row would go around in a loop.
 CAPTURED = {"slot.name": "typed_stays", "table.include.list": "public.stays"}
 SOURCES: dict[str, tuple[Callable[[Feed], None], str]] = {
@@ -187,4 +188,6 @@ def test_each_logical_type_arrives_in_a_column_of_that_type(
         worker.put(
             f"{source}-table", "JdbcSinkConnector", topics=source, auto_create=True, **database.jdbc_keys()
         )
-        assert worker.expect(rows) == [tuple(ROW[field] for field in fields)]
+        # Only change data capture keeps a time without its zone. The others make it an instant.
+        row = ROW if source == "cdc" else ROW | {"admitted": ROW["admitted"].replace(tzinfo=UTC)}
+        assert worker.expect(rows) == [tuple(row[field] for field in fields)]

@@ -1,7 +1,7 @@
 """The `TimestampConverter` transformation."""
 
 from dataclasses import replace
-from datetime import date, time
+from datetime import UTC, date, datetime, time
 from typing import Any, Final, Literal
 
 from ottla.client.runtime.ports import wall_ms
@@ -12,11 +12,12 @@ from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA,
 from ottla.connect.converters.values.hash_map import hash_map_with_changes
 from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
 from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.converters.values.time_zones import LocalZone, time_zone
+from ottla.connect.converters.values.times import timestamp_at, to_ms
 from ottla.connect.transforms.shared.date_parser import DateParser
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
-from ottla.java.date_format import compile_pattern, format_date
+from ottla.java.date_format import PatternField, compile_pattern, format_date
 
 _PURPOSE: Final = "converting timestamp formats"
 _SCHEMAS: Final = {
@@ -27,11 +28,12 @@ _SCHEMAS: Final = {
     "Timestamp": TIMESTAMP_SCHEMA,
 }
 _LOGICAL_NAMES: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
+_UTC: Final = LocalZone("timezone", "UTC")
 _PER_SECOND: Final = {"seconds": 1, "milliseconds": 10**3, "microseconds": 10**6, "nanoseconds": 10**9}
 
 
 class TimestampConverter(KeyOrValue, ReadsFields):
-    """Converts between strings, Unix times, and the Date, Time and Timestamp types, always in UTC."""
+    """Converts between strings, Unix times, and the Date, Time and Timestamp types."""
 
     field: str = setting(default="", importance="HIGH")
     """The field to convert. If empty, the whole key or value is converted."""
@@ -44,6 +46,9 @@ class TimestampConverter(KeyOrValue, ReadsFields):
         default="milliseconds", importance="LOW"
     )
     """The unit for Unix times. Fractions of a millisecond are dropped."""
+    timezone: str | None = setting(default=None, check=time_zone)
+    """The time zone of dates and times without an offset, such as `Europe/Madrid`. It is needed to convert
+    between those and Unix times or Timestamps."""
 
     def __post_init__(self) -> None:
         if self.target_type == "string" and not self.format:
@@ -58,6 +63,12 @@ class TimestampConverter(KeyOrValue, ReadsFields):
                 "TimestampConverter requires a SimpleDateFormat-compatible pattern for string timestamps: "
                 f"{self.format} ({error})"
             ) from None
+
+        self._zone = LocalZone("timezone", self.timezone)
+        self._has_offset = any(
+            isinstance(part, PatternField) and part.letter in "zZX" for part in self._pattern
+        )
+        self._is_in_utc = not self._has_offset and "Z" in self._pattern[-1:]  # as in HH:mm'Z'
 
         this_year = timestamp_at(wall_ms()).year
         self._parser = DateParser(self._pattern, this_year, is_date_only=self.target_type == "Date")
@@ -100,17 +111,33 @@ class TimestampConverter(KeyOrValue, ReadsFields):
         if value is None:
             return None
 
-        at_ms = self._to_ms(value)
+        moment = self._to_datetime(value)
+        # A time of day has no date on which a zone could apply.
+        zone = _UTC if isinstance(value, time) else self._zone
         match self.target_type:
             case "unix":
-                return _rescaled(at_ms, 1000, _PER_SECOND[self.unix_precision])
+                return _rescaled(to_ms(zone.instant(moment)), 1000, _PER_SECOND[self.unix_precision])
             case "string":
-                return format_date(self._pattern, timestamp_at(at_ms))
+                return format_date(self._pattern, self._for_format(moment, zone))
             case "Date":
-                return timestamp_at(at_ms).date()
+                return zone.local(moment).date()
             case "Time":
-                return timestamp_at(at_ms % DAY_MS).time()
-        return timestamp_at(at_ms)
+                return zone.local(moment).time()
+        return timestamp_at(to_ms(zone.instant(moment)))
+
+    def _for_format(self, moment: datetime, zone: LocalZone) -> datetime:
+        if not self._has_offset and not self._is_in_utc:
+            return zone.local(moment)
+        return zone.instant(moment).astimezone(zone.zone if zone.name and self._has_offset else UTC)
+
+    def _to_datetime(self, value: Any) -> datetime:
+        """Return a value to the millisecond: as an instant in UTC, or else as a local time without a zone."""
+        moment = timestamp_at(self._to_ms(value))
+        if isinstance(value, str):
+            is_instant = self._has_offset or self._is_in_utc
+        else:
+            is_instant = not isinstance(value, date | time) or getattr(value, "tzinfo", None) is not None
+        return moment if is_instant else moment.replace(tzinfo=None)
 
     def _to_ms(self, value: Any) -> int:
         if isinstance(value, date | time):

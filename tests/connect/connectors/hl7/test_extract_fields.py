@@ -61,13 +61,10 @@ def test_empty_times_become_null() -> None:
     assert row('""', "").value == {"seen": None, "born": None, "patient": "20260211"}
 
 
-@pytest.mark.parametrize(
-    ("local", "utc"), [("202610250230", "2026-10-25 00:30"), ("202603290230", "2026-03-29 01:30")]
-)
-def test_a_repeated_or_skipped_dst_hour_uses_the_offset_from_before_the_transition(
-    local: str, utc: str
-) -> None:
-    assert row(local).value["seen"] == datetime.fromisoformat(f"{utc}Z")
+def test_a_repeated_hour_is_its_first_occurrence_and_a_skipped_hour_is_rejected() -> None:
+    assert row("202610250230").value["seen"] == datetime(2026, 10, 25, 0, 30, tzinfo=UTC)
+    with pytest.raises(DataError, match="seen: The time doesn't exist"):
+        row("202603290230")
 
 
 @pytest.mark.parametrize("name", ["seen", "born"])

@@ -1,4 +1,3 @@
-from datetime import UTC
 from decimal import Decimal
 from typing import get_args
 
@@ -9,11 +8,19 @@ from sqlalchemy.dialects import postgresql
 from ottla.connect import DataError
 from ottla.connect.connectors.sql.column_kinds import Kind
 from ottla.connect.connectors.sql.parameters import ACCEPTED, Binding
+from ottla.connect.converters.values.time_zones import LocalZone
+
+IN_UTC = LocalZone("db.timezone", "UTC")
 
 
 def parameter(sql_type: object, logical: str | None, value: object) -> object:
     binding = Binding(
-        column="seen", sql_type=sql_type, logical_type=logical, is_event=False, dialect="postgresql", zone=UTC
+        column="seen",
+        sql_type=sql_type,
+        logical_type=logical,
+        is_event=False,
+        dialect="postgresql",
+        zone=IN_UTC,
     )
     return binding.parameter(value)
 

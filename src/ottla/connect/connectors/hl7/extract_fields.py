@@ -12,7 +12,8 @@ from ottla.connect.api.records import Record
 from ottla.connect.api.schema import DATE_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.connectors.hl7.data_errors import as_data_error
-from ottla.connect.connectors.time_zones import time_zone
+from ottla.connect.converters.values.invalid_value import InvalidValue
+from ottla.connect.converters.values.time_zones import LocalZone, time_zone
 from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import Message, parse_path
 from ottla.schemas.hl7.times import parse_dtm
@@ -50,7 +51,7 @@ class ExtractHl7Fields(Transformation):
     def __post_init__(self) -> None:
         self._paths = _paths(self.fields)
         self._check_time_settings()
-        self._zone = time_zone(self.timezone) if self.timezone else None
+        self._zone = LocalZone("timezone", self.timezone)
 
         schemas = dict.fromkeys(self._paths, Schema(Type.STRING, optional=True))
         schemas |= dict.fromkeys(self.timestamps, TIMESTAMP_SCHEMA.as_optional())
@@ -98,9 +99,10 @@ class ExtractHl7Fields(Transformation):
 
         try:
             if name in self.timestamps:
-                moment = parse_dtm(text)
-                return moment.replace(tzinfo=moment.tzinfo or self._zone).astimezone(UTC)
+                return self._zone.instant(parse_dtm(text)).astimezone(UTC)
             return parse_dtm(text).date() if name in self.dates else text
+        except InvalidValue as error:
+            raise error.within(name) from None
         except (ValueError, OverflowError):
             raise DataError(
                 f"The field {name} ({self._paths[name]}) is not a valid HL7 date or time. Expected a real "

@@ -7,6 +7,10 @@ from typing import Any, Final
 from ottla.connect.connectors.typed_fields.logical_types import family
 
 _DIALECTS: Final = ("postgresql", "mysql", "sqlite")
+IN_UTC: Final = "TIMESTAMPTZ"
+"""Marks a column of instants, as its comment in MariaDB and as its type in SQLite. MariaDB's own TIMESTAMP
+can't hold a birth before 1970."""
+_INSTANT: Final = ("TIMESTAMPTZ", f"DATETIME(6) COMMENT '{IN_UTC}'", IN_UTC)
 _TYPES: Final = {
     "boolean": ("BOOLEAN", "BOOLEAN", "BOOLEAN"),
     "int8": ("SMALLINT", "SMALLINT", "SMALLINT"),
@@ -23,8 +27,8 @@ _TYPES: Final = {
     "date": ("DATE", "DATE", "DATE"),
     "time": ("TIME", "TIME(6)", "TIME"),
     "timestamp": ("TIMESTAMP", "DATETIME(6)", "DATETIME"),
-    "instant": ("TIMESTAMP", "DATETIME(6)", "DATETIME"),
-    "zoned": ("TIMESTAMPTZ", "DATETIME(6)", "DATETIME"),
+    "instant": _INSTANT,
+    "zoned": _INSTANT,
     "zonedtime": ("TIMETZ", "VARCHAR(64)", "TEXT"),
     "year": ("INTEGER", "INTEGER", "INTEGER"),
     "duration": ("INTERVAL", "VARCHAR(64)", "TEXT"),
@@ -52,6 +56,8 @@ def column_type(logical: str | None, value: Any, dialect: Any, *, is_key: bool) 
     """
     if logical is None:
         logical = "int64" if is_key and type(value) is int else _FAMILY_BY_CLASS.get(type(value), "json")
+        if logical == "zoned" and value.tzinfo is None:
+            logical = "timestamp"
 
     name = family(logical)
     if dialect.name == "postgresql" and name == "array" and (element := _TYPES.get(family(logical[:-2]))):

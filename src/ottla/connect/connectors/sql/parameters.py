@@ -9,7 +9,7 @@ import re
 import struct
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from datetime import UTC, date, datetime, time, timedelta, tzinfo
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from functools import cached_property
 from typing import Any, Final
@@ -22,6 +22,7 @@ from ottla.connect.connectors.typed_fields.debezium import EPOCH, NOT_FINITE
 from ottla.connect.connectors.typed_fields.logical_types import Bits, Convert, Point, decoders, from_base64
 from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.numbers import DIGITS_MAX, fits, scale_of
+from ottla.connect.converters.values.time_zones import LocalZone
 from ottla.java.double import format_double, short_float32
 from ottla.schemas.iso_times import parse_iso_time, parse_iso_timestamp
 
@@ -49,7 +50,7 @@ class Binding:
     """The field's logical type, or None if neither a schema nor a header specifies one."""
     is_event: bool
     dialect: str
-    zone: tzinfo
+    zone: LocalZone
 
     def parameter(self, value: Any) -> Any:
         """Convert a value into the parameter that the driver sends, raising DataError if it doesn't fit."""
@@ -250,17 +251,15 @@ def _timestamp(value: Any, binding: Binding) -> str:
     if value in _INFINITE:
         return _infinite(value, binding)
     moment = _in_column(value if isinstance(value, datetime) else parse_iso_timestamp(str(value)), binding)
-    if binding.dialect == "mysql" and moment.tzinfo:
-        moment = moment.astimezone(UTC).replace(tzinfo=None)  # the session is in UTC
+    if binding.dialect != "postgresql" and moment.tzinfo:
+        moment = moment.astimezone(UTC).replace(tzinfo=None)  # the session or the column is in UTC
     return str(moment)
 
 
 def _in_column(moment: datetime, binding: Binding) -> datetime:
-    """Add or remove the time zone to suit the column. A missing zone defaults to `db.timezone`."""
+    """Add or remove the time zone to suit the column."""
     binding.reject_rounding(moment.microsecond % binding.resolution_us)
-    if binding.sql_type.timezone:
-        return moment if moment.tzinfo else moment.replace(tzinfo=binding.zone)
-    return moment.astimezone(binding.zone).replace(tzinfo=None) if moment.tzinfo else moment
+    return binding.zone.instant(moment) if binding.sql_type.timezone else binding.zone.local(moment)
 
 
 def _interval(value: Any, binding: Binding) -> Any:

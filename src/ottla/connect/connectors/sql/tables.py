@@ -13,7 +13,7 @@ from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefuse
 from ottla.connect.connectors.sql.changes import RowChange
 from ottla.connect.connectors.sql.database import mysql_session
 from ottla.connect.connectors.sql.database.database import Database
-from ottla.connect.connectors.sql.new_columns import column_type
+from ottla.connect.connectors.sql.new_columns import IN_UTC, column_type
 from ottla.connect.converters.values.invalid_value import InvalidValue
 
 _NAME_BYTES_MAX: Final = 63
@@ -67,11 +67,27 @@ def reflect(connection: sa.Connection, table: TableName) -> list[Any] | None:
             columns = sa.inspect(connection).get_columns(table.name, table.schema)
         except exc.NoSuchTableError:
             return None
-    return [{**column, "type": _exact_type(connection, column["type"])} for column in columns]
+
+    in_utc = _columns_in_utc(connection, table, columns)
+    return [
+        {**column, "type": _exact_type(connection, column["type"], is_in_utc=column["name"] in in_utc)}
+        for column in columns
+    ]
 
 
-def _exact_type(connection: sa.Connection, kind: Any) -> Any:
+def _columns_in_utc(connection: sa.Connection, table: TableName, columns: list[Any]) -> set[str]:
+    """Return the columns that the sink has created for instants, in a database without such a type."""
+    if connection.dialect.name == "sqlite":
+        query = sa.text("SELECT name FROM pragma_table_info(:table) WHERE type = :type")
+        return set(connection.scalars(query, {"table": table.name, "type": IN_UTC}))
+    datetimes = (column for column in columns if isinstance(column["type"], mysql.DATETIME))
+    return {column["name"] for column in datetimes if column.get("comment") == IN_UTC}
+
+
+def _exact_type(connection: sa.Connection, kind: Any, *, is_in_utc: bool) -> Any:
     """Add what SQLAlchemy omits: the time zone of MariaDB's TIMESTAMP, and the base type of a domain."""
+    if is_in_utc:
+        return mysql.DATETIME(timezone=True, fsp=getattr(kind, "fsp", 6))
     if isinstance(kind, mysql.TIMESTAMP):
         return mysql.TIMESTAMP(timezone=True, fsp=kind.fsp)
     if not isinstance(kind, postgresql.DOMAIN):

@@ -15,6 +15,7 @@ NOON = "2020-01-01 12:00:00"
 
 
 def source_of(db: Sqlite, mode: str, **keys: object) -> SourceDriver:
+    keys = {"db_timezone": "UTC"} | keys
     return SourceDriver(
         SqlSource, db.config(mode=mode, poll_interval_ms=0, timestamp_column_name="changed", **keys)
     )
@@ -30,7 +31,7 @@ def test_the_source_resumes_without_gaps_or_duplicates(db: Sqlite, mode: str) ->
     db.execute(
         TABLE, f"insert into results values (-5, '{NOON}'), (2, '2020-01-01T12:00:00Z'), (3, '{NOON}')"
     )
-    config = db.config(mode=mode, timestamp_column_name="changed", batch_max_rows=2)
+    config = db.config(mode=mode, db_timezone="UTC", timestamp_column_name="changed", batch_max_rows=2)
     noon = datetime(2020, 1, 1, 12, tzinfo=UTC)
     check_source(SqlSource, lambda: config, [{"id": each, "changed": noon} for each in (-5, 2, 3)])
 

@@ -18,7 +18,7 @@ from ottla.connect.connectors.sql.database.mysql_options import pymysql_argument
 from ottla.connect.connectors.sql.database.urls import Address, parse_url
 from ottla.connect.connectors.sql.errors import translated
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options
-from ottla.connect.connectors.time_zones import time_zone
+from ottla.connect.converters.values.time_zones import time_zone
 from ottla.extras import install_advice
 
 
@@ -34,8 +34,9 @@ class DatabaseConfig(Configurable):
     """The password for `connection.user`."""
     dialect_name: str = setting(default="", importance="LOW")
     """The SQL dialect, such as `PostgreSqlDatabaseDialect`. If set, it must match `connection.url`."""
-    db_timezone: str = setting(default="UTC", check=time_zone)
-    """The time zone to assume for columns that don't store one."""
+    db_timezone: str | None = setting(default=None, check=time_zone)
+    """The time zone of columns and values without one, such as `Europe/Madrid` or `UTC`. The task fails if it
+    has to convert such a time and this isn't set."""
 
     def address(self) -> Address:
         """Parse the connection settings, raising ConfigException if they are invalid."""

@@ -29,8 +29,8 @@ from ottla.connect.connectors.sql.sink.foreign_keys import Blocked, execute_reor
 from ottla.connect.connectors.sql.sink.offset_table import OffsetTable
 from ottla.connect.connectors.sql.sink.statements import Statement, Write, execute
 from ottla.connect.connectors.sql.tables import Columns, TableName, Tables, find_column
-from ottla.connect.connectors.time_zones import time_zone
 from ottla.connect.connectors.typed_fields import debezium
+from ottla.connect.converters.values.time_zones import LocalZone
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import is_restored
 
@@ -130,7 +130,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     def open(self) -> None:
         self._database = Database(self.address(), self.task, is_source=False)
         self._binding = lru_cache(_BINDINGS_MAX)(
-            partial(Binding, dialect=self._database.dialect, zone=time_zone(self.db_timezone))
+            partial(Binding, dialect=self._database.dialect, zone=LocalZone("db.timezone", self.db_timezone))
         )
         self._tables = Tables(
             self._database,

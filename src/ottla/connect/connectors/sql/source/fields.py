@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import UTC, datetime, time, timedelta, tzinfo
+from datetime import UTC, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -13,8 +13,10 @@ from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA,
 from ottla.connect.connectors.sql.column_kinds import Kind, kind_of
 from ottla.connect.connectors.typed_fields.debezium import EPOCH, time_of_day
 from ottla.connect.connectors.typed_fields.logical_types import BITS, MICRO_INSTANT, NANO_INSTANT, unchanged
+from ottla.connect.converters.values.time_zones import LocalZone
 from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
+_IN_UTC: Final = LocalZone("db.timezone", "UTC")
 _DIGITS: Final = ((2, Type.INT8), (4, Type.INT16), (9, Type.INT32), (18, Type.INT64))
 
 
@@ -31,7 +33,7 @@ class Fields:
     """Maps column types to fields, according to the source's settings."""
 
     dialect: str
-    zone: tzinfo
+    zone: LocalZone
     numeric_mapping: str
     timestamp_granularity: str
 
@@ -51,7 +53,9 @@ class Fields:
             case "bits" if self.dialect == "mysql":
                 return ColumnField(Schema(Type.BOOLEAN), any) if column.length == 1 else _BITS
             case "date" | "timestamp":
-                field = _DATE if kind == "date" else self._timestamp(UTC if column.timezone else self.zone)
+                field = (
+                    _DATE if kind == "date" else self._timestamp(_IN_UTC if column.timezone else self.zone)
+                )
                 return _with_zero_as_null(field) if self.dialect == "mysql" else field
             case "time" if column.timezone:
                 return _TEXT
@@ -77,10 +81,10 @@ class Fields:
             return ColumnField(Schema(Type.FLOAT64), float)
         return ColumnField(decimal_schema(scale or 0), lambda value: Decimal(str(value)))
 
-    def _timestamp(self, zone: tzinfo) -> ColumnField:
+    def _timestamp(self, zone: LocalZone) -> ColumnField:
         def instant(value: Any) -> datetime:
             moment = value if isinstance(value, datetime) else parse_iso_timestamp(value)
-            return (moment if moment.tzinfo else moment.replace(tzinfo=zone)).astimezone(UTC)
+            return zone.instant(moment).astimezone(UTC)
 
         if self.timestamp_granularity == "connect_logical":
             return ColumnField(TIMESTAMP_SCHEMA, instant)

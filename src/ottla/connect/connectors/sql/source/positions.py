@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime, timedelta, tzinfo
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import sqlalchemy as sa
@@ -11,6 +11,7 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
 from ottla.connect.connectors.sql.tables import find_column
 from ottla.connect.connectors.typed_fields.debezium import EPOCH
+from ottla.connect.converters.values.time_zones import LocalZone
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 Condition = sa.ColumnElement[bool]
@@ -54,8 +55,21 @@ class Order:
             return [self.terms[0] > last]
         return [self.terms[0] >= last, sa.or_(self.terms[0] > last, self.terms[1] > last_id)]
 
-    def not_later_than(self, moment: datetime, zone: tzinfo) -> Condition:
-        return self.terms[0] <= self._parameter(moment.astimezone(UTC if self._has_zone else zone))
+    def not_later_than(self, moment: datetime, zone: LocalZone) -> Condition:
+        return self.terms[0] <= self._parameter(self._settled(moment, zone))
+
+    def is_ambiguous(self, moment: datetime, zone: LocalZone) -> bool:
+        """Return whether the column's time at this moment occurs twice, because the clocks go back."""
+        return not self._has_zone and zone.is_repeated(zone.local(moment))
+
+    def _settled(self, moment: datetime, zone: LocalZone) -> datetime:
+        """Return the column's latest time that no row written after `moment` can have."""
+        if self._has_zone:
+            return moment.astimezone(UTC)
+        local = zone.local(moment)
+        while not local.fold and zone.is_repeated(local):  # this hour will come again
+            local = local.replace(second=0, microsecond=0) - timedelta.resolution
+        return local
 
     def up_to(self, position: Any) -> Condition:
         """Return the SQL condition for the rows whose first sort term is at most `position`."""
@@ -75,8 +89,8 @@ class Order:
             offset |= _offset_of(moment.astimezone(UTC) if moment.tzinfo else moment)
         return offset
 
-    def offset_at(self, moment: datetime, zone: tzinfo) -> Position:
-        return _offset_of(moment.astimezone(UTC if self._has_zone else zone))
+    def offset_at(self, moment: datetime, zone: LocalZone) -> Position:
+        return _offset_of(self._settled(moment, zone))
 
     def _id(self, value: Any) -> int:
         with suppress(ValueError, ArithmeticError):
@@ -85,7 +99,7 @@ class Order:
         raise ConnectError(f"Each {self.id_name} must be an integer. Check incrementing.column.name.")
 
     def _parameter(self, moment: datetime) -> sa.BindParameter[Any]:
-        moment = moment.replace(tzinfo=UTC if self._has_zone else None)
+        moment = moment.replace(tzinfo=UTC if self._has_zone and not self._is_text else None)
         value = moment.isoformat(" ", "milliseconds") if self._is_text else moment
         return sa.literal(value, sa.types.NullType())
 

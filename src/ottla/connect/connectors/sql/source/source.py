@@ -18,8 +18,8 @@ from ottla.connect.connectors.sql.source.config import SourceConfig
 from ottla.connect.connectors.sql.source.fields import Fields
 from ottla.connect.connectors.sql.source.table_reader import TableReader
 from ottla.connect.connectors.sql.tables import TableName
-from ottla.connect.connectors.time_zones import time_zone
 from ottla.connect.connectors.typed_fields.type_header import type_headers
+from ottla.connect.converters.values.time_zones import LocalZone
 
 
 class SqlSource(Source, SelfReconnecting, SourceConfig):
@@ -77,7 +77,7 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
         self._database = Database(self.address(), self.task, is_source=True)
         self._fields = Fields(
             dialect=self._database.dialect,
-            zone=time_zone(self.db_timezone),
+            zone=LocalZone("db.timezone", self.db_timezone),
             numeric_mapping=self.numeric_mapping,
             timestamp_granularity=self.timestamp_granularity,
         )

@@ -26,6 +26,7 @@ from ottla.connect.connectors.sql.source.fields import Fields
 from ottla.connect.connectors.sql.source.open_transactions import can_list_transactions, open_transactions
 from ottla.connect.connectors.sql.source.positions import Condition, Order
 from ottla.connect.connectors.sql.tables import TableName, reflect, result_types
+from ottla.connect.converters.values.invalid_value import InvalidValue
 
 _log: Final = logging.getLogger("ottla.connect")
 _BLIND_DELAY_MS: Final = 30_000
@@ -183,13 +184,17 @@ class TableReader:
         return Barrier(position, now_s + delay_ms / 1000, self._open_transactions(connection, order))
 
     def _future_rows_warning(self, connection: sa.Connection, order: Order, now: datetime) -> str | None:
-        is_ahead = ~order.not_later_than(now + timedelta(seconds=_WARNING_S), self._fields.zone)
+        soon = now + timedelta(seconds=_WARNING_S)
+        if order.is_ambiguous(soon, self._fields.zone):
+            return None
+
+        is_ahead = ~order.not_later_than(soon, self._fields.zone)
         if connection.scalar(self._select(sa.func.max(order.terms[0]).is_(None)).where(is_ahead)):
             return None
         return (
             f"Rows in {self.name} are being held back, because their {' or '.join(order.timestamp_names)} "
-            f"is in the future. If it is a local time, change db.timezone={self._config.db_timezone} to its "
-            "zone. Otherwise, correct the rows or the writer's clock."
+            f"is in the future. If it is a local time, check db.timezone={self._config.db_timezone or ''}. "
+            "Otherwise, correct the rows or the writer's clock."
         )
 
     def _check_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
@@ -331,7 +336,7 @@ def _value(
     for name, convert in conversions:
         try:
             value[name] = None if value[name] is None else convert(value[name])
-        except INVALID_VALUE:
+        except (InvalidValue, *INVALID_VALUE):
             return msgspec.json.encode(dict(zip(names, row, strict=False)), enc_hook=str), (
                 f"The column {name} holds a value that its schema can't represent. Correct the row, or cast "
                 "the column to text in a query or a view."
