@@ -16,6 +16,7 @@ from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.invariants import Invariant
 from ottla.sim.streams.process import SESSION_S, ProcessFault, SimProcess
 from ottla.streams.group.member import StreamsMember
+from ottla.streams.runtime import restoring
 from ottla.streams.runtime.changelog_buffer import ChangelogBuffer
 from ottla.streams.runtime.restoring import Restorer
 from ottla.streams.runtime.runner import RawConsumer, Runner
@@ -93,7 +94,9 @@ def _state_is_stored_before_the_transaction_is_committed() -> Plant:
 
 
 def _offsets_are_not_committed() -> Plant:
-    return instead(TaskExecutor, "_offsets_to_commit", lambda self: {})
+    # Without its safeguard, the application would stop before it counts anything twice.
+    no_stop = instead(restoring, "report_missing_offsets", lambda *_, **__: None)
+    return all_of(instead(TaskExecutor, "_offsets_to_commit", lambda self: {}), no_stop)
 
 
 def _former_members_can_commit() -> Plant:
