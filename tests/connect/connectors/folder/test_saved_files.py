@@ -104,9 +104,13 @@ def test_files_that_only_resemble_a_mistake_are_read_as_they_are(
     assert read(tmp_path, text, **config) == rows
 
 
-def test_a_header_with_several_possible_delimiters_stops_the_task(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "text",
+    ["id;a|b\n1;2\n", "id;Apellidos, Nombre\n1;Pérez, Ana\n", "id\tGlucosa (mg/dl, ayunas)\n1\t95,5\n"],
+)
+def test_a_header_with_several_possible_delimiters_stops_the_task(text: str, tmp_path: Path) -> None:
     with pytest.raises(ConnectError, match=r"/a: .*Set csv\.delimiter"):
-        read(tmp_path, "id;a|b\n1;2\n", **TOLERANT)
+        read(tmp_path, text, **TOLERANT)
 
 
 @pytest.mark.parametrize("delimiter", [",", ";"])

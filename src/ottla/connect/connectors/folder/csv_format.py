@@ -17,7 +17,7 @@ _QUOTED_CELL: Final = re.compile(rf'(?<![^{_DELIMITERS}]) *+"(?:[^"]|"")*+"?')
 _LINE_BREAKS: Final = re.compile(r"[\r\n]+")
 _SAMPLED_ROWS: Final = 20
 _NAME_THE_COLUMNS: Final = (
-    "skip it with csv.skip.lines, and set csv.columns and csv.first.row.as.header=false"
+    "skip it with csv.skip.lines, and set csv.columns, csv.delimiter and csv.first.row.as.header=false"
 )
 
 
@@ -119,7 +119,9 @@ class Csv(Lines):
     def _find_delimiter(self, header: str) -> str:
         unquoted = header if self._ignores_quotes else _QUOTED_CELL.sub("", header)
         found = [delimiter for delimiter in _DELIMITERS if delimiter in unquoted]
-        if len(found) > 1 and "," not in found:
+        # With another delimiter, spreadsheets don't quote the comma in a name such as `Surname, first name`.
+        comma_wins = unquoted.count(",") > unquoted.count(", ")
+        if len(found) > 1 and not comma_wins:
             raise DataError(
                 f"It has several possible delimiters: {' and '.join(map(repr, found))}. Set csv.delimiter, "
                 "or csv.skip.lines if the line is a title."

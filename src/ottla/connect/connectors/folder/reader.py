@@ -179,7 +179,9 @@ class Reader:
             except DataError as error:
                 return self._reject(data, str(error)), end - start
             except UnicodeDecodeError:
-                reason = f"The line is not valid {self.encoding}. Change the encoding setting."
+                reason = (
+                    f"The line is not valid {self.encoding}. Set encoding, such as cp1252 for Excel's CSV."
+                )
                 return self._reject(data, reason), end - start
 
             end = next((index + 1 for index in range(end, len(lines)) if self._closes_quote(lines[index])), 0)

@@ -106,7 +106,10 @@ class DateParser:
 
         rest = text[match.end() :].rstrip()
         if rest and not (self._allowed_rest and self._allowed_rest.fullmatch(rest)):
-            raise ValueError("The value has text after the end of the pattern. Extend format to cover it.")
+            raise ValueError(
+                "The value has text after the end of the pattern. Extend format to cover it. An offset with "
+                "a colon needs XXX."
+            )
 
         letters = [_SAME_AS.get(field.letter, field.letter) for field in self._fields]
         found = dict(zip(letters, numbers, strict=True))
