@@ -38,6 +38,7 @@ from ottla.connect.connectors.folder.tracked_file import (
     printable,
     scan_interval_s,
 )
+from ottla.host.object_stores.directory import sync_directory
 
 READING: Final = ".reading"
 _NAME_BYTES_MAX: Final = 255
@@ -104,10 +105,8 @@ class FileQueue:
         """Rename complete files into `.reading`, up to the first that has changed. Return those renamed."""
         claimed = list(takewhile(lambda file: self._claim(file, now_s), files))
         if claimed:  # after a power failure, a file must not be back in the folder although it has been read
-            descriptor = os.open(self._folder, os.O_RDONLY)
             with suppress(OSError):  # some network file systems can't do this
-                os.fsync(descriptor)
-            os.close(descriptor)
+                sync_directory(self._folder)
         return claimed
 
     def _claim(self, file: TrackedFile, now_s: float) -> bool:
