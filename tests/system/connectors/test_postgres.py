@@ -186,14 +186,36 @@ def test_a_mask_on_a_renamed_column_needs_both_names_until_the_backlog_is_read(
     assert asyncio.run(start(f"public.beds.bpm,{new_name}")) == ""
 
 
-def test_patterns_that_match_no_column_are_logged(
-    database: Database, caplog: pytest.LogCaptureFixture
+@pytest.mark.parametrize("setting", ["column.exclude.list", "column.mask.with.2.chars"])
+@pytest.mark.parametrize("is_added_later", [False, True])
+def test_a_misspelt_mask_fails_the_task_before_a_row_is_read(
+    database: Database, setting: str, *, is_added_later: bool
 ) -> None:
-    database.execute(BEDS)
-    with streaming(
-        database, column_mask_with_2_chars="public.beds.bpm", column_exclude_list="public.later.a"
-    ):
-        assert "don't match any SCHEMA.TABLE.COLUMN in a captured table: public.later.a\n" in caplog.text
+    database.execute(f"{BEDS}; insert into beds values (1, 60)")
+    misspelt = {setting: "public.beds.bmp"}
+    with capture(
+        database, table_include_list="public.beds", **({} if is_added_later else misspelt)
+    ) as source:
+        if is_added_later:
+            source.read(1)
+            database.execute("insert into beds values (2, 60)")
+            source._properties |= misspelt
+            source.restart()
+        with pytest.raises(ConnectError, match=r"public\.beds\.bmp would hide nothing.*\(old\|new\)"):
+            source.read(1)
+
+
+def test_a_mask_that_has_matched_once_may_lose_its_table(database: Database) -> None:
+    database.execute(f"{BEDS}; create table notes (id int primary key, note text)")
+    database.execute("insert into beds values (1, 60)")
+    keys = {"table_include_list": "public.(beds|notes)", "column_mask_with_2_chars": "public.notes.note"}
+    with capture(database, **keys) as source:
+        source.read(1)
+        database.execute("drop table notes; insert into beds values (2, 60)")
+        source.read(1)
+        source.restart()
+        database.execute("insert into beds values (3, 60)")
+        assert source.read(1)[0].key == {"id": 3}
 
 
 @pytest.mark.parametrize("pattern", ["bpm", "beds.bpm", "db.public.beds.bpm"])

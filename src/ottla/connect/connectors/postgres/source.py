@@ -197,12 +197,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             progress = await self._review_catalog(await self._after_requests(stored) or first)
             await log_keyless_tables(session, self)
             await log_unmatched_exclusions(session, self)
-            if patterns := inventory.unmatched_patterns(inventory.decode(progress.inventory), self):
-                _log.warning(
-                    "These masks or exclusions hide nothing, because they don't match any "
-                    "SCHEMA.TABLE.COLUMN in a captured table: %s",
-                    ", ".join(patterns),
-                )
+            tables = inventory.decode(progress.inventory)
+            progress = progress._replace(matched=inventory.check_patterns(tables, self, progress.matched))
 
             if stored is not None:
                 await self.task.advance(self._events.partition, progress.offset())

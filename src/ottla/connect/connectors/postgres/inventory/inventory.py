@@ -6,10 +6,10 @@ the tables in the offset, and `review.py` periodically compares the inventory wi
 
 import zlib
 from base64 import b64decode, b64encode
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from functools import lru_cache
-from itertools import product
 from typing import Final, NamedTuple
+from zlib import crc32
 
 import msgspec
 from msgspec.structs import replace
@@ -317,11 +317,11 @@ def describe_unsafe_rename(
     return None
 
 
-def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
-    """Return the mask and exclusion patterns that don't match any column.
+def check_patterns(tables: Inventory, config: CaptureConfig, matched: Collection[int]) -> tuple[int, ...]:
+    """Raise ConnectError if a mask or exclusion pattern has never matched a column.
 
-    Such patterns may be meant for tables that don't exist yet. However, a pattern that refers to a visible
-    column by a name with too few or too many parts is a mistake, and raises ConnectError.
+    `matched` identifies the patterns that once did, whose table may have been dropped since. Returns its new
+    value.
     """
     hidden: list[str] = []
     visible: list[str] = []
@@ -331,9 +331,20 @@ def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
                 (hidden if column.is_hidden else visible).extend(table.names_of(number))
 
     patterns = [*(pattern for mask in config.masks for pattern in mask.columns), *config.column_exclude_list]
-    unmatched = [pattern for pattern in patterns if pattern and not matches([pattern], *hidden)]
-    for pattern, name in product(unmatched, visible):
+    checksums = {pattern: crc32(pattern.encode()) for pattern in patterns if pattern}
+    for pattern, checksum in checksums.items():
+        if checksum not in matched and not matches([pattern], *hidden):
+            advice = _advice_for_unmatched(pattern, visible, config)
+            raise ConnectError(f"The mask or exclusion {pattern} would hide nothing. {advice}")
+    return tuple(checksums.values())
+
+
+def _advice_for_unmatched(pattern: str, visible: list[str], config: CaptureConfig) -> str:
+    for name in visible:
         shorter = (name.partition(".")[2], name.rpartition(".")[2])
         if matches([pattern], *shorter, f"{config.database_dbname}.{name}", f"{config.topic_prefix}.{name}"):
-            raise ConnectError(f"The mask or exclusion {pattern} would hide nothing. Write {name} instead.")
-    return unmatched
+            return f"Write {name} instead."
+    return (
+        "It must match SCHEMA.TABLE.COLUMN in a captured table. Correct or remove it. For a planned rename, "
+        "write both names in one pattern, such as public.patients.(old|new)."
+    )

@@ -58,6 +58,8 @@ class CaptureProgress(NamedTuple):
     """The oids of the tables that still exist, but are no longer captured."""
     last_commit: LastCommit | None = None
     """Identifies the history that `position` belongs to. See `database/history.py`."""
+    matched: tuple[int, ...] = ()
+    """The checksums of the mask and exclusion patterns that have matched a column."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
@@ -70,6 +72,7 @@ class CaptureProgress(NamedTuple):
             only, repeated, requested, former = (
                 tuple(map(int, str(offset.get(f"snapshot_{name}", "")).split())) for name in _LISTS
             )
+            matched = tuple(map(int, str(offset.get("_matched", "")).split()))
             decode(inventory := offset.get("_inventory", ""))
         except (TypeError, ValueError, msgspec.DecodeError):
             last_key = None
@@ -92,6 +95,7 @@ class CaptureProgress(NamedTuple):
             checked_xid=offset.get("_checked_xid", 0),
             former=former,
             last_commit=_decode_last_commit(offset),
+            matched=matched,
         )
 
     def at(self, position: int, changes: int) -> "CaptureProgress":
@@ -133,6 +137,8 @@ class CaptureProgress(NamedTuple):
             offset["_last_key"] = msgspec.json.encode(self.last_key).decode()
         if self.gaps:
             offset["_gaps"] = _encoded(self.gaps)
+        if self.matched:
+            offset["_matched"] = " ".join(map(str, self.matched))
         if self.last_commit is not None:
             offset["_last_commit"] = msgspec.json.encode((self.position, self.last_commit)).decode()
         for name in _LISTS:
