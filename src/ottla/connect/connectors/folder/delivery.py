@@ -85,7 +85,8 @@ class Delivery:
 
         stored = [TrackedFile.from_offset(*pair, folder) for pair in task.offsets() if "checksum" in pair[1]]
         files = [file for file in stored if "lost" not in file.partition]
-        self._changes = Changes(file.id for file in files)
+        claimed_ids = [path.parent.stem for path in claimed_paths(folder)]  # these may have no offset yet
+        self._changes = Changes([*(file.id for file in files), *claimed_ids])
         self._losses = Losses([file for file in stored if "lost" in file.partition], self._changes)
         self._queue = None
         if finished is None:
