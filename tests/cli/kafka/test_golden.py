@@ -19,7 +19,7 @@ from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
 
 _SETTINGS_OF_APACHE_NODE = ("group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3")
-_FSYNC_DEFAULT = (
+FSYNC_DEFAULT = (
     "flush.messages={0} sensitive=false synonyms={{DEFAULT_CONFIG:log.flush.interval.messages={0}}}"
 )
 _FEATURE = re.compile(r"^Feature: (\S+)", re.MULTILINE)
@@ -92,7 +92,7 @@ def _differences(step: Step, directory: Path, variables: dict[str, str], stack: 
 
 def _adapted(expected: Output, ours: Output) -> Output:
     """Adapt Kafka's output to Ottla's documented differences, and to the APIs and features that it lacks."""
-    out = expected.out.replace(_FSYNC_DEFAULT.format(2**63 - 1), _FSYNC_DEFAULT.format(1))
+    out = expected.out.replace(FSYNC_DEFAULT.format(2**63 - 1), FSYNC_DEFAULT.format(1))
     if "Feature: " in out and expected.code == 0:
         supported = set(_FEATURE.findall(ours.out))
         lines = (line for line in out.splitlines(keepends=True) if set(_FEATURE.findall(line)) <= supported)

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cli.kafka.record import record_transcript
-from tests.cli.kafka.test_golden import our_nodes
+from tests.cli.kafka.test_golden import FSYNC_DEFAULT, our_nodes
 from tests.cli.kafka.transcript import GOLDEN, read_transcript, transcript_text
 
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
@@ -24,6 +24,6 @@ TRANSCRIPTS = (
 @pytest.mark.parametrize("transcript", TRANSCRIPTS)
 def test_kafka_tools_print_the_same_output_against_ottla(transcript: str) -> None:
     path = GOLDEN / f"{transcript}.txt"
-    assert transcript_text(record_transcript(read_transcript(path), our_nodes)) == transcript_text(
-        read_transcript(path)
-    )
+    expected = transcript_text(read_transcript(path))
+    expected = expected.replace(FSYNC_DEFAULT.format(2**63 - 1), FSYNC_DEFAULT.format(1))
+    assert transcript_text(record_transcript(read_transcript(path), our_nodes)) == expected
