@@ -93,16 +93,21 @@ async def in_repeated_snapshot(outbox: Outbox) -> None:
     await outbox.interrupt_snapshot()
 
 
+_ONLY_BEDS = {"table.include.list": "public.beds", "column.exclude.list": ""}
+
+
 async def added_in_first_snapshot(outbox: Outbox) -> None:
-    outbox.keys["table.include.list"] = "public.beds"
+    keys = dict(outbox.keys)
+    outbox.keys |= _ONLY_BEDS
     await outbox.interrupt_snapshot()
-    outbox.keys["table.include.list"] += ",public.outbox"
+    outbox.keys |= keys
 
 
 async def added_in_stream(outbox: Outbox) -> None:
-    outbox.keys["table.include.list"] = "public.beds"
+    keys = dict(outbox.keys)
+    outbox.keys |= _ONLY_BEDS
     await outbox.interrupt_stream()
-    outbox.keys["table.include.list"] += ",public.outbox"
+    outbox.keys |= keys
 
 
 async def restored_into_snapshot(outbox: Outbox) -> None:
