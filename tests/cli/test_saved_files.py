@@ -91,7 +91,9 @@ def container_properties(path: Path) -> dict[str, str]:
     with chdir(path.parent):
         Path("defaults").write_text((ROOT / "deploy/docker/server.properties").read_text() + "log.dirs=data")
         ottla("container", "--only-configure", f"--mounted={path}", "--defaults=defaults", "--config=out")
-        return read_properties_file("out")
+        properties = read_properties_file("out")
+    # The controller's port is random if its usual one is taken.
+    return {key: value for key, value in properties.items() if "127.0.0.1:" not in value}
 
 
 def ottla(*arguments: str) -> str:
