@@ -77,10 +77,10 @@ def test_a_group_page_explains_why_lag_is_lower_than_the_offsets_suggest(
     assert "deleted messages have offsets, but don't count as lag" in text
 
 
-def test_a_reset_preview_excludes_deleted_messages_from_its_rows_and_total(
+def test_a_reset_preview_counts_unread_messages_that_were_deleted_as_skipped(
     admin: Admin, visitor: Visitor
 ) -> None:
     admin.delete_records({VITALS: 7})
     text = visitor.get("/groups/ward/offsets", to="latest").text
-    assert "Skips 3" in text
-    assert "Messages to skip: 3." in text
+    assert "Skips 6" in text
+    assert "Messages to skip: 6." in text

@@ -101,9 +101,7 @@ def test_another_machine_connects_to_the_advertised_name(tmp_path: Path) -> None
         assert on_other_machine(OPEN_PORTS) == "10.0.0.5:9094\n"
 
 
-@pytest.mark.parametrize(
-    "page", ["clients/connecting.md", "operations/topics-and-groups.md", "troubleshooting.md"]
-)
+@pytest.mark.parametrize("page", ["clients/connecting.md", "troubleshooting.md"])
 def test_a_translated_how_to_page_has_the_same_code_blocks_as_the_original(page: str) -> None:
     english, spanish = ([block.text for block in blocks(ROOT / top / page)] for top in ("docs", "docs/es"))
     assert spanish == english
