@@ -8,6 +8,7 @@ from typing import Final
 
 from ottla.config.properties_file import escape, parse_properties
 from ottla.server.node.security.certificate_files import AUTHORITY, write_private
+from ottla.server.runtime.disk.replacements import sync_dir
 
 _NOTE: Final = "# ottla start updates {key} unless you change it from "
 """Prefix of the comment that records an address, so that the next startup can detect an edit."""
@@ -38,6 +39,7 @@ def update_client_file(path: str, *, bootstrap: str, registry_url: str) -> None:
     if text != before:  # the file is the only copy of the password, so replace it atomically
         write_private(f"{file}.tmp", text.encode(errors="surrogateescape"))
         os.replace(f"{file}.tmp", file)
+        sync_dir(str(file.parent))
 
 
 def _with_address(text: str, key: str, address: str) -> str:
