@@ -81,12 +81,13 @@ class Route:
     def connect(self, random: Random, link: Callable[..., Any] = InDrivers) -> Any:
         name = f"db{uuid4().hex}"
         source = self.source.keys | self.formats | {"topic.prefix": name}
-        sink = self.target.keys | self.formats | SINK
+        sink = self.target.keys | self.formats | SINK | {"db.timezone": "UTC"}
         if self.is_capture:
             source |= {"slot.name": name, "skipped.operations": "none", "table.include.list": "public.t"}
             sink |= {"topics": f"{name}.public.t", "pk.mode": "record_key", "delete.enabled": "true"}
             return link(capturing.PostgresSource, source, sink)
         source |= {"mode": "bulk", "poll.interval.ms": "0", "timestamp.granularity": "micros_long"}
+        source["db.timezone"] = "UTC"
         if self.source.dialect != "sqlite" and random.random() < 0.5:
             source["query"] = "select * from t"
         return link(SqlSource, source, sink | {"pk.mode": "record_value", "pk.fields": "id"})
