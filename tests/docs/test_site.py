@@ -34,7 +34,7 @@ TERMS_BY_PAGE = {
         *("error handling", "retry", "backpressure", "graceful shutdown"),
         *("health check", "liveness", "readiness"),
     ],
-    "clients/integrations": ["Spark", "Flink"],
+    "clients/connecting": ["Spark", "Flink"],
     "clients/python": ["message headers"],
     "clients/recipes": ["outbox", "data frame"],
     "connect/transformations": ["single message transform", "SMT"],
@@ -85,9 +85,9 @@ ANSWERS = {
         "GitHub Actions": "clients/testing#run-ottla-in-github-actions",
         "disk full": "server/log#full-disks",
         "change replication factor": "operations/scaling#change-the-replication-factor",
-        "how many partitions?": "faq#how-many-partitions-should-i-choose",
-        "how do I change the port?": "faq#how-do-i-change-the-default-port-9092-if-it-is-already-in-use",
-        "does Kafka need ZooKeeper": "faq#do-i-need-zookeeper-or-java",
+        "how many partitions?": "guide#how-many-partitions-should-i-choose",
+        "how do I change the port?": "troubleshooting#port-9092-is-already-in-use",
+        "does Kafka need ZooKeeper": "guide#do-i-need-zookeeper-or-java",
         "How do I delete a topic?": f"{TASKS}#delete-a-topic",
         "how to purge a Kafka topic": f"{TASKS}#empty-purge-a-topic",
     },
@@ -95,7 +95,7 @@ ANSWERS = {
         "mensaje demasiado grande": "es/troubleshooting#mensaje-demasiado-grande",
         "conectar desde un contenedor": "es/clients/connecting#conectar-desde-otro-contenedor",
         "Spring Boot": "es/clients/connecting#spring-boot",
-        "cuantas particiones": "es/faq#cuántas-particiones-debo-elegir",
+        "cuantas particiones": "es/guide#cuántas-particiones-debo-elegir",
     },
 }
 """For the home page of each language: queries, and the section that answers each."""
@@ -339,4 +339,5 @@ def test_every_question_has_results_and_most_are_answered_in_the_top_three(
 
 @pytest.mark.slow
 def test_search_knows_about_all_generated_pages() -> None:
-    assert {ROOT / f"docs/{name}.md" for name in PROJECT["extra"]["references"]} == set(generated_pages())
+    in_the_manual = {page for page in generated_pages() if page.is_relative_to(ROOT / "docs")}
+    assert {ROOT / f"docs/{name}.md" for name in PROJECT["extra"]["references"]} == in_the_manual

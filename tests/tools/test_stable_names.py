@@ -1,5 +1,5 @@
-"""Tests that the pages list every name that scripts rely on. test_generated_pages.py fails if a listed name
-changes."""
+"""Tests that the snapshot lists every name that scripts rely on. test_generated_pages.py fails if a listed
+name changes."""
 
 import re
 
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.integration
 
 
 def text_after(page: str, start: str) -> str:
-    return (ROOT / "docs" / page).read_text(encoding="utf-8").split(start)[1]
+    return (ROOT / page).read_text(encoding="utf-8").split(start)[1]
 
 
 def names_in(text: str) -> set[str]:
@@ -24,13 +24,13 @@ def test_each_command_that_prints_json_has_its_fields_listed() -> None:
     assert with_json == {command for commands in JSON_OF_COMMANDS for command in commands.split()}
 
 
-def test_the_status_page_describes_every_json_field() -> None:
-    fields = names_in(text_after("stable-names.md", "| `status` |").splitlines()[0])
-    assert fields <= names_in(text_after("operations/status.md", "## JSON"))
+def test_the_manual_describes_every_json_field_of_status() -> None:
+    fields = names_in(text_after("tests/tools/stable_names.md", "| `status` |").splitlines()[0])
+    assert fields <= names_in(text_after("docs/troubleshooting.md", "### JSON"))
 
 
 def test_each_documented_cause_exists() -> None:
-    causes = names_in(text_after("operations/status.md", "| Question | Causes |"))
+    causes = names_in(text_after("docs/troubleshooting.md", "| Question | Causes |"))
     code = "".join(
         path.read_text(encoding="utf-8") for path in ROOT.glob("src/ottla/overview/explanations/*.py")
     )

@@ -1,4 +1,4 @@
-"""The list of generated pages in docs/. A test fails if any of them is out of date."""
+"""The files that `make docs` generates. A test fails if any of them is out of date."""
 
 from pathlib import Path
 
@@ -7,7 +7,7 @@ from tools.docs.commands import commands_page
 from tools.docs.configuration import configuration_page
 from tools.docs.connect_reference import connect_reference_page, connect_settings_page
 from tools.docs.python_reference import python_reference_page
-from tools.docs.stable_names import stable_names_page
+from tools.docs.stable_names import stable_names_snapshot
 from tools.docs.streams_reference import streams_reference_page
 
 _DOCS = Path(__file__).parents[2] / "docs"
@@ -23,5 +23,5 @@ def pages() -> dict[Path, str]:
         _DOCS / "streams/reference.md": streams_reference_page(),
         _DOCS / "connect/reference.md": connect_reference_page(),
         _DOCS / "connect/settings.md": connect_settings_page(),
-        _DOCS / "stable-names.md": stable_names_page(),
+        _DOCS.parent / "tests/tools/stable_names.md": stable_names_snapshot(),
     }

@@ -1,4 +1,4 @@
-"""Generate docs/stable-names.md from the code, so that a test catches any renamed public name."""
+"""Generate a snapshot of the names that scripts rely on, so that a test catches any that is renamed."""
 
 import ast
 import re
@@ -24,52 +24,29 @@ from ottla.server.requests.audited_changes import AuditedChange
 from ottla.streams import Version
 
 _ROOT: Final = Path(__file__).parents[2]
-_PAGE: Final = """\
+_SNAPSHOT: Final = """\
 # Stable names
 
-Scripts, dashboards and alert rules can rely on the names on this page. Later versions may add names, so
-ignore fields that you don't know. If a name becomes meaningless, the release notes list its removal as an
-upgrade step. Messages, tables and the console's HTML are for people, and may change.
-
-Other pages list the [commands and exit codes](operations/commands.md),
-[node settings](server/configuration.md), [Connect settings](connect/settings.md),
-[dead-letter headers](operations/dead-letter-queues.md), and the Python APIs for the
-[client](clients/reference.md), [Streams](streams/reference.md) and [Connect](connect/reference.md). Names
-that come from Apache Kafka only change if Kafka changes them.
+`make docs` writes this snapshot of the names that scripts, dashboards and alert rules rely on. A change may
+add names. Remove one only if it has become meaningless, with an upgrade step in `CHANGELOG.md`.
 
 ## JSON fields
-
-Pass `--json` to make a command print JSON. Each row lists all the fields in that output, including nested
-ones. `connect` also prints the response from `/ottla/overview`, and `schemas` prints the registry's
-responses. In `status topic`, the `partitions` use the same fields as in `topics`. For details, see
-[the JSON output of `status`](operations/status.md#json).
 
 {fields}
 
 ## JSON values
 
-The `cause` values that `status` reports are [listed separately](operations/status.md#json).
-
 {values}
 
 ## Metrics and alerts
-
-[Monitoring](operations/monitoring.md) explains these metrics and alerts. It also lists their labels, and the
-metrics that use Kafka's names.
 
 {monitoring}
 
 ## Audit entries
 
-The [console](operations/console.md#authentication-and-audit) and the `groups` command record *actions*, while
-[nodes](operations/security.md#audit-log) record *events*. Connect and the registry record the HTTP method as
-the action.
-
 {audit}
 
 ## URLs
-
-[Connect](connect/rest.md) and the [registry](schemas/registry.md) also serve their standard REST APIs.
 
 {urls}
 
@@ -119,10 +96,10 @@ _ACTION: Final = (
 _Rows = Mapping[str, Iterable[str]]
 
 
-def stable_names_page() -> str:
-    """Return the text of docs/stable-names.md."""
+def stable_names_snapshot() -> str:
+    """Return the text of tests/tools/stable_names.md."""
     alerts = re.findall(r"alert: (\w+)", (_ROOT / "deploy/monitoring/alerts.yml").read_text(encoding="utf-8"))
-    return _PAGE.format(
+    return _SNAPSHOT.format(
         fields=_table("Output", _fields()),
         values=_table("Field", _values()),
         monitoring=_table("Kind", {"Metrics": _strings(_METRICS, r"ottla_\w+"), "Alerts": alerts}),
