@@ -54,7 +54,6 @@ RUN_BY_OTHER_TESTS = {
     "docs/operations/privacy.md",
     "docs/operations/security.md",
     "docs/clients/recipes.md",
-    "docs/clients/migration.md",
     "docs/streams/windows.md",
     "docs/streams/joins.md",
     "docs/streams/interactive-queries.md",

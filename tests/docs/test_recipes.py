@@ -29,7 +29,7 @@ RECIPES = {
 GEVENT, UWSGI, CELERY = (
     block.text for block in blocks(ROOT / "docs/clients/recipes.md") if block.language == "shell"
 )
-TRANSACTIONS, RETRIES, BATCHES, BATCH_LOOP, STORED_OFFSETS, SUPERVISOR = (
+RETRIES, TRANSACTIONS, BATCHES, BATCH_LOOP, STORED_OFFSETS, SUPERVISOR = (
     block.text for block in blocks(ROOT / "docs/clients/error-handling.md")
 )
 AROUND_RETRIES = """
