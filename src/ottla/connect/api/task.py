@@ -132,6 +132,12 @@ class SinkTaskExtras(ConnectorTask, Protocol):
     def partition_count(self, topic: str) -> int:
         """Return the number of partitions in a consumed topic, including those assigned to other tasks."""
 
+    def topic_id(self, topic: str) -> str:
+        """Return a consumed topic's id, or an empty string if it is unknown.
+
+        A topic gets a new id when it is recreated, and offsets that were stored for the old one are invalid.
+        """
+
     def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
         """During an async `write`, return a function that rejects the record after `write` has returned.
 

@@ -88,6 +88,9 @@ class SinkDriver(Driver):
         del topic
         return 1
 
+    def topic_id(self, topic: str) -> str:
+        return f"id-of-{topic}"
+
     def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
         return lambda error: self._rejected.append((record.offset, error))
 

@@ -16,7 +16,7 @@ from typing import Final, TypeVar
 
 import msgspec
 
-from ottla.client.core.stored_offset import StoredOffset
+from ottla.client.core.stored_offset import StoredOffset, is_foreign
 from ottla.client.runtime.ports import current_ports
 from ottla.connect import ConnectError, Retry
 from ottla.connect.connectors.object_storage.store import Store
@@ -45,6 +45,8 @@ class Commit(msgspec.Struct, frozen=True):
     paths: list[str]
     lost_end: int = 0
     """Objects below this offset may contain records that were lost when the cluster was restored."""
+    topic_id: str = ""
+    """The id of the topic that `next_offset` refers to, or an empty string if it is unknown."""
 
 
 class CommitLog:
@@ -54,12 +56,16 @@ class CommitLog:
         self._store = store
         self.folder = folder
         self.lost_end = 0
+        self.topic_id = ""
         self._number = 0
         """The number of the last published commit."""
         self._prepared: Commit | None = None
 
-    async def take_over(self) -> StoredOffset | None:
-        """Become the owner, and return the offset of the next record."""
+    async def take_over(self, cluster_id: str = "", topic_id: str = "") -> StoredOffset | None:
+        """Become the owner, and return the offset of the next record.
+
+        If that offset is from this cluster but was stored without a topic id, it is assigned `topic_id`.
+        """
         names = await self._store.names(self.folder)
         self._number = _last_number(names)
         offset = None
@@ -68,6 +74,9 @@ class CommitLog:
             await self._publish(self._number, last, names)
             offset = last.next_offset
             self.lost_end = last.lost_end
+            self.topic_id = last.topic_id
+        if offset and not is_foreign(offset.cluster_id, cluster_id):
+            self.topic_id = self.topic_id or topic_id
 
         await self.prepare({}, offset)
         try:
@@ -94,6 +103,7 @@ class CommitLog:
         if last and last.next_offset and (offset := replace(last.next_offset)):
             await self._publish(self._number, last, names)
             self.lost_end = max(last.lost_end, last.next_offset.offset)
+            self.topic_id = last.topic_id if offset.offset else ""
             await self.prepare({}, offset)
             await self.complete()
 
@@ -103,7 +113,8 @@ class CommitLog:
         `complete` must succeed before this method is called again.
         """
         await gather_all(self._check_is_free(path) for path in objects)
-        commit = Commit(f"{current_ports().entropy.below(2**128):032x}", offset, list(objects), self.lost_end)
+        commit_id = f"{current_ports().entropy.below(2**128):032x}"
+        commit = Commit(commit_id, offset, list(objects), self.lost_end, self.topic_id)
         staged = zip(_staged_names(self._number + 1, commit), objects.values(), strict=True)
         await gather_all(self._store.put(self._path(name), content) for name, content in staged)
         self._prepared = commit

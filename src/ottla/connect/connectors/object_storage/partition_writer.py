@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import Struct
 
-from ottla.client.core.stored_offset import StoredOffset
+from ottla.client.core.stored_offset import StoredOffset, is_foreign
 from ottla.connect import ConnectError
 from ottla.connect.connectors.object_storage.commit_log import CommitLog
 from ottla.connect.connectors.object_storage.views import View
@@ -51,17 +51,34 @@ class PartitionWriter:
         self.is_due = False
         """Whether `upload` needs to run, because a batch is complete or an earlier upload didn't finish."""
 
-    async def take_over(self) -> StoredOffset | None:
-        stored = await self._log.take_over()
+    async def take_over(self, topic_id: str) -> StoredOffset | None:
+        stored = await self._log.take_over(self._cluster_id, topic_id)
         self._next_offset = None if stored is None else stored.offset
+        # The task rejects another cluster's offset itself, with better advice.
+        if stored and not is_foreign(stored.cluster_id, self._cluster_id):
+            self.bind_to_topic(topic_id)
         return stored
+
+    def bind_to_topic(self, topic_id: str) -> None:
+        """Store the topic's id with the next commits. An empty id means that it isn't known at the moment.
+
+        Raises ConnectError if the earlier records came from another topic with the same name.
+        """
+        if not topic_id:
+            return
+        if self._next_offset and self._log.topic_id not in ("", topic_id):
+            raise ConnectError(
+                f"The topic of {self._name} was deleted and recreated, so the stored offset "
+                f"{self._next_offset} would skip its first records. Choose another topics.dir."
+            )
+        self._log.topic_id = topic_id
 
     def add(self, run: Run) -> None:
         """Buffer a run of records, raising ConnectError if the offsets have gone backwards."""
         if self._next_offset is not None and run.offsets[0] < self._next_offset:
             raise ConnectError(
                 f"The offsets of {self._name} went back from {self._next_offset} to {run.offsets[0]}, so "
-                "new objects would replace old ones. If the topic is new, choose another topics.dir."
+                "new objects would replace old ones. Choose another topics.dir."
             )
         self._next_offset = run.offsets[-1] + 1
 

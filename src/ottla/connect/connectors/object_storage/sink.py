@@ -68,7 +68,9 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         self, partitions: Sequence[TopicPartition]
     ) -> Mapping[TopicPartition, StoredOffset]:
         writers = {partition: self._new_writer(partition) for partition in partitions}
-        stored = await gather_all(writer.take_over() for writer in writers.values())
+        stored = await gather_all(
+            writer.take_over(self.task.topic_id(partition.topic)) for partition, writer in writers.items()
+        )
         self._writers.update(writers.items())
         return {partition: offset for partition, offset in zip(writers, stored, strict=True) if offset}
 
@@ -96,7 +98,10 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
 
         await self._upload_due()
         # Convert all records first, so that a DataError leaves nothing buffered.
-        for partition, run in list(self._runs(records)):
+        runs = list(self._runs(records))
+        for topic, number in {partition for partition, _ in runs}:
+            self._writers[topic, number].bind_to_topic(self.task.topic_id(topic))
+        for partition, run in runs:
             self._writers[partition].add(run)
 
         with suppress(Retry):  # the records are buffered, so the next `write` or `flush` will retry

@@ -22,6 +22,7 @@ from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.uuid import format_uuid
 
 _ONLY_IN_WRITE: Final = "`reject` and `postpone` work only during the `write` call that received the record."
 
@@ -102,6 +103,10 @@ class SinkCalls:
 
     def partition_count(self, topic: str) -> int:
         return len(cluster_of(self._consumer).view.partitions_of(topic))
+
+    def topic_id(self, topic: str) -> str:
+        topic_id = cluster_of(self._consumer).view.topic_id(topic)
+        return format_uuid(topic_id) if any(topic_id) else ""
 
     def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
         original = self._current.originals[self._current.index_of(record)]
