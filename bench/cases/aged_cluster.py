@@ -87,6 +87,7 @@ def _lose_site(contender: Contender, copies: int, *, uses_s3: bool) -> Figures:
                     first_site.bootstrap,
                     *mirroring,
                     "--take-over-mirror",
+                    "--allow-unencrypted-mirror",
                 ]
             )
 

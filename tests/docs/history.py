@@ -80,4 +80,5 @@ def mirror_variables(store: Store) -> str:
     [text] = [block.text for block in blocks(page) if "OTTLA_BACKUP_MIRROR" in block.text]
     url, user, secret = re.findall("=(.*)", store.variables)
     text = text.replace("https://s3.first-site.example", url)
+    text += "\nOTTLA_BACKUP_ALLOW_UNENCRYPTED_MIRROR=true\n"  # the test's tier isn't encrypted
     return text.replace("=ID", f"={user}").replace("=KEY", f"={secret}").replace("BUCKET", store.bucket)

@@ -2,18 +2,23 @@
 
 from pathlib import Path
 
+from click.testing import CliRunner
+
+from ottla.cli.commands.restore import command as restore_command
 from tests.support.nodes.ottla_node import ottla_node
-from tests.system.backup.commands import committed, confirmed_at_terminal, ottla
+from tests.system.backup.commands import committed, confirmed_at_terminal, environment, ottla
 from tests.system.tiering.tiered_cluster import TOPIC, TieredCluster
 
 URL = "ottla.remote.log.storage.url"
+UNENCRYPTED = "--allow-unencrypted-mirror"
 
 
 def back_up(tiered: TieredCluster, code: int = 0) -> tuple[Path, Path]:
     """Return the directories of the backup and of the mirror."""
     backup, mirror, file = map(tiered.store.with_name, ("backup", "mirror", "tier.properties"))
     file.write_text(f"{URL}={tiered.store}\n")
-    ottla("backup", "run", backup, tiered.cluster.bootstrap, "--tier", file, "--mirror", mirror, code=code)
+    mirroring = ("--tier", file, "--mirror", mirror, UNENCRYPTED)
+    ottla("backup", "run", backup, tiered.cluster.bootstrap, *mirroring, code=code)
     return backup, mirror
 
 
@@ -62,7 +67,7 @@ def test_erasing_the_old_backup_needs_confirmation_while_the_new_one_is_incomple
     with ottla_node(directory, overrides=[f"{URL}={mirror}"]) as node:
         hand_over = ("backup", "hand-over", backup, node.bootstrap, "--mirror", f"file://{mirror}/")
         ottla(*hand_over, "--yes")
-        mirroring = ("--tier", file, "--mirror", backup.with_name("new-mirror"))
+        mirroring = ("--tier", file, "--mirror", backup.with_name("new-mirror"), UNENCRYPTED)
         ottla("backup", "run", backup.with_name("new-backup"), node.bootstrap, *mirroring, code=3)
         assert "incomplete" in ottla(*hand_over, "--erase", "--yes", code=1)
         output = confirmed_at_terminal(*hand_over, "--erase")
@@ -81,14 +86,35 @@ def test_a_topic_is_restored_with_its_history_into_a_cluster_without_tiered_stor
         assert committed(node.bootstrap, TOPIC) == tiered.committed
 
 
-def test_a_second_backup_needs_a_mirror_takeover_and_warns_about_an_unencrypted_mirror(
-    tiered: TieredCluster,
-) -> None:
+def test_a_second_backup_needs_a_mirror_takeover(tiered: TieredCluster) -> None:
     backup, mirror = back_up(tiered)
-    mirroring = ("--tier", backup.with_name("tier.properties"), "--mirror", mirror)
+    mirroring = ("--tier", backup.with_name("tier.properties"), "--mirror", mirror, UNENCRYPTED)
     second = ("backup", "run", backup.with_name("second"), tiered.cluster.bootstrap, *mirroring)
-    errors = ottla(*second, code=1)
-    assert "Warning: The mirror is not encrypted" in errors
-    assert "belongs to another backup" in errors
+    assert "belongs to another backup" in ottla(*second, code=1)
     ottla(*second, "--take-over-mirror")
     ottla("backup", "verify", backup, "--mirror", mirror)
+
+
+def test_only_an_encrypted_backup_needs_permission_for_an_unencrypted_mirror(tiered: TieredCluster) -> None:
+    backup, mirror, file = map(tiered.store.with_name, ("backup", "mirror", "tier.properties"))
+    file.write_text(f"{URL}={tiered.store}\n")
+    run = ("backup", "run", backup, tiered.cluster.bootstrap, "--tier", file, "--mirror", mirror)
+    assert UNENCRYPTED in ottla(*run, "--json", code=3)
+    assert not list(mirror.rglob("*.log"))
+    arguments = ["cluster", str(backup), f"--dir={backup.with_name('data')}", f"--override={URL}={mirror}"]
+    restored = CliRunner().invoke(restore_command, arguments, env=environment())
+    assert restored.exit_code == 0
+    assert "Warning: The backup lacks history" in restored.output
+
+    ottla(*run, variables={"OTTLA_BACKUP_ALLOW_UNENCRYPTED_MIRROR": "true"})
+    ottla("backup", "verify", backup, "--mirror", mirror)
+
+    plain = (
+        backup.with_name("plain"),
+        "--no-encryption",
+        "--tier",
+        file,
+        "--mirror",
+        mirror.with_name("other"),
+    )
+    ottla("backup", "run", *plain, tiered.cluster.bootstrap, variables={"OTTLA_BACKUP_KEY": ""})

@@ -115,7 +115,8 @@ def test_apache_kafka_serves_and_expires_the_history_of_a_restored_cluster(
     upload(tiered, OTTLA)
     mirror = tmp_path / "mirror"
     file = tiered.cluster.nodes[APACHE].directory / "server.properties"
-    ottla("backup", "run", tmp_path / "backup", tiered.cluster.bootstrap, "--tier", file, "--mirror", mirror)
+    mirroring = ("--tier", file, "--mirror", mirror, "--allow-unencrypted-mirror")
+    ottla("backup", "run", tmp_path / "backup", tiered.cluster.bootstrap, *mirroring)
     of_store = {
         name: value for name, value in read_properties_file(str(file)).items() if name.startswith("rsm.")
     }

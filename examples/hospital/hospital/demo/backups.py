@@ -27,7 +27,8 @@ class Backups:
             await self._processes.run("setup", Program(["ottla", "backup", "key", str(self._key)]))
 
         command = ["ottla", "backup", "run", *self._access(cluster_id), "--follow", "--keep=1d"]
-        history = [f"--tier={broker_file}", f"--mirror={self.mirror}"]
+        # The demo's tier isn't encrypted, and its mirror is on the same disk.
+        history = [f"--tier={broker_file}", f"--mirror={self.mirror}", "--allow-unencrypted-mirror"]
         self._processes.start("backup", Program([*command, *history, *connection]))
 
     async def verify(self, cluster_id: str) -> bool:

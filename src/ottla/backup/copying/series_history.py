@@ -146,11 +146,16 @@ class SeriesHistory:
         # records from a broker's disk.
         is_later_base = not (self._is_only_series or self._manifest.point_count)
         waits_for_store = is_later_base and self._mirror.is_topic_missing(partition_id)
+        if self._mirror.withholds(partition_id):
+            may_skip = is_first_base  # waiting would leave the cluster without any restore point
+        else:
+            may_skip = not (waits_for_store or self._mirror.expects_more(partition_id))
+
         if prefix and ((is_behind and is_first_base) or not _holes(mirrored, prefix, copy.start_offset)):
             self._start_after(copy, prefix, last_epoch=prefix.epochs[-1].epoch if prefix.epochs else -1)
             copy.lacks_producers = False
-        elif is_behind and not (waits_for_store or self._mirror.expects_more(partition_id)):
-            # The cluster has lost the missing segments, so there is nothing to wait for.
+        elif is_behind and may_skip:
+            # The missing segments are lost or withheld, so there is nothing to wait for.
             self._start_after(copy, prefix or _prefix_without_producers(mirrored, local_start), last_epoch=-1)
             copy.lacks_producers = prefix is None
         elif copy.has_history and copy.lacks_producers:  # late segments reveal more epochs

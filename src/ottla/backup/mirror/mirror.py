@@ -41,6 +41,8 @@ class MirrorStores(NamedTuple):
     target: ObjectStore
     takes_over: bool = False
     """Whether to claim the mirror even if it belongs to another backup of the cluster."""
+    requires_encryption: bool = False
+    """Whether to withhold the segments that the brokers uploaded without encryption."""
 
 
 class Mirror:
@@ -75,8 +77,10 @@ class Mirror:
         self._source = open_tier(stores.settings, stores.source)
         self._target = open_tier(stores.settings._replace(key_prefix=""), stores.target)
         self._seen: set[bytes] = set()
-        """The ids of all segments in `copies`, `pending` and `_failures`."""
+        """The ids of all segments in `copies`, `pending`, `_failures` and `_withheld`."""
         self._failures: dict[RemoteSegmentMetadata, str] = {}
+        self._withheld: dict[PartitionId, list[RemoteSegmentMetadata]] = {}
+        """The segments that must not be mirrored, because they aren't encrypted."""
         self._undecryptable: set[RemoteSegmentMetadata] = set()
         """The segments in `pending` and `_failures` that this process has no key pair for."""
         self._absent: set[PartitionId] = set()
@@ -103,6 +107,12 @@ class Mirror:
             problems.append(
                 f"The mirror is missing {count} of the remote segments. {min(self._failures.values())}"
             )
+        if self._withheld:
+            problems.append(
+                "Some remote segments are not mirrored, because they aren't encrypted and the backup's key "
+                "wouldn't protect them. To mirror them anyway, add --allow-unencrypted-mirror. To encrypt "
+                "future segments, set rsm.config.encryption.enabled on the brokers and in the --tier file."
+            )
 
         if not self._undecryptable.isdisjoint(self._failures):
             problems.append(
@@ -122,6 +132,10 @@ class Mirror:
         This suggests that the wrong store is configured.
         """
         return partition in self._absent and any(copy.partition == partition for copy in self._failures)
+
+    def withholds(self, partition: PartitionId) -> bool:
+        """Return whether some of a partition's segments aren't mirrored because they are unencrypted."""
+        return partition in self._withheld
 
     def expects_more(self, partition: PartitionId) -> bool:
         """Return whether the cluster may still hold segments of this partition that aren't mirrored."""
@@ -242,6 +256,11 @@ class Mirror:
         self.adopt(filter(self._is_wanted, self.catalog.copies()))
         self._transfer_again([copy for copy in self._mirrored() if not keys.issuperset(keys_of(copy))])
         self._enqueue(self._failures)
+        self._withheld = {
+            partition: unexpired
+            for partition, copies in self._withheld.items()
+            if (unexpired := list(filter(self.catalog.is_finished, copies)))
+        }
         self._listed_s = self._clock()
 
     async def _find_new(self) -> None:
@@ -290,7 +309,9 @@ class Mirror:
 
     async def _transfer(self, copy: RemoteSegmentMetadata) -> None:
         try:
-            await self._source.mirror(copy, self._store)
+            is_allowed = not self._stores.requires_encryption or await self._source.is_encrypted(copy)
+            if is_allowed:
+                await self._source.mirror(copy, self._store)
         except CorruptRemoteSegment as damage:
             if await has_topic(self._stores.source, self._stores.settings.key_prefix, copy):
                 self._absent.discard(copy.partition)
@@ -308,7 +329,10 @@ class Mirror:
         else:
             self._undecryptable.discard(copy)
             self._failures.pop(copy, None)
-            self.copies[copy.partition][copy.id] = copy
+            if is_allowed:
+                self.copies[copy.partition][copy.id] = copy
+            else:
+                self._withheld.setdefault(copy.partition, []).append(copy)
 
     async def _verify(self, blocks: int) -> None:
         """Verify the next `blocks` blocks.

@@ -93,6 +93,12 @@ def _excludable_topic(name: str) -> str:
 )
 @click.option("--mirror", metavar="URL", help="With --tier: copy each remote segment once to this store.")
 @click.option(
+    "--allow-unencrypted-mirror",
+    is_flag=True,
+    envvar="OTTLA_BACKUP_ALLOW_UNENCRYPTED_MIRROR",
+    help="Also mirror unencrypted segments, although the backup's key doesn't protect them.",
+)
+@click.option(
     "--take-over-mirror", is_flag=True, help="Take over another backup's mirror, as when changing keys."
 )
 @click.option("--new-base", is_flag=True, help="Copy everything again, for example after damage.")
@@ -114,12 +120,8 @@ def run(
     """
     key = _required_key(key_file, is_declined=options["no_encryption"])
     mirror = _mirror_stores(options["tier"], options["mirror"], takes_over=options["take_over_mirror"])
-    if key and mirror and mirror.settings.key_pair_id is None:
-        click.echo(
-            "Warning: The mirror is not encrypted, because the tier is not. The backup's key does not "
-            "protect it. Set rsm.config.encryption.enabled on the brokers, and in the --tier file.",
-            err=True,
-        )
+    if key and mirror and not options["allow_unencrypted_mirror"]:
+        mirror = mirror._replace(requires_encryption=True)
 
     file = options["controller_config"]
     controller_settings = ClientProperties(read_properties(file)).settings("ottla-backup") if file else None

@@ -130,6 +130,11 @@ class Objects:
         manifest, cipher = await self._download(copy, MANIFEST, None, read_manifest)
         return await self._download(copy, INDEXES, None, read_indexes)
 
+    async def is_encrypted(self, copy: RemoteSegmentMetadata) -> bool:
+        """Return whether a segment was uploaded with encryption. This doesn't need its key pair."""
+        manifest = await self._download(copy, MANIFEST, None, lambda data: layout.decode_manifest(data, copy))
+        return manifest.encryption is not None
+
     async def prefix(self, copy: RemoteSegmentMetadata, start: int) -> RemotePrefix:
         """Download what a replica needs in order to continue its log after `copy`.
 
