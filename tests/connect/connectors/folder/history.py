@@ -18,6 +18,7 @@ import pytest
 from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.connect import ConnectError
 from ottla.connect.api.records import Position
+from ottla.connect.connectors.folder.csv_header import SPELLINGS_PARTITION
 from ottla.connect.connectors.folder.source import FolderSource
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import Submitted, SubmittedRecords
@@ -30,7 +31,7 @@ NO_DUPLICATE: Final = "With exactly-once delivery, no row is written twice"
 IN_ORDER: Final = "Rows arrive in the order in which they were delivered"
 NO_FALSE_STOP: Final = "The task only stops for a lost record or a missing choice"
 NO_EARLY_MOVE: Final = "A file moves to finished.path only once its rows are stored"
-ALL_MOVED: Final = "Every file is moved in the end, and only the last is remembered for ever"
+ALL_MOVED: Final = "Every file is eventually moved, and only the newest file keeps its offset"
 
 _CALLS: Final = ("mkdir", "rename", "replace", "rmdir")
 STEPS: Final = {f"{when} {call}" for when in ("before", "after") for call in _CALLS}
@@ -178,7 +179,8 @@ class History:
             self._now_s += 86_400
             self._catch_up()
             left = [*self._folder.glob("*.csv"), *self._folder.glob(".reading/*/*")]
-            must(not left and len(self._stored) <= 1, ALL_MOVED, left, self._stored)
+            files = [stored for stored in self._stored.values() if stored.partition != SPELLINGS_PARTITION]
+            must(not left and len(files) <= 1, ALL_MOVED, left, files)
 
     def _check_topic(self) -> None:
         expected = self._expected()

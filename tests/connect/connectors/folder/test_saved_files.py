@@ -149,11 +149,43 @@ def test_a_padded_title_with_several_cells_stops_the_task(text: str, tmp_path: P
 @pytest.mark.parametrize(
     "text",
     [
+        "Census,11/02/2026\nid,name\n1,Ana\n",
+        "Census;Ward B;Monday\n\nid;born;SpO2\nP-1;17/05/1980;98\nP-2;03/12/2001;\n",
+        "Census\nid\n1\n2\n",
+        "Census,Monday\nWard,B\nid,name\n1,Ana\n2,Luis\n3,Eva\n",
+    ],
+)
+def test_a_title_as_wide_as_the_header_stops_the_task(text: str, tmp_path: Path) -> None:
+    with pytest.raises(ConnectError, match=r"title.*csv\.skip\.lines"):
+        read(tmp_path, text, **TOLERANT)
+
+
+@pytest.mark.parametrize(
+    ("text", "rows"),
+    [
+        ("nhc,\n2,text\n", [{"nhc": "2", "_2": "text"}]),
+        ("name,dose\nAna,none\nLuis,5\n", [{"name": "Ana", "dose": "none"}, {"name": "Luis", "dose": "5"}]),
+    ],
+)
+def test_a_header_that_resembles_a_title_is_read_once_the_user_confirms_it(
+    text: str, rows: list[Any], tmp_path: Path
+) -> None:
+    with pytest.raises(ConnectError, match="is the header, set it to 0"):
+        read(tmp_path, text)
+    assert read(tmp_path, text, **{"csv.skip.lines": 0}) == rows
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
         'id,note\n1,"open\n2,x\n3,5"\n',
         'id,note\n1,"\n2,"\n',
         'id;size;ward\r\n1;"small;A\r\n\r\n2;x; B\r\n3;2";C\r\n',
         'name,size,ward\n"Gil, Ana","small,A\nLuis,2","B, north"\n',
         'size,id\n"small,1\n2",2\n',
+        'size\n"small\nlarge\n2"\n',
+        'id,size,ward\n1,"small,A\n2,x\n3,5",C\n',
+        'id,size,ward\n1,"small\n2,5",C\n',
     ],
 )
 def test_a_stray_quote_that_would_merge_rows_stops_the_task(text: str, tmp_path: Path) -> None:
@@ -161,28 +193,43 @@ def test_a_stray_quote_that_would_merge_rows_stops_the_task(text: str, tmp_path:
         read(tmp_path, text)
 
 
-@pytest.mark.parametrize(
-    "note", ["two\nlines", "3 High Street\nLeeds, UK", "a,b\nc,d", "weight\n61,5\nstable", "a\n\nb\n", "\n"]
-)
+@pytest.mark.parametrize("note", ["two\nlines", "3 High Street\nLeeds, UK", "a\n\nb\n", "\n"])
 def test_a_real_cell_may_span_lines(note: str, tmp_path: Path) -> None:
     assert read(tmp_path, f'id,note\n1,"{note}"\n') == [{"id": "1", "note": note}]
     assert read(tmp_path, f'note,id\n"{note}",1\n') == [{"id": "1", "note": note}]
 
 
+def test_a_cell_that_spans_lines_may_hold_decimal_commas(tmp_path: Path) -> None:
+    [row] = read(tmp_path, 'id,ward,note\n1,B,"weight\n61,5\nstable"\n')
+    assert row["note"] == "weight\n61,5\nstable"
+
+
+@pytest.mark.parametrize(("text", "cell"), [('note\n"a\nb"\n', "a\nb"), ('id,note\n1,"a\n2,b"\n', "a\n2,b")])
+def test_a_cell_that_resembles_rows_is_read_once_the_user_confirms_the_quotes(
+    text: str, cell: str, tmp_path: Path
+) -> None:
+    [row] = read(tmp_path, text, **{"csv.ignore.quotations": "false"})
+    assert row["note"] == cell
+
+
 def test_a_row_that_does_not_fit_the_header_names_the_possible_causes(tmp_path: Path) -> None:
     with pytest.raises(ConnectError, match=r"line 2: .*csv\.delimiter.*csv\.skip\.lines"):
-        read(tmp_path, "Census, Monday\nid;name\n1;Ana\n")
+        read(tmp_path, "id, name\n1;Ana\n")
 
 
-def test_a_header_that_changes_its_letter_case_stops_the_task_until_it_is_restarted(tmp_path: Path) -> None:
+def test_a_header_that_changes_its_letter_case_stops_the_task_until_it_is_corrected(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("id,name\n1,Ana\n")
     with watching(tmp_path, format="csv") as source:
         assert values(source) == ROWS[:1]
+        (tmp_path / "a").unlink()
         (tmp_path / "b").write_text("name,ID\nLuis,2\n")
-        with pytest.raises(ConnectError, match=r"/b: .*letter case"):
-            source.read()
-        source.restart()
-        assert values(source) == [{"ID": "2", "name": "Luis"}]
+        for _ in range(2):
+            with pytest.raises(ConnectError, match=r"/b: .*letter case"):
+                source.read()
+            source.restart()
+
+        (tmp_path / "b").write_text("name,id\nLuis,2\n")
+        assert values(source) == ROWS[1:]
 
 
 @pytest.mark.parametrize("header", ["ID,Ward,name,bed", "id,Ward", "id,Ward,bed"])

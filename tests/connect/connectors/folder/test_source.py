@@ -159,7 +159,8 @@ def test_a_late_continuation_of_the_last_line_is_an_invalid_record(tmp_path: Pat
 )
 def test_an_invalid_line_affects_only_itself(format_: str, wrong: bytes, tmp_path: Path) -> None:
     (tmp_path / "a").write_bytes(b"1\n" + wrong + b"\n2\n")
-    with watching(tmp_path, format=format_, **AT_ONCE, **TOLERANT, **{"record.max.bytes": 1024}) as source:
+    config = {"record.max.bytes": 1024, "csv.skip.lines": 0}
+    with watching(tmp_path, format=format_, **AT_ONCE, **TOLERANT, **config) as source:
         assert values(source) == ([1, 2] if format_ == "json" else [{"1": "2"}])
         assert b"".join(each.value for each in source.failed_records) == wrong + b"\n"
 
@@ -233,9 +234,9 @@ def test_a_stray_quote_does_not_swallow_rows_up_to_the_next_quote(tmp_path: Path
 
 
 def test_a_field_may_have_thousands_of_lines(tmp_path: Path) -> None:
-    (tmp_path / "a").write_text('note\n"' + 'a ""b""\n' * 3_000 + '"\n')
+    (tmp_path / "a").write_text('id,note\n1,"' + 'a ""b""\n' * 3_000 + '"\n')
     with watching(tmp_path, format="csv") as source:
-        assert values(source) == [{"note": 'a "b"\n' * 3_000}]
+        assert values(source) == [{"id": "1", "note": 'a "b"\n' * 3_000}]
 
 
 def test_a_slowly_reuploaded_file_is_not_read_again(tmp_path: Path) -> None:

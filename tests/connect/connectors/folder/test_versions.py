@@ -202,7 +202,58 @@ def test_a_cumulative_export_continues_after_its_name_was_unused_for_a_while(tmp
         assert found + values(source) == ["10 mg", "20 mg"]
 
 
-@pytest.mark.parametrize(("choice", "name"), [({}, "tuesday.csv"), (AT_ONCE, "tuesday.csv.part")])
+@pytest.mark.parametrize("restarts", [False, True])
+def test_without_a_choice_a_repeat_of_a_backup_stops_the_task(restarts: bool, tmp_path: Path) -> None:
+    (tmp_path / "doses.csv").write_text("10 mg\n")
+    with watching(tmp_path, pattern="*.csv") as source:
+        values(source)
+        (tmp_path / "doses.csv").rename(tmp_path / "doses.bak")
+        values(source)
+        (tmp_path / "other.csv").write_text("10 mg\n")
+        assert values(source) == ["10 mg"]
+
+        if restarts:
+            source.restart()
+        (tmp_path / "doses.csv").write_text("10 mg\n20 mg\n")
+        with pytest.raises(ConnectError, match=r"doses\.csv begins like doses\.bak.*last\.line\.wait\.ms"):
+            values(source)
+
+
+@pytest.mark.parametrize("pattern", ["*", "*.csv"])
+@pytest.mark.parametrize("suffix", [".part", ".FILEPART", ".3f9c0a71.partial", ".crdownload", ".tmp"])
+def test_an_upload_under_a_temporary_name_is_a_new_file_that_is_read_once(
+    suffix: str, pattern: str, tmp_path: Path
+) -> None:
+    (tmp_path / "monday.csv").write_text("order\n")
+    os.utime(tmp_path / "monday.csv", (60, 60))
+    upload = tmp_path / f"tuesday.csv{suffix}"
+    with watching(tmp_path, pattern=pattern, **AT_ONCE) as source:
+        values(source)
+        (tmp_path / "monday.csv").unlink()
+        upload.write_text("order\n12")
+        found = values(source)
+
+        append(upload, b"5\n")
+        upload.rename(tmp_path / "tuesday.csv")
+        assert found + values(source) == ["order", "125"]
+
+
+def test_a_temporary_name_is_read_if_the_pattern_asks_for_it(tmp_path: Path) -> None:
+    (tmp_path / "a.tmp").write_text("1\n")
+    with watching(tmp_path, pattern="*.TMP") as source:
+        assert values(source) == ["1"]
+
+
+def test_a_log_that_is_rotated_to_a_temporary_name_is_read_to_its_end(tmp_path: Path) -> None:
+    write_monday(tmp_path)
+    with watching(tmp_path, **LOGS) as source:
+        values(source)
+        append(tmp_path / "monday", b"last\n")
+        (tmp_path / "monday").rename(tmp_path / "monday.tmp")
+        assert values(source) == ["last"]
+
+
+@pytest.mark.parametrize(("choice", "name"), [({}, "tuesday.csv"), (AT_ONCE, "tuesday.csv.new")])
 def test_a_header_alone_is_no_evidence_of_a_rename(choice: dict[str, int], name: str, tmp_path: Path) -> None:
     (tmp_path / "monday.csv").write_text("glucose\n")
     os.utime(tmp_path / "monday.csv", (60, 60))

@@ -9,6 +9,13 @@ from typing import Any, Final
 
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.schema import Schema, Type
+from ottla.connect.connectors.folder.csv_header import (
+    NAME_THE_COLUMNS,
+    Spellings,
+    is_too_narrow,
+    names_last_column,
+    starts_with_header,
+)
 from ottla.connect.connectors.folder.formats import BLANKS, CTRL_Z, SKIP, STRING, Incomplete, Lines, NotCsv
 
 _DELIMITERS: Final = ",;\t|"
@@ -16,30 +23,13 @@ _DECLARATION: Final = re.compile(r'"?sep=([^"\r\n])"?[,;\s]*', re.IGNORECASE)
 _QUOTED_CELL: Final = re.compile(rf'(?<![^{_DELIMITERS}]) *+"(?:[^"]|"")*+"?')
 _LINE_BREAKS: Final = re.compile(r"[\r\n]+")
 _SAMPLED_ROWS: Final = 20
-_NAME_THE_COLUMNS: Final = (
-    "skip it with csv.skip.lines, and set csv.columns, csv.delimiter and csv.first.row.as.header=false"
-)
-
-
-class Spellings:
-    """The headers that a task has read. Field names are case-sensitive, so `ID` wouldn't update `id`."""
-
-    def __init__(self) -> None:
-        self._headers: set[frozenset[str]] = set()
-
-    def check(self, names: Sequence[str]) -> None:
-        """Raise ConnectError if an earlier header of the same table had a name in another letter case."""
-        header = frozenset(names)
-        if header not in self._headers and any(_is_respelled(header, earlier) for earlier in self._headers):
-            raise ConnectError(
-                "The header differs from an earlier file's in letter case, which would rename the fields. To "
-                f"accept that, restart the task. To ignore the header, {_NAME_THE_COLUMNS}."
-            )
-        self._headers.add(header)
 
 
 class Csv(Lines):
-    """Parses each row of one file as a struct of strings. Without `columns`, a header names the fields."""
+    """Parses each row of one file as a struct of strings. Without `columns`, a header names the fields.
+
+    `ignores_quotes` and `title_lines` are None if the user hasn't set them. Ambiguous input is then invalid.
+    """
 
     def __init__(
         self,
@@ -48,7 +38,8 @@ class Csv(Lines):
         spellings: Spellings,
         *,
         is_empty_null: bool,
-        ignores_quotes: bool,
+        ignores_quotes: bool | None,
+        title_lines: int | None,
     ) -> None:
         self._delimiter = delimiter or ","
         self._detects_delimiter = delimiter is None and not columns
@@ -56,6 +47,7 @@ class Csv(Lines):
         self._ignores_quotes = ignores_quotes
         self._quoting: Final = csv.QUOTE_NONE if ignores_quotes else csv.QUOTE_MINIMAL
         self._is_empty_null = is_empty_null
+        self._title_lines = title_lines
         self._header: list[str] = []
 
         self.schema = self._struct_of(columns) if columns else None
@@ -85,11 +77,11 @@ class Csv(Lines):
                 f"The row has {len(row)} fields, but {'the header' if self._header else 'csv.columns'} has "
                 f"{len(names)}. If no row fits, set csv.delimiter, or skip a title with csv.skip.lines."
             )
-        spans_lines = _LINE_BREAKS.search(text.rstrip("\r\n"))
-        if spans_lines and any(self._holds_rows(row, column) for column in range(len(row))):
+        is_doubtful = self._ignores_quotes is None and _LINE_BREAKS.search(text.rstrip("\r\n"))
+        if is_doubtful and any(self._holds_rows(row, column) for column in range(len(row))):
             raise DataError(
-                "A quoted cell spans lines that each look like a whole row. If quotes are part of the data, "
-                "set csv.ignore.quotations=true. If it is one cell, add a space after each delimiter in it."
+                "A quoted cell spans lines that look like rows. Set csv.ignore.quotations to true if quotes "
+                "are part of the data, or to false if this is one cell."
             )
 
         cells = [cell or None for cell in row] if self._is_empty_null else row
@@ -98,10 +90,12 @@ class Csv(Lines):
     def check_header(self, following_lines: Iterable[str]) -> None:
         """Raise ConnectError if the header that was just parsed is a title, or is spelled differently."""
         if self._is_title(list(islice(following_lines, _SAMPLED_ROWS))):
+            otherwise = (
+                f"If that row is the header, {NAME_THE_COLUMNS if self._title_lines else 'set it to 0'}."
+            )
             raise ConnectError(
-                "The first row seems to be a title, because the rows below it have more cells. Set "
-                "csv.skip.lines to the number of lines above the header. If that row is the header, set "
-                f"csv.delimiter, or {_NAME_THE_COLUMNS}."
+                "The first row seems to be a title. Set csv.skip.lines to the number of lines above the "
+                f"header. {otherwise}"
             )
         self._spellings.check(self._header)
 
@@ -129,37 +123,28 @@ class Csv(Lines):
         return found[0] if found else ","
 
     def _holds_rows(self, row: list[str], column: int) -> bool:
-        """Return whether a stray quote has merged whole rows into a cell, as in `1,"open` above `2,5"`."""
+        """Return whether a stray quote may have merged rows into a cell, as in `1,"open` above `2,5"`."""
         cell = row[column]
-        if cell.count(self._delimiter) == cell.count(self._delimiter + " "):  # prose, such as an address
-            return False
+        if len(row) > 1 and cell.count(self._delimiter) == cell.count(self._delimiter + " "):
+            return False  # prose, such as an address
 
-        lines = _LINE_BREAKS.split(
-            self._delimiter * column + cell + self._delimiter * (len(row) - 1 - column)
-        )
-        return len(lines) > 1 and all(line.count(self._delimiter) == len(row) - 1 for line in lines)
+        _, *later_lines = _LINE_BREAKS.split(cell + self._delimiter * (len(row) - 1 - column))
+        return any(line and line.count(self._delimiter) == len(row) - 1 for line in later_lines)
 
     def _is_title(self, lines: list[str]) -> bool:
-        """Return whether `lines` fill twice as many columns as the header names, or hold the real header."""
-        if not self._header[0] and all(self._header[1:]):  # a data frame's index column has no name
+        header = self._header
+        is_indexed = not header[0] and all(header[1:])  # a data frame's index column has no name
+        if is_indexed or self._title_lines == 0:
             return False
 
         # A title of one cell doesn't reveal the delimiter.
-        is_unknown = self._detects_delimiter and len(self._header) == 1
-        named = _filled(self._header)
+        is_unknown = self._detects_delimiter and len(header) == 1
         for delimiter in _DELIMITERS if is_unknown else self._delimiter:
             with suppress(csv.Error):  # an invalid row is reported when it is parsed
                 rows = list(csv.reader(lines, delimiter=delimiter, quoting=self._quoting))
-                if not self._header[-1] and _names_column(rows, len(self._header) - 1):
+                if is_too_narrow(header, rows) or names_last_column(header, rows):
                     return True
-
-                widths = [width for width in map(_filled, rows) if width]
-                wide = sum(width >= 2 * named for width in widths)
-
-                # Spreadsheets pad a title with empty cells. Without that evidence, one wide row among others
-                # is just an invalid row, or a value that contains a semicolon.
-                is_padded = named < len(self._header)
-                if wide and (is_padded or wide == len(widths) or wide >= max(2, len(widths) / 2)):
+                if self._title_lines is None and starts_with_header(rows):  # too weak to overrule the user
                     return True
         return False
 
@@ -177,22 +162,6 @@ class Csv(Lines):
     def _struct_of(self, names: Sequence[str]) -> Schema:
         cell = STRING.as_optional() if self._is_empty_null else STRING
         return Schema(Type.STRUCT, fields=dict.fromkeys(names, cell))
-
-
-def _is_respelled(header: frozenset[str], earlier: frozenset[str]) -> bool:
-    """Return whether two headers share most of the shorter one's names, but not all in the same case."""
-    shared = set(map(str.casefold, header)) & set(map(str.casefold, earlier))
-    return 2 * len(shared) > min(len(header), len(earlier)) and len(header & earlier) < len(shared)
-
-
-def _names_column(rows: list[list[str]], column: int) -> bool:
-    """Return whether the first row that fills `column` can be a header: it starts without an id or date."""
-    row = next((row for row in rows if _filled(row[column : column + 1])), None)
-    return row is not None and not any(map(str.isdigit, row[0]))
-
-
-def _filled(row: list[str]) -> int:
-    return sum(1 for cell in row if cell.strip(BLANKS))
 
 
 def _unique_names(header: list[str]) -> list[str]:

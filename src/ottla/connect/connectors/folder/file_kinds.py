@@ -10,7 +10,8 @@ from ottla.connect.api.errors import ConnectError
 START_BYTES: Final = 512
 """The number of bytes that `check_kind` needs."""
 
-_SYSTEM_FILE: Final = re.compile(r"~\$.*|~.*\.tmp|thumbs\.db|desktop\.ini|.*:zone\.identifier", re.IGNORECASE)
+_SYSTEM_FILE: Final = re.compile(r"~\$.*|thumbs\.db|desktop\.ini|.*:zone\.identifier", re.IGNORECASE)
+_TEMPORARY_EXTENSIONS: Final = (".part", ".partial", ".filepart", ".crdownload", ".tmp")
 _BINARY_KINDS: Final = {
     "compressed with gzip": rb"\x1f\x8b\x08",
     "compressed with bzip2": rb"BZh\d1AY&SY",
@@ -37,6 +38,11 @@ _IGNORE: Final = "To ignore such files, set a pattern that doesn't match them."
 def is_system_file(name: str) -> bool:
     """Return whether Windows or Office creates files of this name by itself, such as Excel's lock files."""
     return _SYSTEM_FILE.fullmatch(name) is not None
+
+
+def is_temporary(name: str) -> bool:
+    """Return whether programs use this name while they write a file, as WinSCP, rclone and browsers do."""
+    return name.lower().endswith(_TEMPORARY_EXTENSIONS)
 
 
 def check_kind(start: bytes, readable_formats: Collection[str]) -> None:

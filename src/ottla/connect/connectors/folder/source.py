@@ -13,9 +13,10 @@ from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
-from ottla.connect.connectors.folder.csv_format import Csv, Spellings
+from ottla.connect.connectors.folder.csv_format import Csv
+from ottla.connect.connectors.folder.csv_header import SPELLINGS_PARTITION, Spellings
 from ottla.connect.connectors.folder.delivery import Delivery, Parsed
-from ottla.connect.connectors.folder.file_kinds import START_BYTES, check_kind, is_system_file
+from ottla.connect.connectors.folder.file_kinds import START_BYTES, check_kind, is_system_file, is_temporary
 from ottla.connect.connectors.folder.formats import SKIP, STRING, JsonLines, Lines
 from ottla.connect.connectors.folder.hl7_reader import Hl7Reader
 from ottla.connect.connectors.folder.reader import Reader
@@ -65,7 +66,8 @@ class FolderSource(Source, PatientKey):
     """The topic to write the records to."""
     pattern: str = "*"
     """A glob pattern for the files to read, such as `*.csv`, in any letter case. A file that gets renamed
-    is still read to the end."""
+    is still read to the end. Temporary names, such as `.part` or `.tmp`, only match if the pattern ends with
+    such an extension."""
     format: Literal["lines", "json", "csv", "hl7"] = "lines"
     """How to parse the files.
 
@@ -82,10 +84,16 @@ class FolderSource(Source, PatientKey):
     """Whether the first row contains the field names. If it doesn't, set `csv.columns`."""
     csv_columns: list[str] = setting(default=[], check=_check_columns)
     """The field names, in order, for files without a header."""
-    csv_skip_lines: int = setting(default=0, at_least=0)
-    """The number of lines to ignore at the start of each file, before the header or the first row."""
-    csv_ignore_quotations: bool = False
-    """Whether `"` is an ordinary character, for files that never quote their fields."""
+    csv_skip_lines: int | None = setting(default=None, at_least=0)
+    """The number of lines to ignore at the start of each file, before the header or the first row.
+
+    If this isn't set, the task fails at a header that looks like a title.
+    """
+    csv_ignore_quotations: bool | None = None
+    """Whether `"` is an ordinary character, for files that never quote their fields.
+
+    If this isn't set, a quoted cell is invalid if it spans lines that look like rows.
+    """
     csv_null_field_indicator: Literal["NEITHER", "BOTH"] = "NEITHER"
     """Whether an empty cell becomes an empty string (`NEITHER`) or null (`BOTH`).
 
@@ -139,7 +147,7 @@ class FolderSource(Source, PatientKey):
 
     def open(self) -> None:
         csv.field_size_limit(max(csv.field_size_limit(), self.record_max_bytes))
-        self._spellings = Spellings()
+        self._spellings = Spellings(self.task.offset(SPELLINGS_PARTITION))
         self._delivery = Delivery(
             self.task,
             self.folder,
@@ -151,7 +159,10 @@ class FolderSource(Source, PatientKey):
         )
 
     async def poll(self) -> list[SourceRecord]:
-        return await self._delivery.poll()
+        records = await self._delivery.poll()
+        if self._spellings.offset != self.task.offset(SPELLINGS_PARTITION):
+            await self.task.advance(SPELLINGS_PARTITION, self._spellings.offset)
+        return records
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         required = {"filename": str, "position": int, "checksum": int}
@@ -162,7 +173,9 @@ class FolderSource(Source, PatientKey):
             )
 
     def _is_wanted(self, name: str) -> bool:
-        return fnmatchcase(name.casefold(), self.pattern.casefold()) and not is_system_file(name)
+        if is_system_file(name) or (is_temporary(name) and not is_temporary(self.pattern)):
+            return False
+        return fnmatchcase(name.casefold(), self.pattern.casefold())
 
     def _parse(self, file: TrackedFile, descriptor: int, is_finished: bool) -> Parsed:
         """Read a file's next records, and advance its position."""
@@ -216,7 +229,7 @@ class FolderSource(Source, PatientKey):
             format_,
             encoding=self.encoding,
             record_bytes_max=self.record_max_bytes,
-            skipped_lines=self.csv_skip_lines,
+            skipped_lines=self.csv_skip_lines or 0,
         )
 
     def _new_format(self) -> Lines:
@@ -228,5 +241,6 @@ class FolderSource(Source, PatientKey):
                 self._spellings,
                 is_empty_null=self._is_empty_null,
                 ignores_quotes=self.csv_ignore_quotations,
+                title_lines=self.csv_skip_lines,
             )
         return JsonLines() if self.format in ("json", "hl7") else Lines()

@@ -72,6 +72,8 @@ class TrackedFile:
     changed_s: float = 0
     """When the file was last seen to change. Its modification time may come from another machine's clock."""
     missing_since_s: float | None = None
+    former_name: str | None = None
+    """The name from which the file was renamed to one that the pattern excludes."""
     claimed_s: float | None = None
     """When the file entered the queue of `finished.path`."""
 
@@ -100,6 +102,7 @@ class TrackedFile:
             held=Prefix(offset["held"], offset.get("held_checksum", 0)) if "held" in offset else None,
             place_us=offset.get("place"),
             missing_since_s=offset.get("missing_since"),
+            former_name=offset.get("former_name"),
             claimed_s=offset.get("claimed"),
             changed_s=offset.get("held_at", 0),
         )
@@ -132,6 +135,8 @@ class TrackedFile:
             offset["place"] = self.place_us
         if self.missing_since_s is not None:
             offset["missing_since"] = int(self.missing_since_s)
+        if self.former_name is not None:
+            offset["former_name"] = self.former_name
         if self.claimed_s is not None:
             offset["claimed"] = int(self.claimed_s)
         return offset

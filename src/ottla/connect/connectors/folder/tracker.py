@@ -5,8 +5,8 @@ names mean nothing, so neither identifies a file. These are all the rules:
 
 - A name is one document. If it still begins with the known bytes, the file continues.
 - If the known bytes have moved to another name, the file continues on evidence of a rename: the modification
-  time is unchanged, the old name is in use again, or the pattern excludes the new name. Without evidence,
-  today's export would be taken for yesterday's deleted one, so the user's choice decides.
+  time is unchanged, the old name is in use again, or the new name is excluded and not temporary. Without
+  evidence, today's export would be taken for yesterday's deleted one, so the user's choice decides.
 - Any other file is new.
 
 A missing file is remembered for a day, because a network mount may appear empty for a while. It is forgotten
@@ -23,6 +23,7 @@ from pathlib import Path
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.connectors.folder.changes import Changes
+from ottla.connect.connectors.folder.file_kinds import is_temporary
 from ottla.connect.connectors.folder.losses import Losses
 from ottla.connect.connectors.folder.tracked_file import (
     REMEMBERED_S,
@@ -106,6 +107,8 @@ class Tracker:
             left = [file for file in self._files if file not in present and file.missing_since_s is None]
             if left:
                 self._follow(left, found, by_name, now_s)
+            if not self._waiting.is_chosen:
+                self._check_successors(found, listed)
         except Changed:
             return ()
 
@@ -181,6 +184,18 @@ class Tracker:
             for file in files:
                 self._mark_missing(file, now_s)
 
+    def _check_successors(self, found: _Found, listed: _Listing) -> None:
+        """Raise ConnectError if a new file has the former name and the bytes of an excluded one."""
+        for file in found.values():
+            name = file.former_name
+            if name in listed and name not in found and file.has_records:
+                with opened(self._folder / name, listed[name]) as descriptor:
+                    if file.begins(descriptor, listed[name]):
+                        raise ConnectError(
+                            f"{self._folder / name} begins like {printable(file.name)}, which had that name. "
+                            f"It may be a cumulative export, or a new log. {CHOICES}"
+                        )
+
     def _rank(self, file: TrackedFile) -> _Rank:
         return file.modified_us, self._is_wanted(file.name)
 
@@ -195,7 +210,7 @@ class Tracker:
         is_unchanged = modified == file.modified_us
         if not (file.has_records or file.held or is_unchanged or file.name in listed):
             return False
-        if not self._is_wanted(name):
+        if not self._is_wanted(name) and not is_temporary(name):
             # A complete file needs no following, and its successor under the old name may continue it.
             is_done = is_unchanged and file.position == listed[name].st_size and self._waiting.expects_an_end
             return modified >= file.modified_us and not is_done
@@ -210,6 +225,7 @@ class Tracker:
 
     def _see(self, file: TrackedFile, name: str, status: os.stat_result, now_s: float) -> TrackedFile:
         if name != file.name:
+            file.former_name = None if self._is_wanted(name) else file.former_name or printable(file.name)
             file.name, file.path = name, self._folder / name
         elif file.is_as_seen(status):
             return file
