@@ -1,6 +1,7 @@
 """Tests that transformations and converters never leak or change a value without an error."""
 
 import json
+from decimal import Decimal
 
 import pytest
 from hypothesis import given
@@ -85,6 +86,38 @@ def test_a_sink_follows_its_error_policy_and_never_writes_the_record(kind, key):
 @pytest.mark.parametrize(("texts", "expected"), [("true T Yes y 1", True), ("FALSE f no N 0", False)])
 def test_cast_reads_the_usual_flags(texts, expected):
     assert {apply("Cast$Value", {"spec": "boolean"}, text).value for text in texts.split()} == {expected}
+
+
+@pytest.mark.parametrize(
+    ("number", "target"),
+    [
+        (300, "int8"),
+        (2**31, "int32"),
+        (-3e9, "int32"),
+        (float("nan"), "int64"),
+        (Decimal("1e999999"), "int64"),
+        (1e39, "float32"),
+        (10**400, "float64"),
+        (0.5, "boolean"),
+    ],
+    ids=lambda value: str(value)[:10],
+)
+def test_cast_rejects_a_number_that_its_target_cannot_hold(number, target):
+    with pytest.raises(DataError, match="doesn't fit"):
+        apply("Cast$Value", {"spec": target}, number)
+
+
+@pytest.mark.parametrize(
+    ("number", "target", "expected"),
+    [
+        (-128, "int8", -128),
+        (127.9, "int8", 127),
+        (2, "boolean", True),
+        (float("inf"), "float32", float("inf")),
+    ],
+)
+def test_cast_keeps_a_number_that_fits(number, target, expected):
+    assert apply("Cast$Value", {"spec": target}, number).value == expected
 
 
 @pytest.mark.parametrize("text", ["", "U", "sí", "2", "unknown"])

@@ -30,7 +30,7 @@ ONLY_JAVA_FAILS = re.compile(
     r"|No schema defined for|Schema.keySchema\(\). is null"
 )
 """The differences in docs/compatibility.md, by their errors."""
-ONLY_WE_FAIL = re.compile(r"can't write a value of type bytes|outside the years 1 to 9999")
+ONLY_WE_FAIL = re.compile(r"can't write a value of type bytes|outside the years 1 to 9999|number doesn't fit")
 _ON_ONE_SIDE = ("converter.type", "optional.fields", "timezone")
 _KAFKA_DEFAULTS = {"replace.null.with.default": "true", "timezone": "UTC"}
 ADDRESS_OF_BYTES = b"[B@"

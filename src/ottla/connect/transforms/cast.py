@@ -13,7 +13,7 @@ from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.simple_header_converter import format_header_value
 from ottla.connect.converters.values.hash_map import hash_map_with_changes
 from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
-from ottla.connect.converters.values.numbers import BITS, FLOATS, fits, to_float, truncate_to_bits
+from ottla.connect.converters.values.numbers import BITS, FLOATS, fits, to_float
 from ottla.connect.converters.values.parse_string import BLANKS
 from ottla.connect.converters.values.python_types import simplify_value
 from ottla.connect.converters.values.schema_cache import SchemaCache
@@ -67,7 +67,8 @@ class Cast(KeyOrValue, ReadsFields):
 
     The supported types are `int8`, `int16`, `int32`, `int64`, `float32`, `float64`, `boolean` and `string`.
     Bytes can only be cast to a string, which is encoded in Base64. To become a boolean, a string must be
-    `true`, `t`, `yes`, `y`, `1` or one of their opposites, in any letter case.
+    `true`, `t`, `yes`, `y`, `1` or one of their opposites, in any letter case. A number that doesn't fit its
+    type is invalid. A cast to an integer drops the fraction.
     """
 
     def __post_init__(self) -> None:
@@ -153,12 +154,14 @@ def _parse_boolean(text: str) -> bool:
 def _from_number(number: float | Decimal, target: Type) -> Any:
     if isinstance(number, Decimal) and not number.is_finite():
         raise InvalidValue("A Decimal must be finite.")
-    if target in FLOATS:
-        return short_float32(to_float(number)) if target is Type.FLOAT32 else to_float(number)
 
-    bits = BITS.get(target, 64)
-    if isinstance(number, float):  # Java first converts to an int or long, clamping to its range
-        limit = 1 << max(bits, 32) - 1
-        number = 0 if math.isnan(number) else int(max(-limit, min(limit - 1, number)))
-    whole = truncate_to_bits(number, bits)
-    return whole != 0 if target is Type.BOOLEAN else whole
+    if target in FLOATS:
+        rounded = short_float32(to_float(number)) if target is Type.FLOAT32 else to_float(number)
+        if not math.isinf(rounded) or rounded == number:
+            return rounded
+    elif -(2**64) < number < 2**64 and fits(whole := int(number), BITS.get(target, 64)):
+        if target is not Type.BOOLEAN:
+            return whole
+        if whole == number:
+            return whole != 0
+    raise InvalidValue(f"The number doesn't fit the type {target}. Cast it to a wider type.")

@@ -153,7 +153,9 @@ def _expression(previous: PatternField | str, part: PatternField | str, followin
         return re.escape(part)
 
     letter, width = part
-    touches_number = any(isinstance(each, PatternField) and each.is_number for each in (previous, following))
+    touches_number = any(
+        isinstance(other, PatternField) and other.is_number for other in (previous, following)
+    )
     if letter == "X":
         expression = _ISO_OFFSETS[width - 1]
     elif letter in "zZ":
