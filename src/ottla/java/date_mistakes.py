@@ -74,7 +74,7 @@ def intended_pattern(pattern: str) -> str:
 
 def _year(fields: list[str], index: int) -> str:
     field = fields[index]
-    letters = {each[0] for each in fields}
+    letters = {other[0] for other in fields}
 
     if field[0] == "Y" and "w" not in letters:
         return field.lower()
@@ -91,8 +91,8 @@ def _month_or_time(fields: list[str], index: int) -> str:
     if field[0] not in "MmsS" or field.startswith("MMM"):
         return field
 
-    before = [each[0] for each in fields[:index]]
-    after = [each[0] for each in fields[index + 1 :]]
+    before = [other[0] for other in fields[:index]]
+    after = [other[0] for other in fields[index + 1 :]]
     previous = before[-1] if before else ""
     following = after[0] if after else ""
 
@@ -110,7 +110,7 @@ def _month_or_time(fields: list[str], index: int) -> str:
 
 def _day_or_hour(fields: list[str], index: int) -> str:
     field = fields[index]
-    letters = {each[0] for each in fields}
+    letters = {other[0] for other in fields}
     has_month = not letters.isdisjoint("ML")
 
     if field in ("D", "DD") and has_month and not {"d", "dd"} & set(fields):
