@@ -27,6 +27,17 @@ class Counter(Source):
         return [SourceRecord(topic="t", value=self._next, source_partition={}, source_offset=offset)]
 
 
+class Pages(Source):
+    """Gives every record in a page the cursor of the next page."""
+
+    def poll(self) -> list[SourceRecord]:
+        start = (self.task.offset({}) or {"next": 0})["next"]
+        return [
+            SourceRecord(topic="t", value=number, source_partition={}, source_offset={"next": start + 5})
+            for number in range(start, start + 5)
+        ]
+
+
 class Subscriber(Source):
     acknowledges_early: bool = False
 
@@ -167,3 +178,11 @@ def test_an_offset_that_cannot_be_stored_is_rejected_when_its_record_is_read(fie
 
     with SourceDriver(Odd, {}) as source, pytest.raises(ConnectError, match="offset"):
         source.read(1)
+
+
+@pytest.mark.parametrize(("count", "following"), [(2, 0), (5, 5)])
+def test_the_driver_stores_a_shared_offset_only_with_its_last_record(count: int, following: int) -> None:
+    with SourceDriver(Pages, {}) as source:
+        source.read(count)
+        source.restart()
+        assert source.read(1)[0].value == following

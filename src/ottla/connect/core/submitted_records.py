@@ -31,12 +31,14 @@ class _Partition:
     From the most advanced to the least, the four offsets are `last`, `advanced`, `taken` and `stored`.
     """
 
-    __slots__ = ("advanced", "fields", "last", "records", "stored", "taken")
+    __slots__ = ("advanced", "fields", "last", "last_record", "records", "stored", "taken")
 
     def __init__(self, fields: Position | None, offset: Position | None) -> None:
         self.fields = None if fields is None else dict(fields)
         self.records: deque[Submitted] | None = None
         """The pending records, starting at the first unacknowledged one. None if there are none."""
+        self.last_record: Submitted | None = None
+        """The record that set `last`, for as long as any record is pending."""
         self.last = self.advanced = self.taken = self.stored = offset
 
 
@@ -45,6 +47,9 @@ class SubmittedRecords:
 
     Records for different topic partitions can be acknowledged in any order. If a source partition submitted
     records 1, 2 and 3, and only 1 and 3 are acknowledged, its offset only advances to record 1.
+
+    Pending records may share an offset, such as the cursor after their page. Only the last of them stores it,
+    because a restart would otherwise skip the rest of the page.
     """
 
     def __init__(self, stored: Iterable[SourceOffset]) -> None:
@@ -70,7 +75,10 @@ class SubmittedRecords:
         assert partition.records is not None, "a waiting partition has a record queue"
         partition.records.append(record)
         if record.has_offset:
+            if partition.last_record is not None and partition.last == record.offset:
+                partition.last_record.has_offset = False
             partition.last = record.offset
+            partition.last_record = record
         self.count += 1
 
     def advance(self) -> list[OnDurable]:
@@ -155,7 +163,7 @@ class SubmittedRecords:
 
     def _stop_waiting(self, key: Hashable, partition: _Partition) -> None:
         self._waiting.pop(key, None)
-        partition.records = self._recent = None
+        partition.records = partition.last_record = self._recent = None
         self._forget_if_unused(key, partition)
 
     def _forget_if_unused(self, key: Hashable, partition: _Partition) -> None:

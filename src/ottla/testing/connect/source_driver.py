@@ -4,7 +4,8 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
-from typing import Final, NamedTuple
+from dataclasses import dataclass
+from typing import Final
 
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import DataError, Retry, TaskStopped, explain
@@ -20,7 +21,8 @@ _PAUSE_S: Final = 0.001
 _BUFFERED_MAX: Final = 10_000
 
 
-class _Buffered(NamedTuple):
+@dataclass(slots=True)
+class _Buffered:
     record: SourceRecord | None
     offset: SourceOffset | None
     on_durable: Callable[[], object] | None = None
@@ -122,7 +124,7 @@ class SourceDriver(Driver):
         self.activity = activity
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
-        self._buffer.append(_Buffered(None, self._round_trip_offset(SourceOffset(partition, offset))))
+        self._append(_Buffered(None, SourceOffset(partition, offset)))
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
@@ -141,6 +143,8 @@ class SourceDriver(Driver):
         self._calls = SourceCalls(source, self._caller)
         self._latest = dict(self._stored)
         self._buffer = deque[_Buffered]()
+        self._setters: dict[bytes, _Buffered] = {}
+        """The entry that set each source partition's latest offset."""
 
         source.task = self
         await self._caller.call(source.open)
@@ -213,19 +217,24 @@ class SourceDriver(Driver):
 
     def _accept(self, record: SourceRecord, on_durable: Callable[[], object] | None) -> None:
         offset = SourceOffset(record.source_partition, record.source_offset)
-        self._buffer.append(
-            _Buffered(record, None if offset.offset is None else self._round_trip_offset(offset), on_durable)
-        )
+        self._append(_Buffered(record, None if offset.offset is None else offset, on_durable))
 
-    def _round_trip_offset(self, offset: SourceOffset) -> SourceOffset:
-        """Return the offset as it would be read back from Kafka. Raises ConnectError if a worker would."""
-        check_positions(*offset)
-        _, copy = decode_offset(*encode_offset("", offset))
-        self._latest[encode_key("", copy.partition)] = copy
-        return copy
+    def _append(self, buffered: _Buffered) -> None:
+        """Buffer an entry with its offset as Kafka would return it. Raises ConnectError if a worker would."""
+        if buffered.offset is not None:
+            check_positions(*buffered.offset)
+            _, buffered.offset = decode_offset(*encode_offset("", buffered.offset))
+            key = encode_key("", buffered.offset.partition)
+
+            # As in a worker, only the last of the records that share an offset stores it.
+            if key in self._setters and self._latest[key] == buffered.offset:
+                self._setters[key].offset = None
+            self._latest[key] = buffered.offset
+            self._setters[key] = buffered
+        self._buffer.append(buffered)
 
     def _make_durable(self, buffered: _Buffered) -> list[SourceRecord]:
-        record, offset, on_durable = buffered
+        record, offset, on_durable = buffered.record, buffered.offset, buffered.on_durable
         written = None if record is None else self._convert(record)
         if offset is not None:
             self._stored[encode_key("", offset.partition)] = offset

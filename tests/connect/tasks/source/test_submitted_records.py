@@ -42,6 +42,22 @@ def test_source_partitions_advance_independently_and_ignore_field_order() -> Non
     assert records.offsets() == [(A, {"line": 2}), (B, {"line": 7})]
 
 
+def test_an_offset_that_several_records_share_is_stored_only_with_the_last() -> None:
+    records = SubmittedRecords([])
+    page, _, next_page = (
+        [submit(records, A, 1) for _ in range(3)],
+        submit(records, B, 1),
+        submit(records, A, 2),
+    )
+
+    stored = []
+    for record in [*page, next_page]:
+        record.is_acknowledged = True
+        records.advance()
+        stored.append([offset for _, offset in records.take_offsets().values()])
+    assert stored == [[], [], [{"line": 1}], [{"line": 2}]]
+
+
 def test_a_deleted_offset_is_stored_as_none_and_forgotten() -> None:
     records = SubmittedRecords([SourceOffset(A, {"line": 1})])
     submit(records, A, None).is_acknowledged = True
