@@ -92,6 +92,7 @@ def test_an_offset_of_the_first_release_resumes_in_the_middle_of_a_file(start: s
         ("id, id\n1, B\n", {}, [{"id": "1", "id_2": " B"}]),
         ("note\nsep=;\nJos\x1a\n", {}, [{"note": "sep=;"}, {"note": "Jos\x1a"}]),
         ("<ID>,[name]\n1,2\n", {}, [{"<ID>": "1", "[name]": "2"}]),
+        ("id,dose\nP-1,none\nP-2,5\n", {}, [{"id": "P-1", "dose": "none"}, {"id": "P-2", "dose": "5"}]),
         ("MSH,PK\n1,2\n", {}, [{"MSH": "1", "PK": "2"}]),
         ("1;2,Ana\n", NO_HEADER, [{"id": "1;2", "name": "Ana"}]),
         ('{"a":1},Ana\n', NO_HEADER, [{"id": '{"a":1}', "name": "Ana"}]),

@@ -58,13 +58,13 @@ def names_last_column(header: list[str], rows: Rows) -> bool:
     """Return whether the header's last cell is empty, and a row without an id or date is first to fill it."""
     column = len(header) - 1
     row = next((row for row in rows if _filled(row[column : column + 1])), None)
-    return not header[column] and row is not None and not any(map(str.isdigit, row[0]))
+    return not header[column] and row is not None and not _has_id(row)
 
 
 def starts_with_header(rows: Rows) -> bool:
     """Return whether `rows` start with words only, above a column that is all numbers or dates."""
     rows = [row for row in rows if _filled(row)]
-    worded = list(takewhile(lambda row: not any(map(_is_numeric, row)), rows))
+    worded = list(takewhile(lambda row: not _has_id(row) and not any(map(_is_numeric, row)), rows))
     if not worded or _filled(worded[-1]) < len(worded[-1]):
         return False
     return any(all(map(_is_numeric, column)) for column in zip(*rows[len(worded) :], strict=False))
@@ -72,6 +72,10 @@ def starts_with_header(rows: Rows) -> bool:
 
 def _filled(row: list[str]) -> int:
     return sum(1 for cell in row if cell.strip(BLANKS))
+
+
+def _has_id(row: list[str]) -> bool:
+    return any(map(str.isdigit, row[0]))
 
 
 def _is_numeric(cell: str) -> bool:
