@@ -42,6 +42,7 @@ _OTHER_SPELLINGS: Final = {
     "tt": "a",
     "T": "'T'",
     "AAAA": "yyyy",
+    "AA": "yy",
 }
 _QUOTED: Final = "'[^']*'?"
 _OTHER_SPELLING: Final = re.compile("|".join([_QUOTED, *map(re.escape, _OTHER_SPELLINGS)]))

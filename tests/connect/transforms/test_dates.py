@@ -169,6 +169,7 @@ MISTAKES = {
     "%d/%m/%Y": "dd/MM/yyyy",
     "%Y-%m-%dT%H:%M:%S.%f%z": "yyyy-MM-dd'T'HH:mm:ss.SSSSSSZ",
     "%-d %b %y %I:%M %p": "d MMM yy hh:mm a",
+    "DD/MM/AA": "dd/MM/yy",
     "'Day' DD 'of' MM": "'Day' dd 'of' MM",
 }
 

@@ -120,6 +120,12 @@ def test_cast_keeps_a_number_that_fits(number, target, expected):
     assert apply("Cast$Value", {"spec": target}, number).value == expected
 
 
+@pytest.mark.parametrize(("text", "advice"), [("", "csv.null.field.indicator"), ("17 ene 1980", "English")])
+def test_an_unreadable_date_names_its_cause(text, advice):
+    with pytest.raises(DataError, match=advice):
+        apply("TimestampConverter$Value", {"format": "dd MMM yyyy", "target.type": "Date"}, text)
+
+
 @pytest.mark.parametrize("text", ["", "U", "sí", "2", "unknown"])
 def test_cast_rejects_any_other_text_as_a_boolean(text):
     with pytest.raises(DataError, match="yes"):

@@ -101,7 +101,7 @@ class DateParser:
         """Return epoch milliseconds, or raise ValueError with a reason that doesn't reveal the text."""
         match = self._expression.match(text)
         if match is None:
-            raise ValueError("Set format to the pattern that the values have.")
+            raise ValueError(self._advice(text))
         numbers = list(map(self._number, self._fields, match.groups()))
 
         rest = text[match.end() :].rstrip()
@@ -122,6 +122,13 @@ class DateParser:
             if letter in found and NUMBERS[letter](day) != found[letter]:
                 raise ValueError(f"The {_RANGES[letter][0]} doesn't fit the rest of the date.")
         return to_ms(day) + _time_ms(found) - found.get("z", 0) * 60_000
+
+    def _advice(self, text: str) -> str:
+        if not text.strip():
+            return "The value is empty. For empty CSV cells, set csv.null.field.indicator=BOTH."
+        has_names = any(field.letter in "MLE" and not field.is_number for field in self._fields)
+        names = " Names of months and days must be in English." if has_names else ""
+        return f"Set format to the pattern that the values have.{names}"
 
     def _number(self, field: PatternField, text: str) -> int:
         """Return a field's value, which for a zone is its offset in minutes."""
