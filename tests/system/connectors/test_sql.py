@@ -275,7 +275,7 @@ def test_the_source_reads_domains_and_arrays_of_any_type(database: Database, key
         create table t (id serial_number primary key, f flag, b blob, m mood[], n serial_number[]);
         insert into t values (1, true, 'hi', '{a,b c}', '{1,22}')
     """)
-    with source_of(database, incrementing_column_name="id", **keys) as source:
+    with source_of(database, incrementing_column_name="id", incrementing_ids_ascend=True, **keys) as source:
         (record,) = source.read(1)
     assert record.value == {"id": 1, "f": True, "b": b"hi", "m": ["a", "b c"], "n": ["1", "22"]}
 

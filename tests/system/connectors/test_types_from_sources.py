@@ -122,7 +122,7 @@ class Feed:
     def table(self, connector_class: str, settings: Settings) -> None:
         self.database.execute("""
             create table stays (
-                id int primary key, born date, dose time, admitted timestamp, weight numeric(4, 1)
+                id serial primary key, born date, dose time, admitted timestamp, weight numeric(4, 1)
             );
             insert into stays values (1, '1980-02-03', '08:30', '2026-02-11 21:30:15', 61.5)
         """)

@@ -10,8 +10,9 @@ from ottla.connect.connectors.sql.source.source import SqlSource
 from ottla.testing import SourceDriver, check_source
 from tests.connect.connectors.sql.conftest import Sqlite
 
-TABLE = "create table results (id integer primary key, changed timestamp not null)"
+TABLE = "create table results (id integer primary key autoincrement, changed timestamp not null)"
 NOON = "2020-01-01 12:00:00"
+DECLARED = {"incrementing_column_name": "id", "incrementing_ids_ascend": True}
 
 
 def source_of(db: Sqlite, mode: str, **keys: object) -> SourceDriver:
@@ -68,9 +69,7 @@ def test_an_open_write_transaction_holds_back_rows_with_later_timestamps(db: Sql
 def test_a_query_may_have_its_own_condition(db: Sqlite) -> None:
     db.execute(TABLE, f"insert into results values (1, '{NOON}'), (2, '{NOON}')")
     query = "select id from results where id > 1 and changed like '% 12:00%' and 'a' != ':b';"
-    with source_of(
-        db, "incrementing", query=query, incrementing_column_name="id", topic_prefix="t"
-    ) as source:
+    with source_of(db, "incrementing", query=query, **DECLARED, topic_prefix="t") as source:
         assert ids(source) == [2]
 
 
@@ -87,10 +86,10 @@ def test_rows_before_the_initial_timestamp_are_skipped(db: Sqlite) -> None:
 
 
 def test_new_tables_are_found_unless_they_are_excluded(db: Sqlite) -> None:
-    db.execute("create table a (id integer primary key)", "insert into a values (1)")
+    db.execute("create table a (id integer primary key autoincrement)", "insert into a values (1)")
     with source_of(db, "incrementing", table_blacklist="main.a", table_poll_interval_ms=0) as source:
         assert ids(source) == []
-        db.execute("create table b (id integer primary key)", "insert into b values (2)")
+        db.execute("create table b (id integer primary key autoincrement)", "insert into b values (2)")
         assert ids(source) == [2]
 
 
@@ -106,6 +105,7 @@ def test_patterns_choose_the_tables_and_their_columns(db: Sqlite) -> None:
         table_include_list=r"main\.lab_.*",
         table_exclude_list=".*_a",
         incrementing_column_mapping="other:seen,.*lab.*:id",
+        incrementing_ids_ascend=True,
     ) as source:
         assert ids(source) == [1]
 
@@ -137,7 +137,10 @@ def test_a_barrier_keeps_waiting_for_a_transaction_that_becomes_prepared() -> No
 
 
 def test_dropping_a_discovered_table_does_not_stop_the_others(db: Sqlite) -> None:
-    db.execute("create table a (id integer primary key)", "create table b (id integer primary key)")
+    db.execute(
+        "create table a (id integer primary key autoincrement)",
+        "create table b (id integer primary key autoincrement)",
+    )
     with SourceDriver(SqlSource, db.config(mode="incrementing", poll_interval_ms=0)) as source:
         assert source.read() == []
         db.execute("drop table a", "insert into b values (1)")
@@ -155,7 +158,7 @@ def test_a_replaced_database_file_is_reopened(db: Sqlite) -> None:
 
 
 def test_invalid_utf_8_affects_only_its_row(db: Sqlite) -> None:
-    db.execute("create table a (id integer primary key, note text)")
+    db.execute("create table a (id integer primary key autoincrement, note text)")
     db.execute("insert into a values (1, cast(x'ff' as text)), (2, '')")
     with source_of(db, "incrementing", errors_tolerance="all") as source:
         assert (ids(source), len(source.failed_records)) == ([2], 1)
@@ -164,13 +167,52 @@ def test_invalid_utf_8_affects_only_its_row(db: Sqlite) -> None:
 @pytest.mark.parametrize("value", ["'secret'", "1.5"])
 def test_a_non_integer_id_fails_the_task_without_exposing_the_value(db: Sqlite, value: str) -> None:
     db.execute("create table a (id int primary key)", f"insert into a values ({value})")
-    with source_of(db, "incrementing") as source, pytest.raises(ConnectError, match="must be an integer"):
+    with source_of(db, "incrementing", **DECLARED) as source, pytest.raises(ConnectError, match="an integer"):
         source.read()
 
 
-def test_an_id_sequence_restart_is_logged_once(db: Sqlite, caplog: pytest.LogCaptureFixture) -> None:
+@pytest.mark.parametrize(
+    ("table", "keys"),
+    [
+        ("(id bigint primary key)", {}),
+        ("(id integer primary key)", {}),  # reuses the id of a deleted last row
+        ("(id int not null, other integer primary key autoincrement)", {"incrementing_column_name": "id"}),
+        ("(id integer primary key autoincrement)", {"query": "select * from t", "topic_prefix": "t"}),
+        ("(id integer primary key autoincrement)", {"table_whitelist": "v", "validate_non_null": False}),
+    ],
+)
+def test_ids_that_may_not_ascend_need_a_declaration(db: Sqlite, table: str, keys: dict[str, object]) -> None:
+    db.execute(f"create table t {table}", "create view v as select * from t", "insert into t (id) values (7)")
+    with (
+        source_of(db, "incrementing", **keys | {"incrementing_column_name": "id"}) as source,
+        pytest.raises(ConnectError, match=r"incrementing\.ids\.ascend=true"),
+    ):
+        source.read()
+
+    with source_of(db, "incrementing", **keys | DECLARED) as source:
+        assert ids(source) == [7]
+
+
+def test_ids_need_not_ascend_if_they_only_order_rows_with_the_same_timestamp(db: Sqlite) -> None:
+    db.execute("create table t (id bigint primary key, changed timestamp not null)")
+    with source_of(db, "timestamp+incrementing") as source:
+        for day, number in enumerate((51, 1, 52), 1):
+            db.execute(f"insert into t values ({number}, '2020-01-0{day}')")
+            assert ids(source) == [number]
+
+
+def test_a_recreated_table_fails_the_task_at_its_first_row(db: Sqlite) -> None:
     db.execute(TABLE, f"insert into results values (5, '{NOON}')")
     with source_of(db, "incrementing") as source:
+        assert ids(source) == [5]
+        db.execute("drop table results", TABLE, f"insert into results (changed) values ('{NOON}')")
+        with pytest.raises(ConnectError, match="ids restarted"):
+            source.read()
+
+
+def test_declared_ids_below_the_offset_are_logged_once(db: Sqlite, caplog: pytest.LogCaptureFixture) -> None:
+    db.execute("create table results (id int primary key)", "insert into results values (5)")
+    with source_of(db, "incrementing", **DECLARED) as source:
         assert (ids(source), ids(source), caplog.text) == ([5], [], "")
         db.execute("update results set id = 1")
         assert ids(source) + ids(source) == []
@@ -193,7 +235,7 @@ def test_a_row_that_reappears_in_a_view_does_not_fail_the_task(db: Sqlite) -> No
     db.execute(TABLE, "create view shown as select * from results where changed > '2000'")
     db.execute(f"insert into results values (4, '{NOON}'), (5, '{NOON}')")
     with source_of(
-        db, "incrementing", table_whitelist="shown", incrementing_column_name="id", validate_non_null=False
+        db, "incrementing", table_whitelist="shown", **DECLARED, validate_non_null=False
     ) as source:
         assert ids(source) == [4, 5]
         for change in ("changed = '1999-01-01'", f"changed = '{NOON}' where id = 4"):

@@ -61,6 +61,12 @@ class SourceConfig(DatabaseConfig):
     """A `SELECT` statement to read from instead of tables. It may have its own `WHERE` clause."""
     incrementing_column_name: str = ""
     """The column that holds the incrementing id. Defaults to the primary key, if that is a single column."""
+    incrementing_ids_ascend: bool = False
+    """Declares that each new row gets a higher id than all earlier rows.
+
+    `mode=incrementing` requires this for views, for queries, and for ids that the database doesn't assign one
+    at a time.
+    """
     timestamp_column_name: list[str] = setting(default=[])
     """The column that holds the time at which a row was last changed.
 

@@ -23,6 +23,7 @@ from ottla.connect.connectors.sql.source.barrier import Barrier
 from ottla.connect.connectors.sql.source.bulk import Rows
 from ottla.connect.connectors.sql.source.config import SourceConfig
 from ottla.connect.connectors.sql.source.fields import Fields
+from ottla.connect.connectors.sql.source.ids import assigns_ascending_ids, is_view, last_issued_id
 from ottla.connect.connectors.sql.source.open_transactions import can_list_transactions, open_transactions
 from ottla.connect.connectors.sql.source.positions import Condition, Order
 from ottla.connect.connectors.sql.tables import TableName, reflect, result_types
@@ -42,10 +43,6 @@ _UNKNOWN_ELEMENTS: Final = (
     postgresql.CITEXT,
     postgresql.HSTORE,
 )
-_LAST_ISSUED_ID: Final = """
-    SELECT pg_sequence_last_value(name::regclass) FROM pg_get_serial_sequence(:table, :id) AS name
-    WHERE has_sequence_privilege(name, 'SELECT, USAGE') AND NOT pg_is_in_recovery()
-"""
 _CLOCKS: Final = {
     "postgresql": "SELECT extract(epoch FROM clock_timestamp())",
     "mysql": "SELECT unix_timestamp(now(6))",
@@ -150,7 +147,20 @@ class TableReader:
                     f"The column {names[0]} may be null, and such rows would never be read. "
                     "Make it NOT NULL, or set validate.non.null=false."
                 )
+
+        if order.id_name and not order.timestamp_names and not config.incrementing_ids_ascend:
+            self._check_ids_ascend(connection, order.id_name)
         return order
+
+    def _check_ids_ascend(self, connection: sa.Connection, column: str) -> None:
+        if self._table is None or not assigns_ascending_ids(connection, self._table, column):
+            raise ConnectError(
+                f"The catalog doesn't show that {column} ascends, and a row with a lower id than an earlier "
+                "one would never be read. That happens if an application reserves blocks of ids, as JPA "
+                "does, or if SQLite reuses an id. Poll an identity or auto-increment column (AUTOINCREMENT "
+                "in SQLite), or use mode=timestamp+incrementing. If each new row does get a higher id, set "
+                "incrementing.ids.ascend=true."
+            )
 
     def _primary_key(self, connection: sa.Connection) -> str:
         if self._table is not None:
@@ -205,7 +215,7 @@ class TableReader:
         read.
         """
         last_id = offset.get("incrementing")
-        if self._table is None or order.timestamp_names or last_id is None:
+        if self._table is None or order.id_name is None or order.timestamp_names or last_id is None:
             return
 
         highest = connection.scalar(self._select(sa.func.max(order.terms[0])))
@@ -217,12 +227,13 @@ class TableReader:
         earlier = self._below[1] if self._below and self._below[0] == last_id else None
         self._below = (last_id, highest)
         advice = "Stop the connector, and delete that table's offset."
-        has_grown = earlier is not None and highest > earlier and not _is_view(connection, self._table)
-        if has_grown or (highest > -inf and _last_issued_id(connection, self._table, order) < last_id):
+        has_grown = earlier is not None and highest > earlier and not is_view(connection, self._table)
+        issued = last_issued_id(connection, self._table, order.id_name) if highest > -inf else None
+        if has_grown or (issued is not None and issued < last_id):
             raise ConnectError(
                 f"The table's ids restarted below the offset, so rows are being missed. {advice}"
             )
-        if highest > -inf and earlier is None:
+        if highest > -inf and earlier is None and issued is None:
             text = (
                 "All ids in %s are below the offset. If the ids were reset, rows are being missed. In that "
                 "case: %s"
@@ -342,22 +353,6 @@ def _value(
                 "the column to text in a query or a view."
             )
     return value, None
-
-
-def _is_view(connection: sa.Connection, table: TableName) -> bool:
-    inspector = sa.inspect(connection)
-    names = inspector.get_view_names(table.schema)
-    if connection.dialect.name == "postgresql":
-        names += inspector.get_materialized_view_names(table.schema)
-    return table.name in names
-
-
-def _last_issued_id(connection: sa.Connection, table: TableName, order: Order) -> float:
-    """Return the last value of the id column's sequence, or infinity if the database does not report it."""
-    if connection.dialect.name != "postgresql":
-        return inf
-    last = connection.scalar(sa.text(_LAST_ISSUED_ID), {"table": table.quoted(), "id": order.id_name})
-    return inf if last is None else last
 
 
 def _clock(connection: sa.Connection) -> datetime:
