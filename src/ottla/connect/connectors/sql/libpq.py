@@ -10,6 +10,8 @@ from typing import Final
 
 from ottla.connect.api.errors import ConnectError, Retry
 
+MONEY_DECIMALS: Final = "SELECT scale(CAST(CAST(0 AS money) AS numeric))"
+"""Selects the number of decimals that `money` has in the session's locale."""
 _NO_FILE: Final = f"{os.devnull}/none"
 _DEFAULTS: Final = {
     "application_name": "ottla",

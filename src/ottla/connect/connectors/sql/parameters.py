@@ -31,6 +31,7 @@ _JSON: Final = msgspec.json.Encoder(decimal_format="number")
 _NOT_FINITE: Final = {theirs: text for text, theirs in NOT_FINITE.items()}
 _INFINITE: Final = ("infinity", "-infinity")
 _INTEGER_LIMITS: Final = {"SMALLINT": 2**15, "INTEGER": 2**31, "BIGINT": 2**63}
+_PLAIN_NUMBER: Final = re.compile(r"[+-]?[0-9]*\.?[0-9]+")
 _QUOTED: Final = r'"(?:[^"\\]++|\\.)*+"'
 _HSTORE: Final = re.compile(rf"(?:{_QUOTED}=>(?:{_QUOTED}|NULL)(?:, (?!$)|$))*+", re.DOTALL)
 _REMEDY: Final = "Change the type of the column, or convert the field with a transformation."
@@ -182,7 +183,7 @@ def _float(value: Any, binding: Binding) -> float:
 def _decimal_with_scale(value: Any, binding: Binding) -> Decimal:
     """Convert a value to a Decimal, checking that the column has enough digits after the point."""
     number = _number(value)
-    scale = 2 if binding.kind == "money" else getattr(binding.sql_type, "scale", None)
+    scale = getattr(binding.sql_type, "scale", None)
     if not number.is_finite():
         if binding.dialect != "postgresql":
             raise InvalidValue("Only PostgreSQL stores NaN and infinity as numbers. Use a text column.")
@@ -204,7 +205,9 @@ def _decimal(value: Any, binding: Binding) -> Any:
 
 
 def _money(value: Any, binding: Binding) -> Any:
-    return value if isinstance(value, str) else _decimal(value, binding)
+    """Convert an amount. PostgreSQL parses a string in its locale, where 12.50 may mean 1250."""
+    is_formatted = isinstance(value, str) and not _PLAIN_NUMBER.fullmatch(value)
+    return value if is_formatted else _decimal(value, binding)
 
 
 def _bits(value: Any, binding: Binding) -> int | str:
@@ -320,6 +323,8 @@ def _hstore(value: Any, binding: Binding) -> str:
 def _array(items: list[Any], binding: Binding) -> list[Any]:
     """Convert an array, sending numbers as strings so that PostgreSQL parses them as the column's type."""
     parameters = [(binding if isinstance(item, list) else binding.element).parameter(item) for item in items]
+    if binding.element.kind == "money":  # its strings depend on the locale
+        return parameters
     return [str(item) if isinstance(item, _NUMBERS) else item for item in parameters]
 
 

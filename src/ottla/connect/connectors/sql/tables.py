@@ -11,8 +11,10 @@ from sqlalchemy.dialects import mysql, postgresql
 
 from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused
 from ottla.connect.connectors.sql.changes import RowChange
+from ottla.connect.connectors.sql.column_kinds import kind_of
 from ottla.connect.connectors.sql.database import mysql_session
 from ottla.connect.connectors.sql.database.database import Database
+from ottla.connect.connectors.sql.libpq import MONEY_DECIMALS
 from ottla.connect.connectors.sql.new_columns import IN_UTC, column_type
 from ottla.connect.converters.values.invalid_value import InvalidValue
 
@@ -85,15 +87,19 @@ def _columns_in_utc(connection: sa.Connection, table: TableName, columns: list[A
 
 
 def _exact_type(connection: sa.Connection, kind: Any, *, is_in_utc: bool) -> Any:
-    """Add what SQLAlchemy omits: the time zone of MariaDB's TIMESTAMP, and the base type of a domain."""
+    """Add what SQLAlchemy omits: the zone of MariaDB's TIMESTAMP, a domain's base type, and money's scale."""
     if is_in_utc:
         return mysql.DATETIME(timezone=True, fsp=getattr(kind, "fsp", 6))
     if isinstance(kind, mysql.TIMESTAMP):
         return mysql.TIMESTAMP(timezone=True, fsp=kind.fsp)
-    if not isinstance(kind, postgresql.DOMAIN):
-        return kind
-    with connection.execute(sa.select(sa.cast(sa.null(), kind)).where(sa.false())) as result:
-        return result_types(connection, result.cursor)[0]
+
+    if isinstance(kind, postgresql.DOMAIN):
+        with connection.execute(sa.select(sa.cast(sa.null(), kind)).where(sa.false())) as result:
+            kind = result_types(connection, result.cursor)[0]
+    element: Any = getattr(kind, "item_type", kind)
+    if kind_of(element, connection.dialect.name) == "money":
+        element.scale = connection.scalar(sa.text(MONEY_DECIMALS))
+    return kind
 
 
 def result_types(connection: sa.Connection, cursor: Any) -> list[Any]:

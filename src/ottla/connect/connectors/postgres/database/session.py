@@ -72,9 +72,13 @@ class Session:
         self.is_copying = False
 
     @classmethod
-    async def connect(cls, options: Mapping[str, str], *, is_replication: bool = False) -> Self:
+    async def connect(
+        cls, options: Mapping[str, str], *, is_replication: bool = False, keeps_defaults: bool = False
+    ) -> Self:
+        """Connect. With `keeps_defaults`, the session has the database's own settings instead of ours."""
         arguments: dict[str, Any] = connection_options(options)
-        arguments["options"] = " ".join(f"-c {name}={value}" for name, value in _SETTINGS.items())
+        if not keeps_defaults:
+            arguments["options"] = " ".join(f"-c {name}={value}" for name, value in _SETTINGS.items())
         if is_replication:
             arguments["replication"] = "database"
 

@@ -1,6 +1,7 @@
 """Builds table descriptions from PostgreSQL's system catalog."""
 
 import logging
+from contextlib import aclosing
 from typing import Final
 
 from msgspec import structs
@@ -12,6 +13,7 @@ from ottla.connect.connectors.postgres.inventory.inventory import PARENTS, Inven
 from ottla.connect.connectors.postgres.values.pgoutput import Relation
 from ottla.connect.connectors.postgres.values.tables import Column, EventField, Table, field_of
 from ottla.connect.connectors.postgres.values.types import PgType
+from ottla.connect.connectors.sql.libpq import MONEY_DECIMALS
 
 _log: Final = logging.getLogger("ottla.connect")
 _COLUMNS: Final = """
@@ -146,6 +148,14 @@ class Catalog:
         pg_type = PgType(
             name, modifier, labels, await self._type(session, element, modifier) if element else None
         )
+        if name == "money":
+            pg_type = pg_type._replace(modifier=await self._money_decimals())
         if oid < _FIRST_USER_OID:
             self._built_in[oid, modifier] = pg_type
         return pg_type
+
+    async def _money_decimals(self) -> int:
+        options = self._config.libpq_options()
+        async with aclosing(await Session.connect(options, keeps_defaults=True)) as session:
+            ((decimals,),) = await session.query(MONEY_DECIMALS)
+        return int(decimals)

@@ -19,7 +19,7 @@ from ottla.connect.connectors.postgres.values.pgoutput import (
     TableChange,
     escape_invalid_utf8,
 )
-from ottla.connect.connectors.postgres.values.types import Codec, PgType, named
+from ottla.connect.connectors.postgres.values.types import Codec, PgType, UnsupportedValue, named
 
 _STRING = Schema(Type.STRING)
 _LONG = Schema(Type.INT64)
@@ -180,6 +180,8 @@ class Table:
                     )
                 else:
                     values[name] = field.decode(text)
+            except UnsupportedValue as error:
+                raise DataError(f"The column {name} of {self.topic} can't be captured. {error}") from None
             except (ValueError, ArithmeticError):
                 raise DataError(
                     f"The column {name} of {self.topic} holds a value that its schema can't represent, such "

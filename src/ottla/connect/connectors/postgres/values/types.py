@@ -21,10 +21,15 @@ class PgType(NamedTuple):
 
     name: str
     modifier: int = -1
-    """The type modifier, such as the precision, or -1 if the type has no modifier."""
+    """The type modifier, such as the precision, or -1 if the type has no modifier. For `money`, it is the
+    number of decimals in the database's locale."""
     labels: list[str] | None = None
     """The labels of an enum type."""
     element: "PgType | None" = None
+
+
+class UnsupportedValue(ValueError):
+    """A codec can't decode a value. The message gives the reason and a remedy, without quoting the value."""
 
 
 class Codec(NamedTuple):
@@ -134,7 +139,7 @@ class Codecs:
         digits = 6 if kind.modifier < 0 else kind.modifier
         makers: dict[str, Callable[[], Codec]] = {
             "numeric": lambda: self._numeric(kind.modifier),
-            "money": self._money,
+            "money": lambda: self._money(kind.modifier),
             "bytea": lambda: self._binary(lambda text: bytes.fromhex(text[2:]), r"\x"),
             "date": self._date,
             "time": lambda: self._time(digits),
@@ -162,11 +167,22 @@ class Codecs:
             replace(decimal_schema(scale), parameters=parameters), text_format.parse_finite_decimal, "0"
         )
 
-    def _money(self) -> Codec:
+    def _money(self, decimals: int) -> Codec:
         schema, decode, _ = (
             Codec(decimal_schema(2), Decimal) if self.decimals == "precise" else self._numeric(-1)
         )
-        return Codec(schema, lambda text: decode(text.replace("$", "").replace(",", "")), "0")
+
+        def amount(text: str) -> Any:
+            # The column stores a number of cents, yen or fils, but our session always prints two decimals.
+            number = text.replace("$", "").replace(",", "")
+            if decimals != 2 and Decimal(number):
+                raise UnsupportedValue(
+                    f"Capture reads money with two decimals, but the database's lc_monetary has {decimals}. "
+                    "Change the column's type to numeric, or use column.exclude.list."
+                )
+            return decode(number)
+
+        return Codec(schema, amount, "0")
 
     def _binary(self, decode: Callable[[str], bytes], zero: str) -> Codec:
         if self.binaries == "bytes":
