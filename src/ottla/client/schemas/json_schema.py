@@ -8,11 +8,15 @@ from msgspec.json import encode, schema
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
+from ottla.client.schemas.time_formats import mark_times
 from ottla.client.serdes.json_serdes import Json, PydanticJson, has_pydantic_model, model_serde
 from ottla.client.serdes.round_trip import Tolerance, check_round_trip
+from ottla.client.serdes.serde import RegistryError
+from ottla.schemas.errors import Code
 
 T = TypeVar("T")
 _DRAFT: Final = "https://json-schema.org/draft/2020-12/schema"
+_MAY_NOT_ADD: Final = (Code.SCHEMA_NOT_FOUND, Code.FORBIDDEN, Code.NOT_PERMITTED)
 
 
 class JsonSchema(RegisteredSerde[T]):
@@ -48,11 +52,29 @@ class JsonSchema(RegisteredSerde[T]):
                 definition.setdefault("additionalProperties", False)
         document = {"$schema": _DRAFT, **{key: value for key, value in document.items() if value is not None}}
 
+        self._unmarked = ResolvedSchema("JSON", encode(document).decode())
+        if isinstance(self._json, Json):
+            mark_times(document, type_)
+
         self._class: Any = get_origin(type_) or type_
         text = encode(document).decode()
         super().__init__(
             registry, ResolvedSchema("JSON", text), document.get("title"), subject_strategy, id_in_header
         )
+
+    async def register(self, subject: str) -> None:
+        try:
+            await super().register(subject)
+        except RegistryError as error:
+            self._fall_back(error)
+            await super().register(subject)
+
+    def register_blocking(self, subject: str) -> None:
+        try:
+            super().register_blocking(subject)
+        except RegistryError as error:
+            self._fall_back(error)
+            super().register_blocking(subject)
 
     def is_for_value(self, data: object) -> bool:
         return type(data) is self._class
@@ -62,6 +84,15 @@ class JsonSchema(RegisteredSerde[T]):
 
     def check_exact(self, data: T, encoded: bytes, tolerates: Tolerance | None = None) -> None:
         check_round_trip(data, self.deserialize(encoded), tolerates)
+
+    def _fall_back(self, error: RegistryError) -> None:
+        """Switch to the schema without marked times if we may not add a version, or else raise the error.
+
+        Both schemas accept the same records, and the subject may already have the unmarked one.
+        """
+        if error.error_code not in _MAY_NOT_ADD or self._id is not None or self.schema == self._unmarked:
+            raise error
+        self.schema = self._unmarked
 
     def _encode(self, data: T) -> bytes:
         return self._json.serialize(data)

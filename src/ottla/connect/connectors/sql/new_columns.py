@@ -5,6 +5,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from ottla.connect.connectors.typed_fields.logical_types import family
+from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
 _DIALECTS: Final = ("postgresql", "mysql", "sqlite")
 IN_UTC: Final = "TIMESTAMPTZ"
@@ -58,6 +59,8 @@ def column_type(logical: str | None, value: Any, dialect: Any, *, is_key: bool) 
         logical = "int64" if is_key and type(value) is int else _FAMILY_BY_CLASS.get(type(value), "json")
         if logical == "zoned" and value.tzinfo is None:
             logical = "timestamp"
+    elif "-text" in logical:
+        logical = _type_of_iso_text(logical, value)
 
     name = family(logical)
     if dialect.name == "postgresql" and name == "array" and (element := _TYPES.get(family(logical[:-2]))):
@@ -68,3 +71,22 @@ def column_type(logical: str | None, value: Any, dialect: Any, *, is_key: bool) 
         # With other collations, "a", "A" and "a " would be the same key.
         return f"VARCHAR(255) COLLATE utf8mb4_{'nopad' if dialect.is_mariadb else '0900'}_bin"
     return _TYPES.get(name, _TYPES["json"])[_DIALECTS.index(dialect.name)]
+
+
+def _type_of_iso_text(logical: str, value: Any) -> str:
+    """Choose a type for ISO 8601 strings. Only a value shows whether they have a time zone."""
+    if logical.endswith("[]"):
+        return _type_of_iso_text(logical[:-2], next(filter(None, value or ()), None)) + "[]"
+    if value is None:
+        return "zoned" if family(logical) == "timestamp" else logical
+
+    try:
+        match family(logical):
+            case "timestamp":
+                return "zoned" if parse_iso_timestamp(value).tzinfo else logical
+            case "time":
+                return "zonedtime" if parse_iso_time(value).tzinfo else logical
+        parse_iso_date(value)
+    except (ValueError, TypeError):  # a transformation, such as a mask, has replaced the value
+        return "string"
+    return logical

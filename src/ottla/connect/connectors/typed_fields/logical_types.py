@@ -29,7 +29,7 @@ from ottla.connect.connectors.typed_fields.debezium import (
 )
 from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.numbers import decimal_from_bytes
-from ottla.connect.converters.values.times import DAY_MS
+from ottla.connect.converters.values.times import DAY_MS, ISO_SCHEMAS
 from ottla.java.double import short_float32
 
 Convert = Callable[[Any], Any]
@@ -43,6 +43,9 @@ _BY_SCHEMA_NAME: Final[dict[str | None, str]] = {
     MICRO_INSTANT.name: "instant-us",
     NANO_INSTANT.name: "instant-ns",
     BITS.name: "bits",
+    ISO_SCHEMAS["date"].name: "date-text",
+    ISO_SCHEMAS["time"].name: "time-text",
+    ISO_SCHEMAS["date-time"].name: "timestamp-text",
     "io.debezium.time.Date": "date",
     "io.debezium.time.Time": "time-ms",
     "io.debezium.time.MicroTime": "time-us",

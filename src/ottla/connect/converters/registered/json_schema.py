@@ -8,6 +8,7 @@ from typing import Any, Final, Literal
 
 from ottla.client.schemas.as_json import check_json
 from ottla.client.schemas.schema import ResolvedSchema, parsed
+from ottla.client.schemas.time_formats import KEYWORD
 from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import DECIMAL_NAME, Schema, Type
@@ -16,6 +17,7 @@ from ottla.connect.converters.json.syntax import read_json, write_json
 from ottla.connect.converters.json.writing import Writers
 from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
 from ottla.connect.converters.registered.defaults import has_defaults, with_defaults
+from ottla.connect.converters.values.times import ISO_SCHEMAS
 from ottla.schemas.json_schema.nodes import NOTHING, Node
 
 _JSON_TYPES: Final = {
@@ -183,6 +185,9 @@ class _Reader:
             "doc": source.get("description"),
         }
         described |= {key: source.get(f"connect.{key}") for key in ("version", "parameters")}
+        iso = ISO_SCHEMAS.get(str(source.get("format", source.get(KEYWORD))))
+        if iso and type_ is Type.STRING and not is_named:
+            described |= {"name": iso.name, "version": iso.version}
         return Schema(type_, **described, **parts)
 
     def _fields(self, node: Node, entered: tuple[Node, ...]) -> dict[str, Schema]:

@@ -3,11 +3,18 @@
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Final
 
+from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.values.invalid_value import InvalidValue
 
 DAY_MS: Final = 86_400_000
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND: Final = timedelta(milliseconds=1)
+ISO_SCHEMAS: Final = {
+    "date": Schema(Type.STRING, name="ottla.time.IsoDate", version=1),
+    "time": Schema(Type.STRING, name="ottla.time.IsoTime", version=1),
+    "date-time": Schema(Type.STRING, name="ottla.time.IsoDateTime", version=1),
+}
+"""The schemas of ISO 8601 strings, by JSON Schema's name for their format. A time may have an offset."""
 
 
 def to_ms(value: date | time) -> int:
