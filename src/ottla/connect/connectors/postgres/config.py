@@ -10,6 +10,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, Secret, check_not_empty, setting
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.snapshot_source import describe_capture_stop
+from ottla.connect.connectors.postgres.transforms.event_router import DEFAULT_ROUTE_COLUMN
 from ottla.connect.connectors.postgres.values.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.values.types import Codecs
 from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
@@ -56,6 +57,16 @@ def _key_columns(text: str) -> list[tuple[str, list[str]]]:
             raise ValueError("Use SCHEMA.TABLE:COLUMN,COLUMN;SCHEMA.TABLE:COLUMN")
         check_regexes([table, *columns.split(",")])
     return [(table, [column.strip() for column in columns.split(",")]) for table, _, columns in entries]
+
+
+def _route_columns(properties: Mapping[str, str]) -> list[str]:
+    """Return the column that each `EventRouter` routes by. A table with such a column is an outbox."""
+    prefixes = [f"transforms.{alias.strip()}" for alias in properties.get("transforms", "").split(",")]
+    return [
+        properties.get(f"{prefix}.route.by.field", DEFAULT_ROUTE_COLUMN).strip()
+        for prefix in prefixes
+        if properties.get(f"{prefix}.type", "").strip().endswith("EventRouter")
+    ]
 
 
 def matches(patterns: list[str], *names: str) -> bool:
@@ -190,12 +201,14 @@ class CaptureConfig(Configurable):
     """The maximum number of replication messages per batch."""
     masks: list[ColumnMask] = field(init=False, default_factory=list)
     is_tolerant: bool = field(init=False, default=False)
+    route_columns: list[str] = field(init=False, default_factory=list)
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
         config = super().from_properties(properties)
         config.masks = parse_column_masks(properties)
         config.is_tolerant = properties.get("errors.tolerance", "").strip().lower() == "all"
+        config.route_columns = _route_columns(properties)
 
         patterns = "".join(config.table_include_list)
         if (config.masks or config.column_exclude_list) and (not patterns or {"*", "+"} & set(patterns)):

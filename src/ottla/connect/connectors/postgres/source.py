@@ -8,7 +8,7 @@ from typing import Final
 
 from ottla import __version__
 from ottla.client.runtime.ports import wall_ms
-from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.snapshot_source import SnapshotRequest, SnapshotSource
 from ottla.connect.connectors.postgres import foreign_settings
@@ -35,6 +35,12 @@ from ottla.connect.connectors.postgres.inventory import inventory
 from ottla.connect.connectors.postgres.inventory.catalog import Catalog
 from ottla.connect.connectors.postgres.inventory.gaps import Gap, format_gap_warning
 from ottla.connect.connectors.postgres.inventory.later_snapshots import plan_snapshot, with_request
+from ottla.connect.connectors.postgres.inventory.outboxes import (
+    MISSED_EVENTS,
+    check_outboxes,
+    describe_stop,
+    find_outboxes,
+)
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress, from_debezium
 from ottla.connect.connectors.postgres.inventory.review import review_tables
 from ottla.connect.connectors.postgres.snapshot import Snapshot
@@ -237,7 +243,10 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             if self._owes_snapshot and not requests and progress.table_oid is None:
                 progress = with_request(progress, lambda _: True)
             for _, request in requests:
-                gaps = tuple(gap for gap in progress.gaps if not request.covers(gap.table))
+                kept = [MISSED_EVENTS] if request.action == "snapshot" else []
+                gaps = tuple(
+                    gap for gap in progress.gaps if gap.reason in kept or not request.covers(gap.table)
+                )
                 progress = progress._replace(gaps=gaps)
                 if request.action == "snapshot":
                     progress = with_request(progress, request.covers)
@@ -285,8 +294,15 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             self._retention.keeps_all = await is_standby_candidate(session)
             self._retention.is_near_limit = await is_near_wal_limit(session, self.slot_name)
             problems = [STANDBY_WARNING] if self._retention.keeps_all else []
+
+            # Check first: if a recovery publishes the table itself, its events stay in order.
+            progress = await check_outboxes(session, await find_outboxes(session, self), progress)
+            await self._stop_if_events_are_missing(progress)
+
             problems += await complete_publication(session, self)
             progress, refusals = await review_tables(session, self, progress)
+            await self._stop_if_events_are_missing(progress)
+            self._retention.checked_lsn = progress.position if self.route_columns else None
             progress, waits = await plan_snapshot(session, self, progress, is_first=is_first)
 
         problems += [*refusals.values(), *waits]
@@ -295,6 +311,15 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         self._problems = problems
         self._gaps = progress.gaps
         return progress
+
+    async def _stop_if_events_are_missing(self, progress: CaptureProgress) -> None:
+        """Fail the task, but not before the offset holds the reason, so that an operator can dismiss it."""
+        if (reason := describe_stop(self.task.connector, progress)) is None:
+            return
+        if MISSED_EVENTS in str((self.task.stored_offset(self._events.partition) or {}).get("_gaps")):
+            raise ConnectError(reason)
+        await self.task.advance(self._events.partition, progress.offset())
+        raise Retry(reason)
 
     async def _stored_progress(self, session: Session) -> CaptureProgress | None:
         """Return the progress stored in the source offset, or None on the first run."""

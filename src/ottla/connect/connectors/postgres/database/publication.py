@@ -156,7 +156,7 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
     ]
     published = await published_tables(session, config)
     members = {*await session.query(_MEMBERS, name), *((table.schema, table.name) for table in published)}
-    unpublished = await _unpublished_partitions(session, published)
+    unpublished = await unpublished_partitions(session, published)
 
     problems = []
     for oid, schema, table, is_unlogged, is_plain in wanted:
@@ -214,7 +214,7 @@ async def _tables(session: Session) -> list[_Table]:
     return [_Table(*row) for row in await session.query(_TABLES)]
 
 
-async def _unpublished_partitions(session: Session, published: list[Published]) -> set[int]:
+async def unpublished_partitions(session: Session, published: list[Published]) -> set[int]:
     """Return the oids of the partitions whose changes aren't published, and of their ancestors."""
     oids = {table.oid for table in published}
     return {

@@ -45,12 +45,16 @@ class Retention:
         """Whether confirmations are currently suspended altogether."""
         self.is_near_limit = False
         """Whether to give up the retention delay, because the server is close to invalidating the slot."""
+        self.checked_lsn: int | None = None
+        """If set, the slot must not pass this LSN, because an outbox may have missed events after it."""
 
     def released_lsn(self, stored_lsn: int, now_ms: int) -> int:
         """Return the LSN to confirm, or 0 to confirm nothing.
 
         The result only advances when the stored LSN does, so it doesn't change during an outage.
         """
+        if self.checked_lsn is not None:
+            stored_lsn = min(stored_lsn, self.checked_lsn)
         if not self._held or stored_lsn > self._held[-1][1]:
             self._held.append((now_ms, stored_lsn))
             while self._held and abs(now_ms - self._held[0][0]) >= self._retention_ms:

@@ -11,7 +11,7 @@ from ottla.connect.connectors.postgres.database.history import LastCommit
 from ottla.connect.connectors.postgres.inventory.gaps import Gap, with_gaps
 from ottla.connect.connectors.postgres.inventory.inventory import decode
 
-_LISTS: Final = ("only", "repeated", "requested", "former")
+_LISTS: Final = ("only", "repeated", "requested", "former", "stopped")
 
 
 class KeyPart(NamedTuple):
@@ -60,6 +60,8 @@ class CaptureProgress(NamedTuple):
     """Identifies the history that `position` belongs to. See `database/history.py`."""
     matched: tuple[int, ...] = ()
     """The checksums of the mask and exclusion patterns that have matched a column."""
+    stopped: tuple[int, ...] = ()
+    """The oids of the outboxes that have stopped capture, until they are captured. See `outboxes.py`."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
@@ -69,7 +71,7 @@ class CaptureProgress(NamedTuple):
         try:
             last_key = msgspec.json.decode(offset.get("_last_key", "[]"), type=tuple[KeyPart, ...])
             gaps = msgspec.json.decode(offset.get("_gaps", "[]"), type=tuple[Gap, ...])
-            only, repeated, requested, former = (
+            only, repeated, requested, former, stopped = (
                 tuple(map(int, str(offset.get(f"snapshot_{name}", "")).split())) for name in _LISTS
             )
             matched = tuple(map(int, str(offset.get("_matched", "")).split()))
@@ -96,6 +98,7 @@ class CaptureProgress(NamedTuple):
             former=former,
             last_commit=_decode_last_commit(offset),
             matched=matched,
+            stopped=stopped,
         )
 
     def at(self, position: int, changes: int) -> "CaptureProgress":

@@ -9,6 +9,7 @@ from ottla.connect.connectors.postgres.inventory import inventory
 from ottla.connect.connectors.postgres.inventory.gaps import Gap, with_gaps
 from ottla.connect.connectors.postgres.inventory.inventory import Inventory
 from ottla.connect.connectors.postgres.inventory.migrations import Migrations
+from ottla.connect.connectors.postgres.inventory.outboxes import check_outboxes, find_outboxes
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 
 GONE: Final = "it was dropped or renamed, or has left the publication"
@@ -32,7 +33,12 @@ async def review_tables(session: Session, config: CaptureConfig, progress: Captu
     await session.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
     ((oldest_xid,),) = await session.query(_OLDEST_XID)
     tables = await inventory.read_inventory(session, config, earlier)
+    outboxes = await find_outboxes(session, config)
     await session.query("COMMIT")
+
+    for outbox in outboxes:
+        if not outbox.is_published:
+            tables.pop(outbox.oid, None)  # so that it still counts as new when it is written to
 
     refusals = {}
     for oid, old in earlier.items():
@@ -42,6 +48,12 @@ async def review_tables(session: Session, config: CaptureConfig, progress: Captu
 
     new_gaps = [*_gone(earlier, tables, config), *_returned(progress, tables), *_generated(earlier, tables)]
     new_gaps += [gap async for gap in _compare(session, config, progress, tables)]
+
+    # The operator has dealt with the outboxes that stopped capture, so their migration needs no warning.
+    recovered = {oid: table.name for oid in progress.stopped if (table := tables.get(oid))}
+    new_gaps = [gap for gap in new_gaps if gap[0] not in recovered.values()]
+    progress = await check_outboxes(session, outboxes, progress)
+    progress = progress._replace(stopped=tuple(oid for oid in progress.stopped if oid not in recovered))
 
     uncaptured = (oid for oid, table in tables.items() if table is None)
     former = tuple(oid for oid in uncaptured if earlier.get(oid) or oid in progress.former)

@@ -22,6 +22,7 @@ from ottla.connect.transforms.regex_router import RegexRouter
 from ottla.connect.transforms.shared.checks import check_regex
 from ottla.schemas.iso_times import parse_iso_timestamp
 
+DEFAULT_ROUTE_COLUMN: Final = "aggregatetype"
 _log: Final = logging.getLogger("ottla.connect")
 _PER_MS: Final = {"io.debezium.time.MicroTimestamp": 1000, "io.debezium.time.NanoTimestamp": 1_000_000}
 _TYPES: Final = {bool: Type.BOOLEAN, str: Type.STRING, float: Type.FLOAT64, int: Type.INT64}
@@ -80,7 +81,7 @@ class EventRouter(Transformation):
 
     `fatal` fails the task. Otherwise the update is logged and dropped.
     """
-    route_by_field: str = setting(default="aggregatetype", check=check_not_empty)
+    route_by_field: str = setting(default=DEFAULT_ROUTE_COLUMN, check=check_not_empty)
     """The column whose value determines the topic."""
     route_topic_regex: str = setting(default="(?<routedByValue>.*)", check=check_regex)
     """A regular expression to match against the value of the `route.by.field` column."""
