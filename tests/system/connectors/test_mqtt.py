@@ -86,7 +86,11 @@ def subscribed(server: Mosquitto, name: str, keys: Keys) -> Iterator[SourceDrive
 
 def new_sink(server: Mosquitto, name: str, keys: Keys) -> SinkDriver:
     own = {"mqtt.server.uri": server.uri, "mqtt.client.id": name, "topics": name, "value.converter": BYTES}
-    return SinkDriver(MqttSinkConnector, own | keys, timeout_ms=_TIMEOUT_MS)
+    return sink_with(own | keys)
+
+
+def sink_with(keys: Keys) -> SinkDriver:
+    return SinkDriver(MqttSinkConnector, {"mqtt.retained.enabled": False} | keys, timeout_ms=_TIMEOUT_MS)
 
 
 def numbers(count: int, size: int = 1) -> list[bytes]:
@@ -232,7 +236,7 @@ def test_messages_are_delivered_with_tls_and_authentication(secured: Keys, name:
     keys, payloads = secured | {"mqtt.version": version}, [*numbers(100), bytes(1_000_000)]
     reading = keys | {"mqtt.topics": f"ward/{name}", "mqtt.client.id": name}
     with (
-        SinkDriver(MqttSinkConnector, keys | {"mqtt.topic": f"ward/{name}"}, timeout_ms=_TIMEOUT_MS) as sink,
+        sink_with(keys | {"mqtt.topic": f"ward/{name}", "mqtt.retained.enabled": True}) as sink,
         SourceDriver(MqttSourceConnector, reading, timeout_ms=_TIMEOUT_MS) as source,
     ):
         sink.write(b"retained")
@@ -244,17 +248,17 @@ def test_messages_are_delivered_with_tls_and_authentication(secured: Keys, name:
 @pytest.mark.parametrize(
     ("keys", "advice"),
     [
-        ({"mqtt.password": "wrong"}, "Check mqtt.username and mqtt.password"),
+        ({"mqtt.password": "wrong", "mqtt.version": "3.1.1"}, "Check mqtt.username and mqtt.password"),
         ({"mqtt.password": "wrong", "mqtt.version": "5"}, "Check mqtt.username and mqtt.password"),
         ({"mqtt.ssl.trust.store.path": ""}, "certificate that is not trusted"),
-        ({"mqtt.version": "5"}, "Check the user's permissions"),
+        ({}, "Check the user's permissions"),
         ({"mqtt.version": "5", "mqtt.qos": 2}, "Check the user's permissions"),
     ],
 )
 def test_a_rejection_says_what_to_check(secured: Keys, keys: Keys, advice: str) -> None:
     with (
         pytest.raises(ConnectError, match=advice),
-        SinkDriver(MqttSinkConnector, secured | keys, timeout_ms=_TIMEOUT_MS) as sink,
+        sink_with(secured | keys) as sink,
     ):
         sink.write(b"72")
 
@@ -292,7 +296,7 @@ def test_the_sink_does_not_turn_numbers_into_null(server: Mosquitto, device: Dev
 
 def test_a_key_that_maps_to_a_forbidden_topic_affects_only_its_record(secured: Keys) -> None:
     keys = secured | {"mqtt.version": "5", "mqtt.topic": "{key}/alarm", "errors.tolerance": "all"}
-    with SinkDriver(MqttSinkConnector, keys, timeout_ms=_TIMEOUT_MS) as sink:
+    with sink_with(keys) as sink:
         for key in ("lab", "ward"):
             sink.write(b"72", key=key)
         assert sink.failed_offsets == [0]

@@ -123,7 +123,8 @@ def test_a_device_that_resubscribes_does_not_receive_old_commands(
     deployment: Deployment, server: Mosquitto
 ) -> None:
     topic = deployment.kafka.topic()
-    put_example(deployment, server, PAGE[3].replace("topics=commands", f"topics={topic}"))
+    example = PAGE[1].replace("vitals.pulse", topic).replace("display", "command")
+    put_example(deployment, server, example.replace("retained.enabled=true", "retained.enabled=false"))
     for command in (b"measure", b"stop"):
         with Device(server.port) as device:
             device.subscribe("command/7")
@@ -213,7 +214,9 @@ def test_the_sink_delivers_every_record_in_order(
     uri = f"tcp://127.0.0.1:{deployment.through_network(server.port)}"
     with Device(server.port, session="display") as device:
         device.subscribe(topic)
-        deployment.worker.put(topic, "MqttSinkConnector", topics=topic, mqtt_server_uri=uri)
+        deployment.worker.put(
+            topic, "MqttSinkConnector", topics=topic, mqtt_server_uri=uri, mqtt_retained_enabled="false"
+        )
         received = dict.fromkeys(payload for _, payload in device.receive(100))
         deployment.interrupt(outage, server)
         while sent[-1] not in received:

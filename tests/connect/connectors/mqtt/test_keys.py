@@ -2,6 +2,7 @@ import pytest
 
 from ottla.connect import ConfigException
 from ottla.connect.connectors.mqtt.config import Server, parse_server
+from ottla.connect.connectors.mqtt.sink import MqttSinkConnector
 from ottla.connect.connectors.mqtt.source import MqttSourceConnector
 
 LEAST = {"mqtt.server.uri": "tcp://host", "mqtt.topics": "a"}
@@ -50,3 +51,8 @@ def test_similarly_named_connectors_use_different_client_ids_for_their_tasks() -
     source = MqttSourceConnector.from_properties(LEAST)
     ids = [source.client_id(name, task) for name in ("ward", "ward-1", "1-ward") for task in range(3)]
     assert len(set(ids)) == len(ids)
+
+
+def test_the_sink_requires_a_choice_about_retained_messages() -> None:
+    with pytest.raises(ConfigException, match=r"mqtt\.retained\.enabled"):
+        MqttSinkConnector.from_properties({"mqtt.server.uri": "tcp://host"})

@@ -5,6 +5,7 @@ import logging
 import socket
 import ssl
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Final, Literal
 
 from paho.mqtt.client import Client, ConnectFlags, DisconnectFlags, MQTTv5, MQTTv311
@@ -26,13 +27,17 @@ _RECEIVE_MAXIMUM: Final = 1_000
 _NEVER_EXPIRES: Final = 0xFFFF_FFFF
 PACKET_TOO_LARGE: Final = 0x95
 _FIRST_FAILURE: Final = 0x80
+_UNSUPPORTED_VERSION: Final = 0x84
 _LOGIN: Final = "Check mqtt.username and mqtt.password."
 _ADVICE_BY_REFUSAL: Final = {
-    0x84: "Change mqtt.version.",
     0x85: "Change mqtt.client.id.",
     0x86: _LOGIN,
     0x87: _LOGIN,
 }
+_FALLBACK: Final = (
+    "%s refuses MQTT 5, so the sink uses 3.1.1, which can't report a forbidden message. Check the user's "
+    "permissions, and set mqtt.version=3.1.1."
+)
 
 
 class Closed(Retry):
@@ -41,6 +46,10 @@ class Closed(Retry):
 
 class TooLarge(Closed):
     """The server reported that a packet was too large."""
+
+
+class _VersionRefused(ConnectError):
+    """The server reported that it doesn't support the protocol version."""
 
 
 class _Client(Client):
@@ -117,11 +126,11 @@ class Connection:
     After a failure, `until` raises Retry or ConnectError.
     """
 
-    def __init__(self, config: MqttConfig, client_id: str, *, is_clean: bool) -> None:
+    def __init__(self, config: MqttConfig, client_id: str, version: str, *, is_clean: bool) -> None:
         self._config = config
         self._is_clean = is_clean
         self._loop = asyncio.get_running_loop()
-        self.is_version_5 = config.mqtt_version == "5"
+        self.is_version_5 = version == "5"
         self.client = _Client(
             CallbackAPIVersion.VERSION2,
             client_id,
@@ -225,7 +234,7 @@ class Connection:
         client = self.client
         self._socket = client.socket()
         if self._socket is None:
-            raise Retry(f"{self.name} closed the connection.")
+            raise Retry(f"{self.name} closed the connection.{self._version_advice}")
 
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         client.on_connect = self._on_connect
@@ -254,13 +263,22 @@ class Connection:
             try:
                 self.client.loop_read()
             except Exception as error:  # noqa: BLE001  # Paho raises many types for a malformed packet
-                self.fail(Retry(f"{self.name} sent data that is not valid MQTT: {explain(error)}"))
+                text = f"{self.name} sent data that is not valid MQTT: {explain(error)}"
+                self.fail(Retry(text + self._version_advice))
                 self.set_reading(False)
 
             has_more = isinstance(self._socket, ssl.SSLSocket) and self._socket.pending()
             if event_count == self._event_count and not has_more:
                 return
         self._loop.call_soon(self._read)
+
+    @property
+    def _version_advice(self) -> str:
+        """A sentence to append to a failure that an unsupported protocol version could explain."""
+        if self.has_session is not None:
+            return ""
+        used, other = ("5", "3.1.1") if self.is_version_5 else ("3.1.1", "5")
+        return f" If it doesn't support MQTT {used}, set mqtt.version={other}."
 
     def _on_output(self, *_: object) -> None:
         self._loop.call_soon(self._write)
@@ -290,6 +308,9 @@ class Connection:
     ) -> None:
         if reason.is_failure:
             text = f"{self.name} refused the connection: {reason}."
+            if reason.value == _UNSUPPORTED_VERSION:
+                self.fail(_VersionRefused(f"{text} Change mqtt.version."))
+                return
             advice = _ADVICE_BY_REFUSAL.get(reason.value)
             self.fail(ConnectError(f"{text} {advice}") if advice else Retry(text))
             return
@@ -317,7 +338,7 @@ class Connection:
         kind: type[Retry] = Closed
         if flags.is_disconnect_packet_from_server:
             kind = TooLarge if reason.value == PACKET_TOO_LARGE else Retry
-        self.fail(kind(f"{self.name} closed the connection. {cause}"))
+        self.fail(kind(f"{self.name} closed the connection. {cause}{self._version_advice}"))
 
 
 async def connect(
@@ -333,15 +354,23 @@ async def connect(
         Retry: If no server is available.
         ConnectError: If retrying wouldn't help, for example because the credentials are wrong.
     """
-    for server in config.servers:
-        connection = Connection(config, client_id, is_clean=is_clean)
+
+    async def connect_to(server: Server, version: str, *fallbacks: str) -> Connection:
+        connection = Connection(config, client_id, version, is_clean=is_clean)
         prepare(connection)
         try:
             await connection.open(server)
         except BaseException as error:
             connection.close()
-            if not isinstance(error, Retry) or server is config.servers[-1]:
+            if not (fallbacks and isinstance(error, _VersionRefused)):
                 raise
-        else:
-            break
-    return connection
+            _log.warning(_FALLBACK, connection.name)
+            return await connect_to(server, *fallbacks)
+        return connection
+
+    versions = [config.mqtt_version] if config.mqtt_version else config.default_versions
+    *others, last = config.servers
+    for server in others:
+        with suppress(Retry):
+            return await connect_to(server, *versions)
+    return await connect_to(last, *versions)

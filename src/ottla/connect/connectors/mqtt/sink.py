@@ -37,6 +37,7 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
     keeps_partition_order = True
     ignored_keys = JAVA_TLS_KEYS
     refused_keys = REFUSED_KEYS
+    default_versions = ("5", "3.1.1")  # a 3.1.1 server acknowledges the messages that it forbids
 
     mqtt_topic: str = setting(default="{topic}", check=_check_topic, importance="HIGH")
     """The MQTT topic to publish to.
@@ -45,13 +46,17 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
     """
     mqtt_qos: int = setting(default=1, type="INT", at_least=0, at_most=2)
     """The MQTT quality of service. With 0, the server doesn't acknowledge messages, so they can be lost."""
-    mqtt_retained_enabled: bool = True
-    """Whether the server keeps the last message of each topic for new subscribers."""
+    mqtt_retained_enabled: bool = setting(importance="HIGH")
+    """Whether the server keeps each topic's last message, and sends it to every new subscriber.
+
+    Choose `true` for a state, such as a display's current value. Choose `false` for commands and events,
+    which a device would otherwise receive again whenever it subscribes.
+    """
     mqtt_payload_max_bytes: int = setting(default=268_000_000, type="INT", at_least=0)
     """The maximum payload size.
 
     Records with larger values are treated as invalid. Set this if your server has a size limit and
-    `mqtt.version` is 3.1.1.
+    the sink uses MQTT 3.1.1.
     """
     mqtt_clean_session_enabled: bool = setting(default=True, check=_check_clean, importance="LOW")
     """Whether the sink uses a clean session. Only `true` is supported."""
