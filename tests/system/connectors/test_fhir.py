@@ -122,3 +122,21 @@ def test_the_hapi_client_writes_to_the_webhook() -> None:
         ["DELETE", "Patient/7"],
     ]
     assert records[1].key == "Patient?identifier=mrn%7C7"
+
+
+def test_a_batch_with_a_failed_entry_becomes_a_dead_letter(
+    deployment: Deployment, server: FhirClient
+) -> None:
+    def batch(*resources: dict[str, Any]) -> dict[str, Any]:
+        entries = [
+            {"request": {"method": "POST", "url": resource["resourceType"]}, "resource": resource}
+            for resource in resources
+        ]
+        return {"resourceType": "Bundle", "type": "batch", "entry": entries}
+
+    with forwarding(deployment, server.url) as (port, failed):
+        send(port, "POST", "/", batch(patient("doe")))
+        send(port, "POST", "/", batch(patient("smith"), result("lost", "Patient/unknown")))
+        [letter] = deployment.kafka.read(failed, 1, timeout_ms=180_000)
+    assert b"smith" in (letter.value or b"")
+    assert charts(server) == [("doe", []), ("smith", [])]

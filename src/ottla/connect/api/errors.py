@@ -70,6 +70,14 @@ class RejectedByReceiver(DataError):
         self.attempts = attempts
 
 
+class PartlyRejected(RejectedByReceiver):
+    """The receiver applied only a part of a record, and another attempt would duplicate that part.
+
+    Unless the error is tolerated, the record waits without being retried. The task doesn't fail, because each
+    restart would send the record again.
+    """
+
+
 class WriteRefused(ConnectError):
     """The target denied a write, as with HTTP 403. Either the settings or the record may be at fault.
 

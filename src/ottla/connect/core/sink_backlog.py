@@ -280,14 +280,15 @@ class SinkBacklog:
         now_s: float,
         *,
         is_in_order: bool = False,
+        is_repeatable: bool = True,
     ) -> None:
-        """Schedule a retry for a record that failed on its own."""
+        """Schedule a retry for a record that failed on its own. One that isn't repeatable awaits a skip."""
         assert decision.action is not Action.GIVE_UP, "a record that is given up on must be finished instead"
         previous = self.failure_of(record)
         delay_s = decision.delay_ms / 1000
         if decision.outages > 1:  # nothing else is written while a call is timing out
             delay_s = max(delay_s, now_s - self._taken_s)
-        due_s = now_s + min(delay_s, self._settings.delay_ms_max / 1000)
+        due_s = now_s + min(delay_s, self._settings.delay_ms_max / 1000) if is_repeatable else inf
         self._queues[partition_of(record)].failures[record.offset] = FailedAttempt(
             error, decision, due_s, self._successes, is_in_order
         )

@@ -24,6 +24,7 @@ from ottla.connect.connectors.http import foreign_settings
 from ottla.connect.connectors.http.bodies import as_bytes, as_json
 from ottla.connect.connectors.http.client import Client
 from ottla.connect.connectors.http.client_config import ClientConfig, status_codes
+from ottla.connect.connectors.http.fhir_batches import check_batch
 from ottla.connect.connectors.http.forwarding import ForwardedRequest
 from ottla.connect.connectors.http.urls import fill, parse_url
 
@@ -193,6 +194,7 @@ class HttpSink(ReportingSink, ClientConfig):
         response = await self._client.call(method, target, headers, body, expected=expected)
         status = response.status
         if status < HTTPStatus.MULTIPLE_CHOICES or (method == "DELETE" and status in _GONE):
+            check_batch(self._url.origin, body, response.body)
             self.last_response = response.body
             return
 

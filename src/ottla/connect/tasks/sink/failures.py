@@ -20,6 +20,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.connect.api.errors import (
     ConnectError,
     DataError,
+    PartlyRejected,
     RetriableDataError,
     Retry,
     RetryAfterRefusal,
@@ -37,6 +38,9 @@ from ottla.protocol.errors import ApiError, RecordTooLarge
 
 _POLICY: Final = FailurePolicy(outage_errors=[Retry], permanent_errors=[DataError, WriteRefused])
 _FATAL_ERRORS: Final = (ConfigException, ImportError)
+_PARTLY_REJECTED_ADVICE: Final = (
+    "Skip the record, which needs errors.deadletterqueue.topic.name, or restart the task to send it again."
+)
 
 
 class SinkFailures:
@@ -88,13 +92,17 @@ class SinkFailures:
         is_record_error = error.is_invalid_record or (
             error.stage is Stage.TASK_PUT and isinstance(cause, ConnectError)
         )
-        may_wait = self.producer is not None and is_record_error and not self.is_tolerated(record, error)
+        can_wait = self.producer is not None or isinstance(cause, PartlyRejected)
+        may_wait = can_wait and is_record_error and not self.is_tolerated(record, error)
         return retry if decision.action is Action.GIVE_UP and may_wait else decision
 
     def report_wait(self, record: RawRecord, error: StageError, previous: FailedAttempt | None) -> None:
         """Report that a record will be retried. For repeated rejections, log only the first response."""
         location = location_in_kafka(record)
-        self._steps.report_nonfatal_error(f"{location} will be retried after {error}", error.cause)
+        text = f"{location} will be retried after {error}"
+        if isinstance(error.cause, PartlyRejected):
+            text = f"{location} is waiting after {error} {_PARTLY_REJECTED_ADVICE}"
+        self._steps.report_nonfatal_error(text, error.cause)
         was_refused = previous is not None and isinstance(previous.error, RetryAfterRefusal)
         if isinstance(error.cause, RetryAfterRefusal) and not was_refused:
             self._failed_records.log_response(location, error.cause.refusal)

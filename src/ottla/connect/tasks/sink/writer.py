@@ -13,6 +13,7 @@ from ottla.connect.api.connector import Sink, has_state
 from ottla.connect.api.errors import (
     ConnectError,
     DataError,
+    PartlyRejected,
     RejectedByReceiver,
     Retry,
     RetryAfterRefusal,
@@ -262,6 +263,8 @@ class SinkWriter:
         error = self._write_error(SkippedByOperator(f"An operator skipped the record.{last_error}"))
         if failure is not None and isinstance(failure.error, RetryAfterRefusal):
             error.refusal = failure.error.refusal
+        elif failure is not None and isinstance(failure.error, RejectedByReceiver):
+            error.refusal = failure.error
         error.attempts = 1 if failure is None else max(failure.decision.attempts, 1)
 
         await self._give_up([(record, error)])
@@ -280,8 +283,14 @@ class SinkWriter:
             else:
                 assert isinstance(error.cause, Exception), "other errors end the task"
                 self._failures.report_wait(record, error, self._backlog.failure_of(record))
-                is_in_order = isinstance(error.cause, RetryInOrder)
-                self._backlog.delay(record, error.cause, decision, _now_s(), is_in_order=is_in_order)
+                self._backlog.delay(
+                    record,
+                    error.cause,
+                    decision,
+                    _now_s(),
+                    is_in_order=isinstance(error.cause, RetryInOrder),
+                    is_repeatable=not isinstance(error.cause, PartlyRejected),
+                )
         await self._give_up(given_up)
 
     async def _give_up(self, failed: Sequence[tuple[RawRecord, StageError]]) -> None:
