@@ -289,3 +289,47 @@ def test_an_inherited_schema_that_cannot_be_read_fails_the_task_and_not_the_reco
         with schema_registry(kafka, topic) as url, pytest.raises(ConnectError) as raised:
             AvroConverter(schema_registry_url=url).deserialize("t", b"\0\0\0\0\1\2")
         assert not isinstance(raised.value, DataError)
+
+
+@pytest.fixture
+def latest_protobuf(url: str) -> Converter:
+    text = """syntax = "proto3";
+        import "google/protobuf/wrappers.proto";
+        message Chart {
+          enum Sex { FEMALE = 0; MALE = 1; }
+          message Dose { double mg = 1; }
+          bool allergic = 1;
+          Sex sex = 2;
+          repeated string allergies = 3;
+          map<string, string> notes = 4;
+          Dose dose = 5;
+          optional bool pregnant = 6;
+          google.protobuf.BoolValue smokes = 7;
+          oneof contact { string phone = 8; string email = 9; }
+        }"""
+    SchemaRegistry(url).register_blocking("t-value", ResolvedSchema("PROTOBUF", text))
+    return converter(ProtobufConverter, url, use_latest_version="true")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("value", "name"),
+    [
+        *(({name: None}, name) for name in ("allergic", "sex", "allergies", "notes")),
+        ({"dose": {"mg": None}}, "mg"),
+    ],
+)
+def test_a_null_is_rejected_if_protobuf_would_turn_it_into_a_value(
+    latest_protobuf: Converter, value: dict[str, Any], name: str
+) -> None:
+    with pytest.raises(DataError, match=f"{name} is null"):
+        latest_protobuf.serialize("t", None, value)
+
+
+@pytest.mark.integration
+def test_protobuf_keeps_the_nulls_that_it_can_represent_and_gives_absent_fields_their_default(
+    latest_protobuf: Converter,
+) -> None:
+    nulls = {"dose": None, "pregnant": None, "smokes": None, "contact_0": {"phone": None, "email": "a"}}
+    _, value = latest_protobuf.deserialize("t", latest_protobuf.serialize("t", None, nulls))
+    assert value == nulls | {"allergic": False, "sex": "FEMALE", "allergies": [], "notes": {}}

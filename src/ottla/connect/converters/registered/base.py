@@ -63,9 +63,8 @@ class RegisteredConverter(Converter):
     use_latest_version: bool = False
     """Whether to write all records with their subject's latest schema.
 
-    The task looks up that schema once, on first use, so records don't need a schema of their own. In Avro, a
-    missing field takes its default, but a null in a required field is rejected. In Protobuf, declare nullable
-    fields `optional`, because a null in any other field is read as zero or an empty string.
+    The task looks up that schema once, on first use, so records don't need a schema of their own. A missing
+    field takes its default, but a null is rejected if the field can't represent it.
     """
     normalize_schemas: bool = False
     """Whether to treat schemas as equal if they differ only in attribute order."""

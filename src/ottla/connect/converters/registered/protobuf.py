@@ -198,19 +198,27 @@ def _arguments(value: Any, message: Any) -> dict[str, Any]:
     for oneof in {oneof for _, _, oneof in _field_layout(message) if oneof in values}:
         values |= values.pop(oneof) or {}
 
-    arguments = {
-        field.name: _argument(values.pop(name, None), field) for field, name, _ in _field_layout(message)
-    }
+    flags = _null_flags(message)
+    arguments = {}
+    for field, name, _ in _field_layout(message):
+        if name in values:
+            arguments[field.name] = _argument(values.pop(name), field, has_null_flag=field.name in flags)
     if values:
         raise InvalidValue(
             f"The value has a field that is not in {message.full_name}. Drop it with ReplaceField."
         )
-    return arguments | {flag: arguments.get(name) is None for name, flag in _null_flags(message).items()}
+    return arguments | {flag: arguments.get(name) is None for name, flag in flags.items()}
 
 
-def _argument(value: Any, field: Any) -> Any:
+def _argument(value: Any, field: Any, *, has_null_flag: bool) -> Any:
     if value is None:
-        return None
+        if field.has_presence or has_null_flag:
+            return None
+        remedy = "Wrap it in a message" if field.is_repeated else "Declare it optional"
+        raise InvalidValue(
+            f"The field {field.name} is null, which Protobuf would read as zero, false or empty. {remedy} in "
+            "the registered schema."
+        )
     if is_map(field) or field.is_repeated:
         items = simplify_value(value)
         entry = field.message_type
