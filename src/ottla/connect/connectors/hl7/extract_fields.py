@@ -16,6 +16,7 @@ from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.time_zones import LocalZone, time_zone
 from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import Message, parse_path
+from ottla.schemas.hl7.omitted_indexes import misses_segments
 from ottla.schemas.hl7.times import parse_dtm
 
 _PRECISIONS: Final = frozenset("YLDHMS")
@@ -40,7 +41,8 @@ class ExtractHl7Fields(Transformation):
 
     fields: list[str] = setting(check=_paths, importance="HIGH")
     """The values to extract, as `name:path` pairs such as `family:PID-5.1,bed:PV1-3.3`. Empty values and `""`
-    become null. If a field has several parts, its path must name one, or all with `.*`."""
+    become null. If a field has several parts, its path must name one, or all with `.*`. If several
+    segments have different values, it must name one, as in `OBX[1]-5`."""
     timestamps: list[str] = setting(default=[])
     """The names in `fields` to convert from HL7 times to timestamps, such as `admitted,discharged`."""
     dates: list[str] = setting(default=[])
@@ -79,6 +81,12 @@ class ExtractHl7Fields(Transformation):
         with as_data_error():
             message = as_message(record.value)
         for name, path in self._paths.items():
+            if misses_segments(message, path):
+                segment, _, rest = path.partition("-")
+                raise DataError(
+                    f"The field {name} has different values in several {segment} segments. Write "
+                    f"{segment}[1]-{rest} for the first, or split the message with Streams."
+                )
             if message.has_other_parts(path) and not self._is_time_with_precision(message, name):
                 raise DataError(
                     f"The field {name} has several components or repetitions, and {path} would only keep the "

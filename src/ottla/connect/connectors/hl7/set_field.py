@@ -3,13 +3,15 @@
 from ottla import __version__
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
+from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.connectors.hl7.data_errors import as_data_error
 from ottla.connect.connectors.hl7.type_header import type_header
 from ottla.schemas.hl7.editing import check_editable, with_copy, with_value
 from ottla.schemas.hl7.json_form import as_message, to_json
-from ottla.schemas.hl7.message import parse_path
+from ottla.schemas.hl7.message import Message, parse_path
+from ottla.schemas.hl7.omitted_indexes import misses_repetitions, misses_segments
 
 
 class SetHl7Field(Transformation):
@@ -21,7 +23,8 @@ class SetHl7Field(Transformation):
     field: str = setting(check=check_editable, importance="HIGH")
     """The path of the part to replace: `PID-5` is the whole field, and `PID-5.1` is one component.
 
-    `[*]` means every segment or repetition, as in `NK1[*]-2[*].1`.
+    `[*]` means every segment or repetition, as in `NK1[*]-2[*].1`. A path without an index rejects a message
+    that has another value in a later segment or repetition.
     """
     value: str | None = setting(default=None, importance="HIGH")
     """The new text, which may be empty. Delimiters and backslashes in it are escaped."""
@@ -42,6 +45,7 @@ class SetHl7Field(Transformation):
                 message = with_copy(message, self.field, self.value_from)
             else:
                 message = with_value(message, self.field, self.value or "")
+            self._check_nothing_is_missed(message)
 
             new_type = type_header(message)
             headers = tuple(new_type if header.key == new_type.key else header for header in record.headers)
@@ -50,3 +54,16 @@ class SetHl7Field(Transformation):
             if isinstance(record.value, str):
                 return record.replace(value=message.to_text(), headers=headers)
             return record.replace(value=to_json(message), value_schema=None, headers=headers)
+
+    def _check_nothing_is_missed(self, edited: Message) -> None:
+        """Raise DataError if an omitted index has left a value unchanged, which would leak past a mask."""
+        if misses_segments(edited, self.field):
+            kind, template = "segment", self.field.replace("-", "[{}]-")
+        elif misses_repetitions(edited, self.field):
+            kind, template = "repetition", self.field.replace(".", "[{}].", 1)
+        else:
+            return
+        raise DataError(
+            f"A later {kind} has another value for {self.field}. Write {template.format('*')} for all of "
+            f"them, or {template.format(1)} for the first."
+        )
