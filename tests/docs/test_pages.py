@@ -62,7 +62,6 @@ RUN_BY_OTHER_TESTS = {
 WITH_FRAGMENTS = {
     "docs/clients/error-handling.md",
     "docs/clients/reference.md",
-    "docs/streams/event-time.md",
     "docs/streams/reference.md",
     "docs/connect/reference.md",
 }
@@ -133,13 +132,6 @@ def test_the_published_version_of_the_quickstart_works(tmp_path: Path) -> None:
         for block in blocks(page):
             if not block.text.startswith("pip install"):
                 runner.run_block(block._replace(text=block.text.replace("ottla start\n", start)))
-
-
-def test_the_opening_event_time_example_prints_the_documented_count(tmp_path: Path) -> None:
-    program, output, *_ = blocks(ROOT / "docs/streams/event-time.md")
-    with closing(PageRunner(checkout(tmp_path))) as runner:
-        runner.run_block(program)
-        runner.run_block(output)
 
 
 def test_all_documented_commands_are_tested() -> None:

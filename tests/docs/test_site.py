@@ -55,7 +55,7 @@ TERMS_BY_PAGE = {
     "server/guarantees": ["fsync", "durability", "idempotence", "exactly-once"],
     "server/log": ["log compaction", "retention", "tombstone"],
     "streams/applications": ["state store"],
-    "streams/event-time": ["watermark", "late records"],
+    "streams/windows": ["watermark", "late records"],
     "streams/interactive-queries": ["interactive queries"],
 }
 TASKS = "operations/topics-and-groups"
@@ -115,7 +115,7 @@ QUESTIONS = {
         "offload older segments cheaply to S3": "operations/tiered-storage",
         "safely take a broker out of the cluster permanently": "operations/scaling",
         "publish events from Django views reliably": "clients/recipes",
-        "my windowed counts ignore events that arrive late": "streams/event-time",
+        "my windowed counts ignore events that arrive late": "streams/windows",
     },
     "es/": {
         "mi aplicación en Docker no consigue conectarse al broker": "es/clients/connecting",

@@ -13,7 +13,7 @@ EXAMPLES = [
     pytest.param(program, output, id=f"{page}-line-{program.line}")
     for page in ("windows", "joins")
     for program, output in pairwise(blocks(ROOT / f"docs/streams/{page}.md"))
-    if program.language == "python"
+    if program.language == "python" and program.note != "part of a program"
 ]
 
 

@@ -23,7 +23,7 @@ are intermediate steps in building a table, so you don't need to import them.
 - `K` and `V` are the types of keys and values. `Type[V]` is a type such as `str`, or a serde for it.
 - After `with_key()`, each function that takes values also receives the key as its first argument.
 - `Late[K, V]` is `"drop"`, `"dead_letter"`, or a function that takes a `Stream[K, V]`. See
-  [Late records](event-time.md#late-records).
+  [Late records](windows.md#late-records).
 """
 _SETTINGS: Final = """\
 ## Settings

@@ -1,4 +1,4 @@
-"""Tests that each limitation described in docs/streams/event-time.md exists, and that its recipes work."""
+"""Tests that the event-time limitations in docs/streams/ exist, and that their recipes work."""
 
 import asyncio
 from datetime import timedelta

@@ -1,4 +1,4 @@
-"""Tests that random changes between two deployments behave as docs/streams/upgrades.md promises.
+"""Tests that random changes between two deployments behave as docs/streams/operations.md promises.
 
 If the new version refuses to start, the test follows the advice in the error, and expects correct results.
 """

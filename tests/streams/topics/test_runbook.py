@@ -1,4 +1,4 @@
-"""Tests that the warnings and procedures in docs/streams/upgrades.md are accurate."""
+"""Tests that the warnings and procedures in docs/streams/operations.md are accurate."""
 
 import asyncio
 import shlex
@@ -106,7 +106,7 @@ def test_reprocessing_from_a_timestamp_preserves_tables_only_after_a_reset(
     id_ = f"ward-{uuid4().hex}"
     pulses, beds = (Topic(f"{name}-{id_}", key=str, value=int) for name in ("pulses", "beds"))
     [text] = [
-        block.text for block in blocks(ROOT / "docs/streams/upgrades.md") if "--to-datetime" in block.text
+        block.text for block in blocks(ROOT / "docs/streams/operations.md") if "--to-datetime" in block.text
     ]
     text = (
         text.replace("localhost:9092", ottla_servers).replace("word-count", id_).replace("lines", pulses.name)

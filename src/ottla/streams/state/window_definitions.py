@@ -72,9 +72,8 @@ class SlidingWindows:
     A window includes both its start and its end. Records that arrive up to `grace` after the window ends are
     still counted. `grace` is required.
 
-    The cost per record is proportional to the number of records with the same key in a window. With 300
-    records in a window, we measured 9 ms per record on a busy machine. If keys have many records, use hopping
-    `TimeWindows`, whose cost depends only on `size / advance`.
+    The cost per record is proportional to the number of records with the same key in a window. If keys
+    have many records, use hopping `TimeWindows`, whose cost depends only on `size / advance`.
 
     Java: `SlidingWindows` (KIP-450).
 
