@@ -137,9 +137,9 @@ def _section(title: str, rows: Sequence[Row]) -> str:
 
 
 def _origin(results: Results) -> str:
-    """Describe what ran, when and on which machine."""
+    """Describe what ran, and on which machine."""
     origin = (
-        f"{results.date}, commit `{results.commit}`, Apache Kafka {KAFKA_VERSION}, {results.machine}, "
+        f"Apache Kafka {KAFKA_VERSION}, {results.machine}, "
         f"n = {results.repetitions}, {rounded(results.duration_s / 60, decimals_max=0)} min"
     )
     return fill(f"`{results.command}`, {origin}", _WIDTH, break_on_hyphens=False) + "\n"

@@ -4,7 +4,7 @@ The cluster has three controllers and three brokers with production settings. Ea
 during the failure in which a partition delivers no records from a producer to a consumer. Power, network and
 disk failures require root, iproute2, nftables and xfsprogs.
 
-The results are published in docs/operations/high-availability.md.
+The results are published in docs/performance.md.
 """
 
 import argparse

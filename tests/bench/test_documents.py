@@ -78,9 +78,10 @@ def test_the_pages_omit_the_ratio_for_a_lagging_peer_and_explain_why(tmp_path: P
     assert f"- {SMALL}, Apache Kafka: it fell behind\n" in pages["docs/performance.md"]
 
 
-def test_the_page_names_the_commit_that_was_measured(tmp_path: Path) -> None:
+def test_the_page_names_the_command_and_the_machine_but_no_date_or_commit(tmp_path: Path) -> None:
     pages = written(results_of(hospital(SMALL, 30, 20)), tmp_path)
-    assert "2030-01-02, commit `1a2b3c4d`," in pages["docs/performance.md"]
+    assert re.search(r"`make bench`, Apache Kafka \S+, a machine,", pages["docs/performance.md"])
+    assert not re.search("2030-01-02|1a2b3c4d", pages["docs/performance.md"])
 
 
 def test_hospital_results_show_the_range_across_runs(tmp_path: Path) -> None:

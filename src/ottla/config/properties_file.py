@@ -1,4 +1,7 @@
-"""Reads and writes properties files like `java.util.Properties`, but reads UTF-8 instead of Latin-1."""
+"""Reads and writes properties files like `java.util.Properties`, but reads UTF-8 instead of Latin-1.
+
+The `javaproperties` package would replace little code, and its XML and HTTP imports would slow down startup.
+"""
 
 import re
 from codecs import BOM_UTF8

@@ -1,1 +1,1 @@
-"""The storage format for backups, which is described in docs/server/backup-format.md."""
+"""The storage format for backups, which is described in docs/server/file-formats.md."""

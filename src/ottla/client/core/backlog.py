@@ -18,6 +18,9 @@ a running record aside, and `end_delays` makes records ready that are delayed or
 The first record for a key is never queued, and all later ones are either queued or in its batch, which
 preserves the order within each key. For example, given one slot and the records a1, a2 and b1: if a1 fails
 and is delayed, b1 takes the slot, while a2 stays queued until a1 is removed.
+
+Every record passes through its key's queue, even if it never waits. Bypassing the queue is faster, but then a
+key's records can wait in four places, and it is hard to see that they stay in order.
 """
 
 from collections import deque

@@ -1,4 +1,8 @@
-"""Modules that the fork server preloads, so that its children start quickly and share memory."""
+"""Modules that the fork server preloads, so that its children start quickly and share memory.
+
+Tasks don't use `uvloop`, although it is faster, because connectors would then run on a different event loop
+than in their tests.
+"""
 
 import gc
 import multiprocessing.popen_forkserver  # noqa: F401  # to receive the pipe

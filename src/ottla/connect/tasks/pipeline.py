@@ -1,4 +1,8 @@
-"""Runs converters and transformations to encode a source's records or decode records for a sink."""
+"""Runs converters and transformations to encode a source's records or decode records for a sink.
+
+A record passes through all transformations before the next one starts. Transforming a whole batch at each
+step is hardly faster, and plugins would see the records that follow a failed record.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum

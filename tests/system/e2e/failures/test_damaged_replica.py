@@ -1,4 +1,4 @@
-"""Tests for a flipped bit in one replica, and for the fixes in docs/server/log.md."""
+"""Tests for a flipped bit in one replica, and for the fixes in docs/operations/high-availability.md."""
 
 import shutil
 from pathlib import Path

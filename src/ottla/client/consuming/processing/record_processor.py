@@ -18,6 +18,9 @@ the retry. The committed offset stays at 10 until that record is finished.
 
 It is tempting to move on as soon as a call times out. But a thread can't be cancelled, so the old call for
 offset 10 could still complete after offset 12, and overwrite the newer result.
+
+Each attempt has its own tasks. Using fewer is slightly faster, but makes cancellation much harder to get
+right, and long-lived workers starve the event loop's other tasks.
 """
 
 import asyncio

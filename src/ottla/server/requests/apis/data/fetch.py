@@ -10,6 +10,9 @@ NOT_LEADER_OR_FOLLOWER, OFFSET_OUT_OF_RANGE, FENCED_LEADER_EPOCH, UNKNOWN_TOPIC_
 UNKNOWN_TOPIC_ID, UNKNOWN_LEADER_EPOCH (also returned to a broker that isn't a replica).
 
 Permission: consumers need READ on the topic, and followers need CLUSTER_ACTION on the cluster.
+
+Every fetch is decoded and encoded. Skipping that for repeated fetches would need a second path, which only
+helps consumers that read one partition without a fetch session.
 """
 
 from collections import Counter

@@ -5,6 +5,9 @@ are checked (KIP-1228).
 
 Errors, per partition: UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS,
 INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT.
+
+Each marker is a separate write. Combining a partition's markers would need a second way to write them, and
+doesn't increase the commit rate.
 """
 
 from ottla.protocol.authorization import CLUSTER, Operation
