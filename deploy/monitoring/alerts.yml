@@ -1,6 +1,6 @@
 # Prometheus alert rules. All of a cluster's nodes must share the same `job`. The name of that job, and of any jobs for
 # services, standbys and applications, must start with "ottla".
-# See docs/operations/monitoring.md for an explanation of each alert.
+# See docs/operations/alerts.md for an explanation of each alert.
 groups:
   - name: ottla
     rules:

@@ -56,9 +56,14 @@ def shell(commands: str, directory: Path, *, succeeds: bool = True) -> str:
 
 
 def commands_of(page: Path, heading: str) -> str:
-    """Return the `sh` blocks of a section."""
+    """Return a section's `sh` blocks, from a platform's own page or else from the page on maintenance."""
+    note = ""
+    if f"\n## {heading}\n" not in page.read_text():
+        page, note = page.with_name("maintenance.md"), f"<!-- needs {page.stem} -->\n"
     section = page.read_text().split(f"\n## {heading}\n")[1].partition("\n## ")[0]
-    return "".join(re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL))
+    commands = "".join(re.findall(rf"^{note}```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL))
+    assert commands, f"{heading} has no commands"
+    return commands
 
 
 def steps_of(page: Path, heading: str) -> list[str]:

@@ -206,7 +206,7 @@ def test_a_broker_with_a_new_disk_serves_the_history_from_s3(release: Release) -
             release.values[key] |= values
         release.follow("Tiered storage in S3")
         history.move_history_to_the_store(admin, list_logs)
-        release.follow("Enlarge or replace a disk")
+        release.follow("Replace a disk")
         history.expect_leader_without_history(admin, 0, list_logs)
 
 
@@ -408,7 +408,7 @@ def destroy_and_restore(release: Release) -> None:
     release.values["restore"] = _STORE | {"at": destroy(release), "brokers": 3}
     release.follow("Install")
     assert "archive" in release.run(f"{_ADMIN} connect show")
-    release.follow("Enlarge or replace a disk")
+    release.follow("Replace a disk")
     release.run(f"{_ADMIN} may-stop 1 --wait --timeout 600")
     assert "joins it with empty directories" in release.run("kubectl logs kafka-broker-0")
 

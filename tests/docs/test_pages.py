@@ -26,7 +26,7 @@ RUN_PAGES = [
     "README.md",
     "docs/quickstart.md",
     "docs/clients/connecting.md",
-    "docs/operations/scaling.md",
+    "docs/operations/maintenance.md",
     "docs/operations/gitops.md",
     "docs/operations/topics-and-groups.md",
     "docs/operations/backup.md",
@@ -79,7 +79,7 @@ LANGUAGES_NOT_RUN = {
     "toml",
     "yaml",
 }
-SKIPPED_NOTES = {"needs docker", "takes long", "stays open, takes long"}
+SKIPPED_NOTES = {"needs docker", "needs kubernetes", "takes long", "stays open, takes long"}
 """Blocks that other tests run, or none."""
 
 

@@ -49,7 +49,7 @@ TERMS_BY_PAGE = {
     "operations/high-availability": ["high availability"],
     "operations/production": ["capacity planning", "rack awareness"],
     "operations/security": ["TLS SASL", "mTLS", "credential rotation"],
-    "operations/systemd": ["rolling upgrade", "rolling restart"],
+    "operations/maintenance": ["rolling upgrade", "rolling restart"],
     "operations/tiered-storage": ["tiered storage", "encryption at rest"],
     "schemas/tutorial": ["schema evolution"],
     "server/guarantees": [
@@ -86,7 +86,7 @@ ANSWERS = {
         "change the log level": "operations/monitoring#change-the-log-level",
         "GitHub Actions": "clients/testing#run-ottla-in-github-actions",
         "disk full": "operations/high-availability#full-disks",
-        "change replication factor": "operations/scaling#change-the-replication-factor",
+        "change replication factor": "operations/maintenance#change-the-replication-factor",
         "how many partitions?": "guide#how-many-partitions-should-i-choose",
         "how do I change the port?": "troubleshooting#port-9092-is-already-in-use",
         "does Kafka need ZooKeeper": "guide#do-i-need-zookeeper-or-java",
@@ -98,6 +98,9 @@ ANSWERS = {
         "conectar desde un contenedor": "es/clients/connecting#conectar-desde-otro-contenedor",
         "Spring Boot": "es/clients/connecting#spring-boot",
         "cuantas particiones": "es/guide#cuántas-particiones-debo-elegir",
+        "puerto 9092 en uso": "es/troubleshooting#el-puerto-9092-ya-está-en-uso",
+        "instalar con uv": "es/installation#instalar-con-uv",
+        "iniciar un nodo": "es/quickstart#otras-formas-de-iniciar-un-nodo",
     },
 }
 """For the home page of each language: queries, and the section that answers each."""
@@ -115,12 +118,15 @@ QUESTIONS = {
         "one bad message keeps blocking my consumer forever": "operations/dead-letter-queues",
         "receive ADT feeds over MLLP from our hospital software": "connectors/hl7",
         "offload older segments cheaply to S3": "operations/tiered-storage",
-        "safely take a broker out of the cluster permanently": "operations/scaling",
+        "safely take a broker out of the cluster permanently": "operations/maintenance",
         "publish events from Django views reliably": "clients/recipes",
         "my windowed counts ignore events that arrive late": "streams/windows",
     },
     "es/": {
         "mi aplicación en Docker no consigue conectarse al broker": "es/clients/connecting",
+        "escribir un servicio en Python que procese cada registro una sola vez": "es/clients/tutorial",
+        "calcular la media del pulso en ventanas de cinco minutos": "es/streams/tutorial",
+        "copiar las líneas de un archivo a un topic con un conector": "es/connect/tutorial",
     },
 }
 """Questions in a newcomer's own words, and the page that answers each."""

@@ -1,5 +1,5 @@
-"""Tests for the procedures in docs/operations/scaling.md that move a cluster between Ottla and Apache
-Kafka."""
+"""Tests for the procedures in docs/operations/maintenance.md that move a cluster between Ottla and
+Apache Kafka."""
 
 from contextlib import closing
 from pathlib import Path
@@ -72,7 +72,9 @@ def test_a_cluster_moves_to_new_kafka_brokers_without_data_loss(tmp_path: Path, 
         Replicated(new, "orders", PARTITIONS - 1).create(replicas=[1, 2])
         traffic = Traffic(new, [Partition("orders", index) for index in range(PARTITIONS)])
         with closing(PageRunner(ROOT, timeout_s=200)) as runner:
-            Sections(ROOT / "docs/operations/scaling.md", runner).run("With new brokers", old="1,2", new=new)
+            Sections(ROOT / "docs/operations/maintenance.md", runner).run(
+                "With new brokers", old="1,2", new=new
+            )
         for old in (1, 2):
             cluster.nodes.pop(old).stop()
         traffic.finish()

@@ -26,8 +26,8 @@ def queries() -> list[str]:
 
 
 def test_the_documentation_explains_each_alert() -> None:
-    page = (ROOT / "docs/operations/monitoring.md").read_text()
-    explained = re.findall(r"^### (Ottla\w+)$", page, re.MULTILINE)
+    page = (ROOT / "docs/operations/alerts.md").read_text()
+    explained = re.findall(r"^## (Ottla\w+)$", page, re.MULTILINE)
     assert explained == [rule["alert"] for rule in rules()]
 
 
