@@ -26,10 +26,13 @@ class MariaDb:
     port: int
     name: str
 
+    def connect(self, **options: Any) -> Any:
+        login = {"host": "127.0.0.1", "port": self.port, "user": USER, "password": PASSWORD}
+        return pymysql.connect(database=self.name, ssl_disabled=True, **login, **options)
+
     def execute(self, *statements: str) -> list[Any]:
         """Run statements in a new session in UTC, and return the rows of the last."""
-        login = {"host": "127.0.0.1", "port": self.port, "user": USER, "password": PASSWORD}
-        with pymysql.connect(database=self.name, autocommit=True, ssl_disabled=True, **login) as connection:
+        with self.connect(autocommit=True) as connection:
             cursor = connection.cursor()
             for statement in ("set time_zone = '+00:00'", *statements):
                 cursor.execute(statement)

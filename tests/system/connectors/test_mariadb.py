@@ -63,6 +63,30 @@ def test_the_source_resumes_from_its_offset(mariadb: MariaDb, mode: str) -> None
         assert ids(source) == [2**63 + 1]
 
 
+@pytest.mark.parametrize("outcome", ["commit", "rollback"])
+@pytest.mark.parametrize("mode", ["incrementing", "timestamp", "timestamp+incrementing"])
+def test_the_source_waits_for_a_transaction_that_outlasts_the_delay(
+    mariadb: MariaDb, mode: str, outcome: str
+) -> None:
+    insert = "insert into t values (null, now() - interval 1 minute)"
+    mariadb.execute("create table t (id serial primary key, changed timestamp not null)")
+    with source_of(mariadb, mode, timestamp_delay_interval_ms=0) as source, mariadb.connect() as slow:
+        slow.cursor().execute(insert)
+        mariadb.execute(insert)
+        assert ids(source) + ids(source) == []
+        slow.cursor().execute(outcome)
+        expected = [1, 2] if outcome == "commit" else [2]
+        assert sorted(ids(source, len(expected))) == expected
+
+
+def test_an_open_transaction_does_not_delay_the_rows_before_its_own(mariadb: MariaDb) -> None:
+    mariadb.execute("create table t (id serial primary key, bed int)", "insert into t values (1, 7)")
+    with source_of(mariadb, timestamp_delay_interval_ms=0) as source, mariadb.connect() as slow:
+        slow.cursor().execute("insert into t values (2, 8)")
+        slow.cursor().execute("update t set bed = 9")
+        assert [record.value for record in source.read(1)] == [{"id": 1, "bed": 7}]
+
+
 def test_a_time_over_24_hours_is_rejected_with_the_column_name_and_a_fix(mariadb: MariaDb) -> None:
     mariadb.execute("create table t (stay time)", "insert into t values ('100:00')")
     with source_of(mariadb, "bulk") as source, pytest.raises(ConnectError, match=r"column stay .* cast"):

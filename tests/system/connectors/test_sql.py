@@ -15,7 +15,7 @@ from ottla.connect.connectors.sql.source import table_reader
 from ottla.connect.connectors.sql.source.source import SqlSource
 from ottla.testing import SinkDriver, SourceDriver
 from tests.support.mariadb import MariaDb
-from tests.support.postgres import PASSWORD, Database, frozen, pgbouncer
+from tests.support.postgres import PASSWORD, Database, frozen, pgbouncer, postgres_server
 from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.needs("postgres")
@@ -77,6 +77,20 @@ def test_the_source_waits_for_an_earlier_id_in_a_prepared_transaction(database: 
         assert ids(source) == []
         slow.execute("commit prepared 'slow'")
         assert ids(source, 2) == [1, 2]
+
+
+def test_a_standby_needs_a_delay_because_it_cannot_list_open_transactions() -> None:
+    with postgres_server() as server:
+        database = server.database()
+        database.execute(f"{RESULTS}; {OLD}")
+        server.stop()
+        (server.directory / "data/standby.signal").touch()
+        server.start()
+
+        with source_of(database) as source, pytest.raises(ConnectError, match=r"standby.*delay\.interval"):
+            source.read()
+        with source_of(database, timestamp_delay_interval_ms=0) as source:
+            assert ids(source, 1) == [1]
 
 
 def test_a_read_only_user_waits_only_for_writers_to_its_own_table(database: Database) -> None:

@@ -16,6 +16,8 @@ class OpenTransactions(NamedTuple):
     prepared: frozenset[str] = frozenset()
     """The transactions that are prepared for two-phase commit. A transaction's name changes when it is
     prepared."""
+    rows: frozenset[tuple[Any, ...]] = frozenset()
+    """The positions of uncommitted rows, which stand in for transactions in MariaDB. Never log them."""
 
 
 @dataclass
@@ -27,8 +29,8 @@ class Barrier:
     waiting_for: OpenTransactions
 
     def is_passed(self, now: OpenTransactions, now_s: float) -> bool:
-        running, prepared = self.waiting_for
+        running, prepared, rows = self.waiting_for
         may_be_prepared_now = bool(running - now.running)
         prepared = now.prepared if may_be_prepared_now else prepared & now.prepared
-        self.waiting_for = OpenTransactions(running & now.running, prepared)
+        self.waiting_for = OpenTransactions(running & now.running, prepared, rows & now.rows)
         return not any(self.waiting_for) and now_s >= self.earliest_s

@@ -82,7 +82,7 @@ class SourceConfig(DatabaseConfig):
     timestamp_delay_interval_ms: int | None = setting(default=None, at_least=0, at_most=2**40)
     """How long to wait before reading a new row, so that earlier rows can still be committed.
 
-    The default is 0 if the database can list its open transactions, and 30,000 otherwise.
+    The default is 30,000 for MariaDB, and 0 otherwise. A PostgreSQL standby requires this setting.
     """
     validate_non_null: bool = True
     """Whether to fail the task if a table's id column, or all of its timestamp columns, are nullable. Rows

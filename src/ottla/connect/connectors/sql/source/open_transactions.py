@@ -3,7 +3,8 @@
 None of the queries requires special privileges.
 """
 
-from typing import Final
+from collections import Counter
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy import exc
@@ -28,13 +29,13 @@ _ON_TABLE: Final = """
 """This condition includes the table's sequence, because a transaction can take an id from the sequence and
 insert the row later."""
 _PREPARED: Final = "SELECT transaction::text FROM pg_prepared_xacts WHERE database = current_database()"
+_COMPARED_ROWS_MAX: Final = 10_000
 
 
-def can_list_transactions(connection: sa.Connection) -> bool:
-    """Return whether the database can list its open transactions. A PostgreSQL standby can't."""
-    if connection.dialect.name == "postgresql":
-        return not connection.scalar(sa.text("SELECT pg_is_in_recovery()"))
-    return connection.dialect.name == "sqlite"
+def is_standby(connection: sa.Connection) -> bool:
+    """Return whether the database is a PostgreSQL standby, which can't list open transactions."""
+    is_postgres = connection.dialect.name == "postgresql"
+    return is_postgres and bool(connection.scalar(sa.text("SELECT pg_is_in_recovery()")))
 
 
 def open_transactions(
@@ -52,6 +53,20 @@ def open_transactions(
     if connection.dialect.name == "sqlite" and not id_column and _has_writer(connection):
         return OpenTransactions(frozenset({"of the writer"}))
     return OpenTransactions()  # SQLite has one writer at a time, so its ids are committed in order
+
+
+def uncommitted_rows(connection: sa.Connection, positions: sa.Select[Any]) -> OpenTransactions:
+    """Return the rows among the highest `positions` that MariaDB hasn't committed yet.
+
+    Listing its transactions would need the PROCESS privilege, so we compare a dirty read with a normal one.
+    """
+    query = positions.order_by(*map(sa.desc, positions.selected_columns)).limit(_COMPARED_ROWS_MAX)
+    connection.exec_driver_sql("COMMIT")  # a running transaction can't change its isolation level
+    connection.exec_driver_sql("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED")
+    written = Counter(map(tuple, connection.execute(query)))
+    connection.exec_driver_sql("COMMIT")
+    committed = Counter(map(tuple, connection.execute(query)))
+    return OpenTransactions(rows=frozenset(written - committed))
 
 
 def _has_writer(connection: sa.Connection) -> bool:

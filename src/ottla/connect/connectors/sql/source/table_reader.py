@@ -19,18 +19,23 @@ from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.sql.parameters import INVALID_VALUE
 from ottla.connect.connectors.sql.source import bulk
-from ottla.connect.connectors.sql.source.barrier import Barrier
+from ottla.connect.connectors.sql.source.barrier import Barrier, OpenTransactions
 from ottla.connect.connectors.sql.source.bulk import Rows
 from ottla.connect.connectors.sql.source.config import SourceConfig
 from ottla.connect.connectors.sql.source.fields import Fields
 from ottla.connect.connectors.sql.source.ids import assigns_ascending_ids, is_view, last_issued_id
-from ottla.connect.connectors.sql.source.open_transactions import can_list_transactions, open_transactions
+from ottla.connect.connectors.sql.source.open_transactions import (
+    is_standby,
+    open_transactions,
+    uncommitted_rows,
+)
 from ottla.connect.connectors.sql.source.positions import Condition, Order
 from ottla.connect.connectors.sql.tables import TableName, reflect, result_types
 from ottla.connect.converters.values.invalid_value import InvalidValue
 
 _log: Final = logging.getLogger("ottla.connect")
-_BLIND_DELAY_MS: Final = 30_000
+_MYSQL_DELAY_MS: Final = 30_000
+"""Covers a statement that has taken its id or timestamp, but is waiting for a lock to write its row."""
 _ROUNDING: Final = timedelta(seconds=1)
 """A margin for rounding: if a column only stores whole seconds, a new row's timestamp can look this old."""
 _WARNING_S: Final = 60
@@ -97,7 +102,7 @@ class TableReader:
         order = self._order = self._order or self._find_order(connection)
         if self.barrier is None:
             self.barrier = self._new_barrier(connection, order, offset, now_s)
-        if self.barrier is not None and self._is_passed(connection, order, self.barrier, now_s):
+        if self.barrier is not None and self._is_passed(connection, order, offset, self.barrier, now_s):
             position = self.barrier.position
             self.barrier = None
             self._transaction_warning = None
@@ -172,10 +177,7 @@ class TableReader:
     def _new_barrier(
         self, connection: sa.Connection, order: Order, offset: Position, now_s: float
     ) -> Barrier | None:
-        delay_ms = self._config.timestamp_delay_interval_ms
-        if delay_ms is None:
-            delay_ms = 0 if can_list_transactions(connection) else _BLIND_DELAY_MS
-
+        delay_ms = self._delay_ms(connection)
         conditions = order.after(offset)
         if order.timestamp_names:
             self._check_timestamps(connection, order)
@@ -191,7 +193,21 @@ class TableReader:
             return None
 
         self._waiting_since_s = now_s + delay_ms / 1000
-        return Barrier(position, now_s + delay_ms / 1000, self._open_transactions(connection, order))
+        waiting_for = self._open_transactions(connection, order, offset, position)
+        return Barrier(position, now_s + delay_ms / 1000, waiting_for)
+
+    def _delay_ms(self, connection: sa.Connection) -> int:
+        if self._config.timestamp_delay_interval_ms is not None:
+            return self._config.timestamp_delay_interval_ms
+        if connection.dialect.name == "mysql":
+            return _MYSQL_DELAY_MS
+        if is_standby(connection):
+            raise ConnectError(
+                "A standby can't list the primary's open transactions, so their rows could be missed. "
+                "Connect to the primary, or set timestamp.delay.interval.ms above your longest transaction "
+                "plus the standby's lag."
+            )
+        return 0
 
     def _future_rows_warning(self, connection: sa.Connection, order: Order, now: datetime) -> str | None:
         soon = now + timedelta(seconds=_WARNING_S)
@@ -247,20 +263,28 @@ class TableReader:
                 f"Each {order.timestamp_names[0]} must be a string such as 2026-01-31 12:00:00."
             )
 
-    def _is_passed(self, connection: sa.Connection, order: Order, barrier: Barrier, now_s: float) -> bool:
+    def _is_passed(
+        self, connection: sa.Connection, order: Order, offset: Position, barrier: Barrier, now_s: float
+    ) -> bool:
         if not any(barrier.waiting_for):
             return now_s >= barrier.earliest_s
-        if barrier.is_passed(self._open_transactions(connection, order), now_s):
+        if barrier.is_passed(self._open_transactions(connection, order, offset, barrier.position), now_s):
             return True
 
         if now_s >= self._waiting_since_s + _WARNING_S:
             names = ", ".join(sorted(barrier.waiting_for.running | barrier.waiting_for.prepared))
+            names = names or "see information_schema.innodb_trx"
             self._transaction_warning = (
                 f"New rows of {self.name} are waiting for these transactions to finish: {names}."
             )
         return False
 
-    def _open_transactions(self, connection: sa.Connection, order: Order) -> Any:
+    def _open_transactions(
+        self, connection: sa.Connection, order: Order, offset: Position, position: Any
+    ) -> OpenTransactions:
+        if connection.dialect.name == "mysql":
+            positions = self._select(*order.terms).where(*order.after(offset), order.up_to(position))
+            return uncommitted_rows(connection, positions)
         name = self._table and self._table.quoted()
         return open_transactions(connection, name, None if order.timestamp_names else order.id_name)
 
