@@ -102,7 +102,7 @@ CHANGES: Final = (
     "insert into last values (1)",
 )
 CASES: Final = {
-    "plain": {},
+    "plain": {"interval.handling.mode": "numeric"},
     "modes": {
         "table.include.list": r"public\.(kinds|pairs|beds)",
         "column.exclude.list": r"public\.beds\.note",
@@ -119,6 +119,7 @@ CASES: Final = {
         "table.include.list": r"public\.(kinds|reports)",
         "column.exclude.list": r".*\.timestamp\(6\),.*\.scan",
         "decimal.handling.mode": "double",
+        "interval.handling.mode": "numeric",
         "time.precision.mode": "connect",
         "binary.handling.mode": "base64",
         "snapshot.mode": "no_data",

@@ -149,8 +149,8 @@ class CaptureConfig(Configurable):
     By default, all columns are included.
     """
     column_exclude_list: list[str] = setting(default=[], other_key="column.blacklist", check=check_regexes)
-    """Regular expressions for the columns (`SCHEMA.TABLE.COLUMN`) to exclude from record values. Record keys
-    aren't affected."""
+    """Regular expressions for the columns (`SCHEMA.TABLE.COLUMN`) to exclude from record values. An excluded
+    key column also needs a mask."""
     message_key_columns: str = setting(default="", check=_key_columns)
     """Columns to use as the record key instead of the primary key, as `SCHEMA.TABLE:COLUMN,COLUMN;...`.
 
@@ -165,8 +165,9 @@ class CaptureConfig(Configurable):
     time_precision_mode: Literal["adaptive", "adaptive_time_microseconds", "connect"] = "adaptive"
     """The precision of time values. `adaptive` uses milliseconds or microseconds to suit the column, and
     `connect` always uses milliseconds."""
-    interval_handling_mode: Literal["numeric", "string"] = "numeric"
-    """How to represent `interval` values: as a number of microseconds, or as an ISO 8601 string."""
+    interval_handling_mode: Literal["numeric", "string"] | None = None
+    """How to represent `interval` values: as an ISO 8601 string, or as microseconds with 30.4375 days per
+    month. If unset, values are microseconds, and those with months are invalid."""
     binary_handling_mode: Literal["bytes", "base64", "base64-url-safe", "hex"] = "bytes"
     """How to represent `bytea` values."""
     hstore_handling_mode: Literal["json", "map"] = "json"
@@ -175,8 +176,9 @@ class CaptureConfig(Configurable):
     """How to adjust field names. `avro` replaces each character that Avro doesn't allow with `_`."""
     sanitize_field_names: bool = setting(default=False, importance="LOW")
     """The legacy equivalent of `field.name.adjustment.mode=avro`."""
-    include_unknown_datatypes: bool = False
-    """Whether to include columns of unsupported types, as the bytes of their text representation."""
+    include_unknown_datatypes: bool | None = None
+    """Whether to include columns of unsupported types, as the bytes of their text representation, or to omit
+    them. If unset, such a column stops capture."""
     unavailable_value_placeholder: str = setting(
         default=PLACEHOLDER, other_key="toasted.value.placeholder", check=check_not_empty, importance="LOW"
     )
@@ -281,7 +283,7 @@ class CaptureConfig(Configurable):
             intervals=self.interval_handling_mode,
             binaries=self.binary_handling_mode,
             hstores=self.hstore_handling_mode,
-            includes_unknown=self.include_unknown_datatypes,
+            includes_unknown=bool(self.include_unknown_datatypes),
         )
 
     def libpq_options(self) -> dict[str, str]:

@@ -15,10 +15,10 @@ from ottla.connect.connectors.postgres import foreign_settings
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.database.history import DIFFERENT_HISTORY
 from ottla.connect.connectors.postgres.database.publication import (
+    check_exclusions,
     complete_publication,
     ensure_publication,
     log_keyless_tables,
-    log_unmatched_exclusions,
     published_tables,
 )
 from ottla.connect.connectors.postgres.database.session import Session
@@ -202,9 +202,9 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             first = CaptureProgress(0, table_oid=0 if self.takes_snapshots else None)
             progress = await self._review_catalog(await self._after_requests(stored) or first)
             await log_keyless_tables(session, self)
-            await log_unmatched_exclusions(session, self)
-            tables = inventory.decode(progress.inventory)
-            progress = progress._replace(matched=inventory.check_patterns(tables, self, progress.matched))
+            matched = inventory.check_patterns(inventory.decode(progress.inventory), self, progress.matched)
+            matched += tuple(await check_exclusions(session, self, progress.matched))
+            progress = progress._replace(matched=matched)
 
             if stored is not None:
                 await self.task.advance(self._events.partition, progress.offset())

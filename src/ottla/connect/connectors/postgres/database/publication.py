@@ -1,8 +1,9 @@
 """Creates the publication, and finds out which tables it includes and which are missing."""
 
 import logging
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
+from zlib import crc32
 
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
@@ -16,6 +17,7 @@ _TABLES: Final = """
     WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
         AND c.oid >= 16384 AND nspname <> 'information_schema'
 """
+_SCHEMAS: Final = "SELECT nspname FROM pg_namespace"
 _PUBLICATION: Final = """
     SELECT puballtables, obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = %s
 """
@@ -187,14 +189,30 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
     return problems + await _lost_partitions(session, config)
 
 
-async def log_unmatched_exclusions(session: Session, config: CaptureConfig) -> None:
-    """Log the exclusions that don't match anything.
+async def check_exclusions(session: Session, config: CaptureConfig, matched: Collection[int]) -> list[int]:
+    """Raise ConnectError if an exclusion has never matched, because a typo would publish a table's rows.
 
-    They don't trigger an alert, because they may be meant for future tables.
+    `matched` has the checksums of those that once did. Returns the checksums to remember. A pattern with a
+    wildcard may be meant for future tables, so it is only logged, unless it just lacks the schema.
     """
     tables = await _tables(session)
     for problem in _unmatched("exclude", config.schema_exclude_list, config.table_exclude_list, tables):
         _log.warning("%s", problem)
+
+    checksums = []
+    for patterns, names in (
+        (config.schema_exclude_list, [name for (name,) in await session.query(_SCHEMAS)]),
+        (config.table_exclude_list, [f"{table.schema}.{table.name}" for table in tables]),
+    ):
+        for pattern in filter(None, patterns):
+            if (checksum := crc32(pattern.encode())) in matched or matches([pattern], *names):
+                checksums.append(checksum)
+            elif not {"*", "+"} & set(pattern) or matches([pattern], *(n.partition(".")[2] for n in names)):
+                raise ConnectError(
+                    f"The exclusion {pattern} would exclude nothing. Correct or remove it, and write a table "
+                    "as SCHEMA.TABLE. For one that doesn't exist yet, end the pattern with .*"
+                )
+    return checksums
 
 
 async def _may_add_tables(session: Session, config: CaptureConfig) -> bool:

@@ -113,12 +113,21 @@ class Catalog:
         if (codec := self._codecs.of(column.type)) is not None:
             field = structs.replace(field_of(index, column, codec), name=self._config.field_name(column.name))
             if (mask := self._config.mask_of(*names)) is None:
+                if is_key and matches(self._config.column_exclude_list, *names):
+                    raise ConnectError(
+                        f"The column {names[0]} is excluded, but would be sent in the record key. Hash it "
+                        "with a mask, or choose another key with message.key.columns."
+                    )
                 return field
             return mask.mask_key_field(field, column.type) if is_key else mask.in_value(field, column.type)
 
         problem = f"The column {names[0]} has the unknown type {column.type.name}"
         if is_key:
             raise ConnectError(f"{problem}, and is part of the key. Set include.unknown.datatypes=true.")
+        if self._config.include_unknown_datatypes is None and not self._config.is_tolerant:
+            raise ConnectError(
+                f"{problem}. Set include.unknown.datatypes=true to send its text, or false to omit it."
+            )
         if problem not in self._reported:
             self._reported.add(problem)
             _log.warning("%s. It is skipped unless you set include.unknown.datatypes=true.", problem)

@@ -59,7 +59,7 @@ class CaptureProgress(NamedTuple):
     last_commit: LastCommit | None = None
     """Identifies the history that `position` belongs to. See `database/history.py`."""
     matched: tuple[int, ...] = ()
-    """The checksums of the mask and exclusion patterns that have matched a column."""
+    """The checksums of the mask and exclusion patterns that have matched a column, table or schema."""
     stopped: tuple[int, ...] = ()
     """The oids of the outboxes that have stopped capture, until they are captured. See `outboxes.py`."""
 

@@ -116,7 +116,7 @@ class Codecs:
 
     decimals: str = "precise"
     times: str = "adaptive"
-    intervals: str = "numeric"
+    intervals: str | None = None
     binaries: str = "bytes"
     hstores: str = "json"
     includes_unknown: bool = False
@@ -228,7 +228,8 @@ class Codecs:
     def _interval(self) -> Codec:
         if self.intervals == "string":
             return Codec(named(Type.STRING, "time.Interval"), text_format.to_iso_duration, "PT0S")
-        return Codec(named(Type.INT64, "time.MicroDuration"), text_format.parse_interval_us, "PT0S")
+        decode = text_format.parse_interval_us if self.intervals else _exact_interval_us
+        return Codec(named(Type.INT64, "time.MicroDuration"), decode, "PT0S")
 
     def _hstore(self) -> Codec:
         if self.hstores == "map":
@@ -236,6 +237,15 @@ class Codecs:
                 Schema(Type.MAP, key_schema=_STRING, value_schema=_STRING.as_optional()), text_format.hstore
             )
         return Codec(_JSON, lambda text: msgspec.json.encode(text_format.hstore(text)).decode())
+
+
+def _exact_interval_us(text: str) -> int:
+    if {"Y", "M"} & set(text.partition("T")[0]):
+        raise UnsupportedValue(
+            "Months and years have no fixed number of microseconds. Set interval.handling.mode=string, or "
+            "numeric to count a month as 30.4375 days."
+        )
+    return text_format.parse_interval_us(text)
 
 
 def _zoned_timestamp(digits: int) -> Codec:
