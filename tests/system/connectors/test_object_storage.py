@@ -168,7 +168,7 @@ def test_a_recreated_topic_does_not_overwrite_objects(deployment: Deployment, se
     with Admin(bootstrap_servers=deployment.node.bootstrap) as admin:
         admin.delete_topics([topic])
     deployment.kafka.produce(topic, b"4")
-    deployment.worker.expect(lambda: "choose another topics.dir" in deployment.worker.log)
+    deployment.worker.expect(lambda: "deleted and recreated" in deployment.worker.log)
     assert server.lines(f"topics/{topic}") == [b"1", b"2", b"3"]
     deployment.worker.request("DELETE", f"/connectors/{topic}")
 
