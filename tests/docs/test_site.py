@@ -56,7 +56,7 @@ TERMS_BY_PAGE = {
         *("fsync", "durability", "idempotence", "exactly-once"),
         *("log compaction", "retention", "tombstone"),
     ],
-    "streams/applications": ["state store"],
+    "streams/operations": ["state store"],
     "streams/windows": ["watermark", "late records"],
     "streams/interactive-queries": ["interactive queries"],
 }
@@ -100,7 +100,7 @@ ANSWERS = {
         "cuantas particiones": "es/guide#cuántas-particiones-debo-elegir",
         "puerto 9092 en uso": "es/troubleshooting#el-puerto-9092-ya-está-en-uso",
         "instalar con uv": "es/installation#instalar-con-uv",
-        "iniciar un nodo": "es/quickstart#otras-formas-de-iniciar-un-nodo",
+        "iniciar un nodo": "es/quickstart#1-iniciar-un-nodo",
     },
 }
 """For the home page of each language: queries, and the section that answers each."""
@@ -300,7 +300,7 @@ def test_search_ranks_reference_pages_and_the_other_language_last(
         page.locator(RESULTS).last.scroll_into_view_if_needed()
         return [name for name, _ in groupby(map(kind, shown_results(page)))]
 
-    open_search(page, address + home)("tombstone")
+    open_search(page, address + home)("bootstrap")
     wait_until(kinds_after_scrolling, equals=order, interval_s=0.2, timeout_s=20)
     results = shown_results(page)
     assert len(set(results)) == len(results) > 10, "More results load, and none is repeated."
