@@ -6,19 +6,24 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from obstore.store import LocalStore
 
+from ottla.connect.connectors.object_storage.sink import S3SinkConnector
 from ottla.connect.connectors.object_storage.store import Store
 from ottla.host.object_stores.directory import DirectoryObjects
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from tests.support.nodes.start_command import started
+
+
+def sink_store(folder: Path) -> Store:
+    return S3SinkConnector.from_properties({"store.folder": str(folder)}).new_store()
+
 
 Create = Callable[[Path], object]
 CREATORS: dict[str, Create] = {
     "log": lambda path: LocalDisk(on_failed_removal=print).make_dir(str(path)),
     "backup": lambda path: DirectoryObjects(path, creates=True),
     "tier": lambda path: asyncio.run(DirectoryObjects(path.parent).create(f"{path.name}/a", b"")),
-    "sink": lambda path: asyncio.run(Store(LocalStore(path.parent), 100).put(f"{path.name}/a", b"")),
+    "sink": lambda path: asyncio.run(sink_store(path.parent).put(f"{path.name}/a", b"")),
 }
 
 

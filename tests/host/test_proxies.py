@@ -16,7 +16,7 @@ from ottla.client.schemas.rest_client import Login, RegistryClient
 from ottla.client.serdes.serde import RegistryError
 from ottla.connect import ConnectError, Retry
 from ottla.connect.connectors.object_storage.sink import S3SinkConnector
-from ottla.host.object_stores.s3 import S3Objects
+from ottla.host.object_stores.s3 import open_bucket
 from ottla.host.ports import StoreUnavailable
 from ottla.host.proxies import add_this_machine_to_no_proxy
 from ottla.net.provider_endpoint import ProviderEndpoint
@@ -48,7 +48,7 @@ def service(url: str) -> None:
 
 
 def backup(url: str) -> None:
-    store = S3Objects("s3://b", {"endpoint": url, "access_key_id": "a", "secret_access_key": "b"})
+    store = open_bucket("s3://b", {"endpoint": url, "access_key_id": "a", "secret_access_key": "b"})
     with suppress(StoreUnavailable):
         asyncio.run(store.get("key"))
 

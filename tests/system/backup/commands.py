@@ -67,7 +67,7 @@ def is_ready(address: str) -> bool:
     return False
 
 
-def committed(bootstrap: str, topic: str, partition: int = 0) -> list[bytes | None]:
+def committed(bootstrap: str, topic: str, partition: int = 0, timeout_s: float = 60) -> list[bytes | None]:
     consumer = Consumer(
         {
             "bootstrap.servers": bootstrap,
@@ -79,7 +79,7 @@ def committed(bootstrap: str, topic: str, partition: int = 0) -> list[bytes | No
     )
     consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING)])
     values = []
-    while (message := consumer.poll(60)) is not None and not message.error():
+    while (message := consumer.poll(timeout_s)) is not None and not message.error():
         values.append(message.value())
     consumer.close()
     return values

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from Crypto.PublicKey import RSA  # it is pycryptodome
 
-from ottla.host.object_stores.s3 import S3Objects
+from ottla.host.object_stores.s3 import open_bucket
 from tests.support.waiting import wait_until
 from tests.system.backup.commands import committed
 from tests.system.connectors.s3_server import BUCKET, SECRET, USER, S3Server
@@ -65,7 +65,7 @@ def test_reading_past_the_end_of_a_truncated_object_is_not_an_outage(tmp_path: P
     with S3Server(tmp_path) as s3:
         s3.bucket.put("tier/segment.log", b"0123456789")
         options = {"endpoint": s3.url, "access_key_id": USER, "secret_access_key": SECRET}
-        store = S3Objects(f"s3://{BUCKET}/tier", options)
+        store = open_bucket(f"s3://{BUCKET}/tier", options)
 
         assert asyncio.run(store.get("segment.log", range(5, 20))) == b"56789"
         assert asyncio.run(store.get("segment.log", range(10, 20))) == b""

@@ -26,7 +26,8 @@ TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "1", "intern
 
 
 class TieredCluster:
-    def __init__(self, cluster: OurCluster, store: Path) -> None:
+    def __init__(self, cluster: OurCluster, store: Path, topic: str = TOPIC) -> None:
+        self.topic = topic
         self.cluster = cluster
         self.store = store
         self.committed: list[bytes] = []
@@ -37,10 +38,10 @@ class TieredCluster:
 
     def create(self, replicas: str = "1") -> None:
         configs = [word for name, value in TIERED.items() for word in ("--config", f"{name}={value}")]
-        self.tool("topics", "--create", "--topic", TOPIC, "--replica-assignment", replicas, *configs)
+        self.tool("topics", "--create", "--topic", self.topic, "--replica-assignment", replicas, *configs)
 
     def configure(self, configs: str) -> None:
-        self.tool("configs", "--alter", "--topic", TOPIC, "--add-config", configs)
+        self.tool("configs", "--alter", "--topic", self.topic, "--add-config", configs)
 
     def write(self, transactions: int) -> None:
         """Write transactions that span segments. Every third one is aborted."""
@@ -53,7 +54,7 @@ class TieredCluster:
             self._count += len(values)
             producer.begin_transaction()
             for value in values:
-                producer.produce(TOPIC, value, partition=0)
+                producer.produce(self.topic, value, partition=0)
             assert producer.flush(60) == 0
             if number % 3 == 1:
                 producer.abort_transaction(60)
@@ -62,7 +63,7 @@ class TieredCluster:
                 self.committed += values
 
     def local_segments(self, node_id: int) -> list[int]:
-        files = (self.cluster.nodes[node_id].directory / f"data/{TOPIC}-0").glob("*.log")
+        files = (self.cluster.nodes[node_id].directory / f"data/{self.topic}-0").glob("*.log")
         return sorted(int(file.stem) for file in files)
 
     def objects(self, suffix: str = "") -> list[Path]:
@@ -75,10 +76,10 @@ class TieredCluster:
 
 @contextmanager
 def tiered_cluster(
-    directory: Path, brokers: int = 1, properties: Mapping[str, str] = {}, **options: Any
+    directory: Path, brokers: int = 1, properties: Mapping[str, str] = {}, topic: str = TOPIC, **options: Any
 ) -> Iterator[TieredCluster]:
     """Yield a cluster without topics. Its store is a directory, unless `properties` name another one."""
     store = directory / "store"
     settings = {"ottla.remote.log.storage.url": str(store), **QUICK, **properties}
     with our_cluster(directory, controllers=1, brokers=brokers, properties=settings, **options) as cluster:
-        yield TieredCluster(cluster, store)
+        yield TieredCluster(cluster, store, topic)

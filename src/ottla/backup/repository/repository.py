@@ -229,7 +229,10 @@ class Repository:
         return None if content is None else content.decode(errors="replace").strip()
 
     async def set_successor(self, cluster_id: str) -> None:
+        """Hand the backup over to a restored cluster. Raises BackupError if another cluster was first."""
         await self._store.create(_OWNER, cluster_id.encode())
+        if (successor := await self.successor()) != cluster_id:
+            raise BackupError(f"The backup has already been handed over to cluster {successor}.")
 
     async def check_writable(self, series: int, numbers: Iterable[int] = ()) -> None:
         """Like `check_present`, but also raise ClusterReplaced if the backup was handed over."""

@@ -1,119 +1,86 @@
-"""An `ObjectStore` backed by a bucket on S3 or a compatible server.
-
-We call obstore's blocking API in threads, because its asynchronous API can crash a process that exits soon
-afterwards.
-"""
+"""Opens a bucket on S3 or a compatible server, for backups, standbys, tiered storage and the S3 sink."""
 
 import os
-import re
-from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Mapping
 from datetime import timedelta
-from functools import partial
 from typing import Any, Final
+from urllib.parse import unquote
 
-from obstore.exceptions import AlreadyExistsError, BaseError
+from obstore.exceptions import BaseError
 from obstore.store import S3Store
 
-from ottla.host.object_stores.threads import consume_in_thread, run_in_daemon_thread
-from ottla.host.ports import StoreUnavailable
+from ottla.host.object_stores.bucket import PART_BYTES, Bucket
+from ottla.host.object_stores.failures import SettingNames, StoreFailure
 from ottla.host.proxies import add_this_machine_to_no_proxy
 
-_CAUSES: Final = (
-    r"<Code>(\w+)</Code>",
-    r"(status code: \d+)",
-    r"\b(InvalidCertificate|ConnectionRefused|ConnectionReset|TimedOut|dns error)\b",
-)
-"""Patterns that extract the cause from obstore's long error messages."""
-_CHECK_ACCESS: Final = (
-    "Check the bucket, and AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
-)
-_CHECK_TRUST: Final = (
-    "Check the certificate's names and dates. For a private CA, set SSL_CERT_FILE to its PEM file."
-)
-_AFTER_THE_END: Final = "status code: 416"
-"""The error for a range that starts beyond the end of the object."""
+_ENDPOINT_VARIABLES: Final = ("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT")
+"""The variables that name the server, in order of precedence."""
+_RETRY_S: Final = 30
 
 
-class S3Objects:
-    """The objects at `s3://BUCKET/PREFIX`."""
+def open_bucket(
+    url: str,
+    options: Mapping[str, str],
+    *,
+    names: SettingNames | None = None,
+    client_options: Mapping[str, object] = {},
+    credentials: Callable[[], Any] | None = None,
+    part_bytes: int = PART_BYTES,
+    retry_s: float = _RETRY_S,
+) -> Bucket:
+    """Return the objects at `s3://BUCKET/PREFIX`. Raises StoreFailure.
 
-    def __init__(self, url: str, options: Mapping[str, str]) -> None:
-        """`options` go to obstore, and override the `AWS_*` variables. Raises StoreUnavailable."""
-        self._url = url
-        with self._using():
-            self._bucket = _open_bucket(url, options)
+    Args:
+        options: obstore's options. Those that aren't given come from the `AWS_*` variables.
+        names: The names that error messages use for the settings.
+        credentials: Returns the credentials for a request, instead of the keys in `options`.
+    """
+    names = names or _names_of(options)
+    config: dict[str, Any] = {"checksum_algorithm": "SHA256", **options}  # Object Lock requires a checksum
 
-    async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
-        def upload(content: Iterator[bytes]) -> None:
-            with self._using():
-                self._bucket.put(key, content, max_concurrency=2)
+    # obstore merges its options with the environment one by one, and prefers the variable for S3 alone.
+    endpoints = [config.pop("endpoint", None), *map(os.environ.get, _ENDPOINT_VARIABLES)]
+    if endpoint := next(filter(None, endpoints), "").rstrip("/"):
+        config["aws_endpoint_url_s3"] = endpoint
+    if credentials := credentials or _own_keys(options):
+        config["skip_signature"] = False
 
-        await consume_in_thread(parts, upload)
+    bucket, _, prefix = url.removeprefix("s3://").partition("/")
+    client: Any = {"allow_http": endpoint.startswith("http:"), "timeout": "120s", **client_options}
 
-    async def create(self, key: str, content: bytes | bytearray) -> bool:
-        with self._using(), suppress(AlreadyExistsError):
-            await run_in_daemon_thread(
-                partial(self._bucket.put, key, content, mode="create", use_multipart=False)
-            )
-            return True
-        return await self.get(key) == content  # a retry may find what our own first attempt wrote
-
-    async def get(self, key: str, positions: range | None = None) -> bytes | None:
-        def download() -> bytes:
-            if positions is None:
-                return bytes(self._bucket.get(key).bytes())
-            try:
-                return bytes(self._bucket.get_range(key, start=positions.start, end=positions.stop))
-            except BaseError as error:
-                if _AFTER_THE_END in str(error):
-                    return b""
-                raise
-
-        with self._using(), suppress(FileNotFoundError):
-            return await run_in_daemon_thread(download)
-        return None
-
-    async def names(self, directory: str) -> list[str]:
-        def keys() -> Iterator[str]:
-            if directory:  # page by page, because a directory can hold 500,000 objects
-                yield from (entry["path"] for page in self._bucket.list(directory) for entry in page)
-            else:
-                listing = self._bucket.list_with_delimiter()
-                yield from listing["common_prefixes"]
-                yield from (entry["path"] for entry in listing["objects"])
-
-        names = (key.removeprefix(f"{directory}/").partition("/")[0] for key in keys())
-        with self._using():
-            return await run_in_daemon_thread(lambda: sorted(set(names)))
-
-    async def delete(self, keys: Sequence[str]) -> None:
-        with self._using():
-            await run_in_daemon_thread(partial(self._bucket.delete, keys))
-
-    @contextmanager
-    def _using(self) -> Iterator[None]:
-        """Translate obstore's errors into a short StoreUnavailable that doesn't leak credentials."""
-        try:
-            yield
-        except (BaseError, OSError, ValueError) as error:
-            causes = (found[1] for pattern in _CAUSES if (found := re.search(pattern, str(error))))
-            cause = next(causes, type(error).__name__)
-            advice = _CHECK_TRUST if cause == "InvalidCertificate" else _CHECK_ACCESS
-            raise StoreUnavailable(f"The store {self._url} can't be used: {cause}. {advice}") from None
-
-
-def _open_bucket(url: str, options: Mapping[str, str]) -> S3Store:
-    settings: dict[str, Any] = dict(options)
-    endpoint = (
-        settings.get("endpoint") or os.environ.get("AWS_ENDPOINT_URL") or os.environ.get("AWS_ENDPOINT", "")
-    )
+    def new_store(retry_s: float) -> S3Store:
+        return S3Store(
+            bucket,
+            prefix=unquote(prefix).strip("/") or None,
+            config=config,  # type: ignore[arg-type]
+            client_options=client,
+            retry_config={
+                "max_retries": 1_000 if retry_s else 0,
+                "retry_timeout": timedelta(seconds=retry_s),
+            },
+            credential_provider=credentials,
+        )
 
     add_this_machine_to_no_proxy()
-    return S3Store.from_url(
-        url,
-        checksum_algorithm="SHA256",  # with object lock, Amazon S3 requires a checksum
-        client_options={"allow_http": endpoint.startswith("http:"), "timeout": "120s"},
-        retry_config={"max_retries": 5, "retry_timeout": timedelta(seconds=30)},
-        **settings,
+    try:
+        store = new_store(0)
+        uploads = new_store(retry_s) if retry_s else store
+    except (BaseError, ValueError) as error:
+        advice = f"Check the URL, {names.endpoint}, {names.keys}."
+        raise StoreFailure(url, type(error).__name__, advice, is_transient=False) from None
+    return Bucket(store, url, names, uploads=uploads, part_bytes=part_bytes, retry_s=retry_s)
+
+
+def _own_keys(options: Mapping[str, str]) -> Callable[[], Any] | None:
+    """Return a provider of the given keys, because obstore would add the environment's session token."""
+    if not {"access_key_id", "secret_access_key"} <= options.keys():
+        return None
+    keys = {name: options[name] for name in ("access_key_id", "secret_access_key")}
+    return lambda: {**keys, "token": options.get("session_token"), "expires_at": None}
+
+
+def _names_of(options: Mapping[str, str]) -> SettingNames:
+    given = {"endpoint": "endpoint", "region": "region", "access_key_id": "keys"}
+    return SettingNames(
+        **{name: f"the configured {name}" for option, name in given.items() if option in options}
     )

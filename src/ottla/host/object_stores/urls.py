@@ -26,8 +26,8 @@ def store_from_url(
             return DirectoryObjects(Path(unquote(path)), is_private=is_private, creates=creates)
         case ["s3", location] if "@" not in location:
             try:
-                from ottla.host.object_stores.s3 import S3Objects
+                from ottla.host.object_stores.s3 import open_bucket
             except ModuleNotFoundError:
                 raise StoreUnavailable(f"S3 requires the obstore package. {install_advice('s3')}") from None
-            return S3Objects(url, s3_options or {})
+            return open_bucket(url, s3_options or {})
     raise StoreUnavailable("A store URL must be a directory or s3://BUCKET/PREFIX.")

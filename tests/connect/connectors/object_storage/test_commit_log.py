@@ -10,6 +10,8 @@ from ottla.client.core.stored_offset import StoredOffset
 from ottla.connect import ConnectError, Retry
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, Fenced
 from ottla.connect.connectors.object_storage.store import Store
+from ottla.host.object_stores.bucket import Bucket
+from ottla.host.object_stores.failures import SettingNames
 
 pytestmark = pytest.mark.integration
 
@@ -21,13 +23,13 @@ class EventfulStore(Store):
     """Something happens at one step. Each request has a step before it and one after it."""
 
     def __init__(self, bucket: MemoryStore, step: int = -1, event: Event | None = None) -> None:
-        super().__init__(bucket, 2**20)
+        super().__init__(Bucket(bucket, "memory", SettingNames()))
         self.steps_left, self._event = step, event
 
     @asynccontextmanager
-    async def _request(self, action: str) -> AsyncIterator[None]:
+    async def _request(self) -> AsyncIterator[None]:
         await self._step()
-        async with super()._request(action):
+        async with super()._request():
             yield
         await self._step()
 

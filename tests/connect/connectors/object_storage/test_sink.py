@@ -29,7 +29,7 @@ from ottla.connect.connectors.object_storage.formats import JsonLines
 from ottla.connect.connectors.object_storage.sink import S3SinkConnector
 from ottla.connect.converters.json.converter import JsonConverter
 from ottla.testing import SinkDriver, check_sink
-from tests.connect.connectors.http.peers import Reply, WebServer
+from tests.system.object_stores.amazon import BUCKET, SECRET, USER, Amazon
 
 pytestmark = pytest.mark.integration
 
@@ -350,10 +350,10 @@ def test_a_field_value_cannot_escape_its_directory(tmp_path: Path) -> None:
 def test_uploads_and_copies_request_encryption() -> None:
     async def publish(url: str) -> None:
         keys = {
-            "s3.bucket.name": "b",
+            "s3.bucket.name": BUCKET,
             "store.url": url,
-            "aws.access.key.id": "a",
-            "aws.secret.access.key": "b",
+            "aws.access.key.id": USER,
+            "aws.secret.access.key": SECRET,
         }
         store = S3SinkConnector.from_properties(
             keys | {"s3.ssea.name": "aws:kms", "s3.sse.kms.key.id": "k"}
@@ -361,12 +361,10 @@ def test_uploads_and_copies_request_encryption() -> None:
         await store.put("a", b"1")
         await store.copy("a", "b")
 
-    with WebServer(lambda _: Reply(headers={"ETag": "1"})) as server:
-        asyncio.run(publish(server.url))
-    assert [call.headers["x-amz-server-side-encryption-aws-kms-key-id"] for call in server.calls] == [
-        "k",
-        "k",
-    ]
+    with Amazon() as amazon:
+        asyncio.run(publish(amazon.url))
+    writes = [request.headers for request in amazon.requests if request.action != "HeadObject"]
+    assert [headers["x-amz-server-side-encryption-aws-kms-key-id"] for headers in writes] == ["k", "k"]
 
 
 def test_parquet_supports_a_captured_timestamptz_and_a_plain_numeric(tmp_path: Path) -> None:

@@ -2,26 +2,27 @@
 
 import re
 from collections.abc import Mapping
-from datetime import timedelta
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Literal, Self
 from urllib.parse import urlsplit
 
-from obstore.store import LocalStore, S3Store
+from obstore.store import LocalStore
 
 from ottla.config.settings import Configurable
 from ottla.config.text_files import read_pem_file
 from ottla.connect import ConfigException, ConnectError, Secret, setting
 from ottla.connect.connectors.object_storage.formats import ByteLines, Format, JsonLines
-from ottla.connect.connectors.object_storage.store import Store
+from ottla.connect.connectors.object_storage.store import SETTING_NAMES, Store, connect_error
 from ottla.connect.connectors.object_storage.time_folders import TimeFolders, check_path, check_pattern
 from ottla.connect.connectors.object_storage.views import Part, View
 from ottla.connect.connectors.proxies import proxy_url
 from ottla.connect.converters.values.time_zones import time_zone
 from ottla.extras import install_advice
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
-from ottla.host.proxies import add_this_machine_to_no_proxy
+from ottla.host.object_stores.bucket import Bucket
+from ottla.host.object_stores.failures import StoreFailure
+from ottla.host.object_stores.s3 import open_bucket
 
 if TYPE_CHECKING:
     from ottla.connect.connectors.object_storage.assumed_role import AssumedRole
@@ -44,7 +45,6 @@ _DEFAULT_PROVIDERS: Final = (
     "com.amazonaws.auth.EnvironmentVariableCredentialsProvider",
     "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider",
 )
-_REQUEST_TIMEOUT: Final = timedelta(minutes=2)
 
 
 def _check_name(name: str) -> None:
@@ -323,19 +323,18 @@ class StorageConfig(Configurable):
     def new_store(self) -> Store:
         if self.store_folder is not None:
             self.store_folder.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
-            return Store(LocalStore(self.store_folder), self.s3_part_size)
+            bucket = Bucket(LocalStore(self.store_folder), str(self.store_folder), SETTING_NAMES)
+            return Store(bucket, folder=self.store_folder)
 
-        add_this_machine_to_no_proxy()
-        config: Any = {"region": self.s3_region}
-        client: Any = {"timeout": _REQUEST_TIMEOUT}
+        config = {"region": self.s3_region}
+        client: dict[str, Any] = {}
 
         if self.s3_ssea_name:
             config["server_side_encryption"] = self.s3_ssea_name
         if self.s3_sse_kms_key_id:
             config["sse_kms_key_id"] = self.s3_sse_kms_key_id
         if self.store_url:
-            config["endpoint"] = self.store_url.rstrip("/")
-            client["allow_http"] = self.store_url.startswith("http:")
+            config["endpoint"] = self.store_url
         if self._proxy:
             client["proxy_url"] = self._proxy
         if self.ssl_truststore_location is not None:
@@ -351,14 +350,19 @@ class StorageConfig(Configurable):
 
         # Leave retries to the task, so that an outage shows up in the task's status and a rebalance doesn't
         # have to wait for the retries.
-        bucket = S3Store(
-            self.s3_bucket_name,
-            config=config,
-            client_options=client,
-            retry_config={"max_retries": 0},
-            credential_provider=role,
-        )
-        return Store(bucket, self.s3_part_size, role.renew if role else None)
+        try:
+            bucket = open_bucket(
+                f"s3://{self.s3_bucket_name}",
+                config,
+                names=SETTING_NAMES,
+                client_options=client,
+                credentials=role,
+                part_bytes=self.s3_part_size,
+                retry_s=0,
+            )
+        except StoreFailure as failure:
+            raise connect_error(failure) from None
+        return Store(bucket, renew_credentials=role.renew if role else None)
 
     def _new_role(self, key: tuple[str, str] | None, authorities: bytes | None) -> "AssumedRole":
         from ottla.connect.connectors.object_storage.assumed_role import AssumedRole

@@ -1,112 +1,102 @@
-"""Access to a bucket or a directory through `obstore`. Errors are translated to Connect errors."""
+"""Access to a bucket or a directory. Errors are translated to Connect errors."""
 
 import asyncio
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Final
 
-from obstore.exceptions import AlreadyExistsError, BaseError
-from obstore.store import LocalStore, ObjectStore
-
-from ottla.connect.connectors.object_storage.errors import translated
+from ottla.connect import ConnectError, Retry
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
+from ottla.host.object_stores.bucket import Bucket
+from ottla.host.object_stores.failures import SettingNames, StoreFailure, explain
 from ottla.host.system_calls import full_sync
 
+SETTING_NAMES: Final = SettingNames(
+    endpoint="store.url",
+    region="s3.region",
+    keys="aws.access.key.id and aws.secret.access.key",
+    trust="ssl.truststore.location",
+    prefix="topics.dir",
+)
 _REQUESTS_MAX: Final = 16
 
 
 class Store:
-    """An object store with durable writes.
+    """An object store with durable writes. `folder` is its directory, if it has one.
 
     Methods raise Retry during an outage, and ConnectError if the store rejects a request.
     """
 
     def __init__(
         self,
-        store: ObjectStore,
-        part_bytes: int,
+        bucket: Bucket,
+        *,
+        folder: Path | None = None,
         renew_credentials: Callable[[], Awaitable[None]] | None = None,
     ) -> None:
+        self._bucket = bucket
+        self._folder = folder
         self._renew_credentials = renew_credentials
-        self._store = store
-        self._part_bytes = part_bytes
-        self._folder = store.prefix if isinstance(store, LocalStore) else None
         self._requests = asyncio.Semaphore(_REQUESTS_MAX)
 
     async def put(self, path: str, content: bytes) -> None:
-        async with self._request("write"):
-            await self._make_top_folder(path)
-            is_large = len(content) > self._part_bytes
-            await self._store.put_async(path, content, use_multipart=is_large, chunk_size=self._part_bytes)
-            await self._sync(path)
+        async with self._writing(path):
+            await self._bucket.put_bytes(path, content)
 
     async def create(self, path: str, content: bytes) -> bool:
-        """Write an object unless it already exists.
-
-        Returns whether the stored object now holds `content`.
-        """
-        async with self._request("write"):
-            await self._make_top_folder(path)
-            with suppress(AlreadyExistsError):
-                await self._store.put_async(path, content, mode="create")
-                await self._sync(path)
-                return True
-        return await self.get(path) == content
-
-    async def get(self, path: str) -> bytes | None:
-        async with self._request("read"):
-            with suppress(FileNotFoundError):
-                return bytes(await (await self._store.get_async(path)).bytes_async())
-        return None
-
-    async def exists(self, path: str) -> bool:
-        async with self._request("read"):
-            with suppress(FileNotFoundError):
-                await self._store.head_async(path)
-                return True
-        return False
+        """Write an object unless it exists, and return whether it now holds `content`."""
+        async with self._writing(path):
+            return await self._bucket.create(path, content)
 
     async def copy(self, source: str, target: str) -> None:
-        async with self._request("copy"):
-            await self._make_top_folder(target)
-            await self._store.copy_async(source, target)
-            await self._sync(target)
+        async with self._writing(target):
+            await self._bucket.copy(source, target)
+
+    async def get(self, path: str) -> bytes | None:
+        async with self._request():
+            return await self._bucket.get(path)
+
+    async def exists(self, path: str) -> bool:
+        async with self._request():
+            return await self._bucket.exists(path)
 
     async def names(self, folder: str) -> list[str]:
         """Return the names of the objects in a folder, in ascending order."""
-        async with self._request("list"):
-            entries = await self._store.list(folder).collect_async()
-        return sorted(entry["path"].rpartition("/")[2] for entry in entries)
+        async with self._request():
+            return await self._bucket.names(folder)
 
     async def delete(self, paths: Sequence[str]) -> None:
-        async with self._request("delete"):
-            with suppress(FileNotFoundError):  # another task has taken over and will delete the rest
-                await self._store.delete_async(paths)
-
-    async def _make_top_folder(self, path: str) -> None:
-        """Create a path's top-level folder.
-
-        If `obstore` created the folder, other users would have access to it.
-        """
-        top, slash, _ = path.partition("/")
-        if self._folder is not None and slash:
-            await asyncio.to_thread((self._folder / top).mkdir, DATA_DIRECTORY_MODE, exist_ok=True)
-
-    async def _sync(self, path: str) -> None:
-        if self._folder is not None:
-            await asyncio.to_thread(_sync, self._folder, Path(path))
+        async with self._request():
+            await self._bucket.delete(paths)
 
     @asynccontextmanager
-    async def _request(self, action: str) -> AsyncIterator[None]:
+    async def _writing(self, path: str) -> AsyncIterator[None]:
+        async with self._request():
+            # If obstore created the top-level folder, other users would have access to it.
+            top, slash, _ = path.partition("/")
+            if self._folder is not None and slash:
+                await asyncio.to_thread((self._folder / top).mkdir, DATA_DIRECTORY_MODE, exist_ok=True)
+            yield
+            if self._folder is not None:
+                await asyncio.to_thread(_sync, self._folder, Path(path))
+
+    @asynccontextmanager
+    async def _request(self) -> AsyncIterator[None]:
         try:
             async with self._requests:
                 if self._renew_credentials is not None:
                     await self._renew_credentials()
                 yield
-        except (BaseError, OSError) as error:
-            raise translated(error, action) from None
+        except StoreFailure as failure:
+            raise connect_error(failure) from None
+        except OSError as error:
+            raise connect_error(explain(error, str(self._folder), "write", SETTING_NAMES)) from None
+
+
+def connect_error(failure: StoreFailure) -> ConnectError:
+    return (Retry if failure.is_transient else ConnectError)(str(failure))
 
 
 def _sync(folder: Path, path: Path) -> None:
