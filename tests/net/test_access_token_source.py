@@ -65,6 +65,22 @@ def test_a_token_is_reused_until_it_is_about_to_expire(endpoint: tuple[str, type
     assert expired() != expired()
 
 
+def test_a_token_outlives_a_failed_refresh_until_it_expires(
+    endpoint: tuple[str, type[TokenEndpoint]], monkeypatch
+) -> None:
+    url, handler = endpoint
+    source = AccessTokenSource(ProviderEndpoint(url), "orders", "secret", None)
+    start_s = time.time()
+    token = source()
+    handler.status = 503
+
+    monkeypatch.setattr(time, "time", lambda: start_s + 500)
+    assert [source(), source(), len(handler.requests)] == [token, token, 2]
+    monkeypatch.setattr(time, "time", lambda: start_s + 610)
+    with pytest.raises(OSError, match="503"):
+        source()
+
+
 def test_a_rejection_by_the_provider_raises_an_error(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
     url, handler = endpoint
     handler.status = 401

@@ -5,16 +5,13 @@ import threading
 import time
 from base64 import b64encode, urlsafe_b64decode
 from collections.abc import Callable, Mapping
-from typing import Any, Final
+from typing import Any
 from urllib.parse import urlencode
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.text_files import decode_text
 from ottla.net.provider_endpoint import ProviderEndpoint, configured_endpoint
-
-_REFRESH_FACTOR: Final = 0.8
-"""The fraction of a token's lifetime after which a new one is fetched
-(`sasl.login.refresh.window.factor`)."""
+from ottla.net.renewal import Renewal
 
 
 class AccessTokenSource:
@@ -30,16 +27,21 @@ class AccessTokenSource:
         self._client = (client_id, client_secret)
         self._scope = scope
         self._token = ""
-        self._refresh_at_s = 0.0
+        self._renewal = Renewal()
         self._lock = threading.Lock()
 
     def __call__(self) -> str:
         """Return a valid token. Raises OSError or ValueError."""
         with self._lock:
             now_s = time.time()
-            if now_s >= self._refresh_at_s:
-                self._token = self._fetch()
-                self._refresh_at_s = now_s + _REFRESH_FACTOR * (_expiry_s(self._token, now_s) - now_s)
+            if self._renewal.is_due(now_s):
+                try:
+                    self._token = self._fetch()
+                except (OSError, ValueError):
+                    if not self._renewal.postpone(time.time()):
+                        raise
+                else:
+                    self._renewal.on_success(now_s, _expiry_s(self._token, now_s))
             return self._token
 
     def _fetch(self) -> str:

@@ -68,6 +68,7 @@ class HttpClient:
             ClientError,
             ClientHttpProxyError,
             ClientSession,
+            ClientTimeout,
             DummyCookieJar,
         )
         from yarl import URL
@@ -79,7 +80,11 @@ class HttpClient:
             )
 
         if self._session is None:
-            self._session = ClientSession(cookie_jar=DummyCookieJar(), max_field_size=_HEADER_BYTES_MAX)
+            self._session = ClientSession(
+                cookie_jar=DummyCookieJar(),
+                max_field_size=_HEADER_BYTES_MAX,
+                timeout=ClientTimeout(),  # aiohttp's default would end every request after five minutes
+            )
 
         status = None
         may_have_arrived = True

@@ -1,5 +1,6 @@
 """Tests for the object storage sink with an S3 server."""
 
+import asyncio
 import json
 import shutil
 from collections.abc import Iterator
@@ -94,12 +95,32 @@ def test_a_role_is_assumed_through_the_proxy_and_renewed_before_it_expires(
     with WebServer(answer) as proxy:
         keys = {"s3.bucket.name": "b", "store.url": "http://s3.invalid", "s3.proxy.url": proxy.url}
         keys |= role_at("http://sts.invalid") | {"aws.sts.role.external.id": "ward-7"}
-        with pytest.raises(ConnectError, match="rejected a request to write"):
+        with pytest.raises(ConnectError, match="s3:PutObject"):
             SinkDriver(S3SinkConnector, keys, timeout_ms=60_000)
     assert "Credential=worker/" in proxy.calls[0].headers["Authorization"]
     assert b"ExternalId=ward-7" in proxy.calls[0].body
     assert "x-amz-security-token" in proxy.calls[1].headers
     assert [call.method for call in proxy.calls] == ["POST", "GET", "POST", "PUT"]
+
+
+def test_a_role_outlives_a_failed_renewal_until_it_expires() -> None:
+    expiry = (datetime.now(UTC) + timedelta(minutes=9)).isoformat()
+    texts = {"AccessKeyId": "a", "SecretAccessKey": "b", "SessionToken": "c", "Expiration": expiry}
+    replies = iter([Reply(body="".join(f"<{name}>{text}</{name}>" for name, text in texts.items()).encode())])
+
+    async def read(url: str) -> list[bytes | None]:
+        keys = {
+            "s3.bucket.name": "b",
+            "store.url": url,
+            "aws.access.key.id": "a",
+            "aws.secret.access.key": "b",
+        }
+        store = S3SinkConnector.from_properties(keys | role_at(url)).new_store()
+        return [await store.get("key") for _ in range(3)]
+
+    with WebServer(lambda call: next(replies, Reply(503)) if call.method == "POST" else Reply(404)) as peer:
+        assert asyncio.run(read(peer.url)) == [None] * 3
+    assert [call.method for call in peer.calls] == ["POST", "GET", "POST", "GET", "GET"]
 
 
 def test_a_denied_role_fails_the_task_with_a_suggested_fix(server: S3Server) -> None:
@@ -116,7 +137,7 @@ def test_a_private_ca_is_trusted_only_if_it_is_configured(tmp_path: Path) -> Non
         pytest.skip("minio is not installed")
     certificates = create_certificates(tmp_path)
     with S3Server(tmp_path, certificates) as secured:
-        with pytest.raises(ConnectError, match=r"not trusted.*ssl\.truststore\.location"):
+        with pytest.raises(ConnectError, match=r"InvalidCertificate.*ssl\.truststore\.location"):
             SinkDriver(S3SinkConnector, secured.keys, timeout_ms=60_000)
         saved = tmp_path / "saved.pem"  # with a byte order mark, and a comment in another encoding
         saved.write_bytes(certificates.authority.read_text().encode("utf-8-sig") + b"# Espa\xf1a\n")

@@ -4,12 +4,14 @@ import time
 from collections.abc import Iterator
 from urllib.parse import parse_qsl
 
+import aiohttp
 import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from ottla.connect import ConfigException, ConnectError
+from ottla.connect.connectors.http import client
 from ottla.connect.connectors.http.sink import HttpSink
 from ottla.testing import SinkDriver
 from tests.connect.connectors.http.peers import Call, Reply, WebServer, keys
@@ -139,6 +141,37 @@ def test_a_token_is_reused_until_the_server_rejects_it(server: WebServer) -> Non
         driver.write(1, 2, 3)
     assert [each.path for each in server.calls] == ["/token", "/", "/", "/", "/token", "/"]
     assert server.calls[-1].headers["Content-Type"] == "a/b"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("status", [400, 503])
+def test_a_token_outlives_a_failed_renewal_until_it_expires(
+    server: WebServer, status: int, monkeypatch
+) -> None:
+    granted = Reply(body=b'{"access_token": "1", "expires_in": 600}')
+    server.answer = lambda call: (
+        granted if len(server.calls) == 1 else Reply(status if call.path == "/token" else 200)
+    )
+    login = {"oauth2_token_url": f"{server.url}/token", "oauth2_client_id": "a", "oauth2_client_secret": "b"}
+    now_s = 0
+    monkeypatch.setattr(client, "_now_s", lambda: now_s)
+
+    with sink(server, "/", auth_type="OAUTH2", max_retries=0, **login) as driver:
+        driver.write(1)
+        now_s = 500
+        driver.write(2, 3)
+        assert [call.path for call in server.calls] == ["/token", "/", "/token", "/", "/"]
+        now_s = 610
+        with pytest.raises(ConnectError, match="without a token"):
+            driver.write(4)
+
+
+@pytest.mark.integration
+def test_only_the_configured_timeout_ends_a_request(server: WebServer, monkeypatch) -> None:
+    monkeypatch.setattr(aiohttp.client, "DEFAULT_TIMEOUT", aiohttp.ClientTimeout(total=1e-9))
+    with sink(server, "/", max_retries=0) as driver:
+        driver.write(1)
+    assert len(server.calls) == 1
 
 
 @pytest.mark.integration

@@ -14,6 +14,7 @@ from ottla.connect.connectors.http.assertions import ASSERTION_TYPE
 from ottla.connect.connectors.http.bodies import field_of, parse_json
 from ottla.connect.connectors.http.client_config import ClientConfig, status_codes
 from ottla.connect.connectors.http.urls import Url, escaped, parse_url
+from ottla.net.renewal import Renewal
 from ottla.web.http_client import HttpClient, PeerUnreachable
 from ottla.web.messages import Response
 from ottla.web.users import Credentials
@@ -25,8 +26,6 @@ _SLEEP_S_MAX: Final = 10
 
 Longer back-offs are left to the task, so that the call doesn't look overdue.
 """
-_RENEWAL_SHARE: Final = 0.8
-"""The fraction of a token's lifetime after which it is renewed."""
 _NO_ACCESS: Final = (401, 403, 407)
 
 
@@ -67,7 +66,7 @@ class Client:
 
         self._signer = config.signer()
         self._token = ""
-        self._renewal_s = 0.0
+        self._renewal = Renewal()
 
     async def call(
         self,
@@ -149,13 +148,22 @@ class Client:
     async def _credentials(self) -> Credentials:
         config = self._config
         if config.auth_type == "OAUTH2":
-            if not self._token or _now_s() >= self._renewal_s:
-                await self._renew_token()
+            if not self._token or self._renewal.is_due(_now_s()):
+                await self._renew_or_keep_token()
             return Credentials(token=self._token)
         password, token = (
             secret.value if secret else "" for secret in (config.connection_password, config.bearer_token)
         )
         return Credentials(config.connection_user or "", password, token)
+
+    async def _renew_or_keep_token(self) -> None:
+        back_off = self._failures, self._retry_s
+        try:
+            await self._renew_token()
+        except ConnectError:
+            if not (self._token and self._renewal.postpone(_now_s())):
+                raise
+            self._failures, self._retry_s = back_off  # only the token's issuer has failed
 
     async def _renew_token(self) -> None:
         """Fetch a token with the client credentials grant (RFC 6749, section 4.4)."""
@@ -192,9 +200,8 @@ class Client:
             raise ConnectError(f"{summary} Check the settings oauth2.*.")
 
         self._token = token
-        self._renewal_s = _now_s() + (
-            float(lifetime_s) * _RENEWAL_SHARE if lifetime_s.isdecimal() else float("inf")
-        )
+        now_s = _now_s()
+        self._renewal.on_success(now_s, now_s + float(lifetime_s if lifetime_s.isdecimal() else "inf"))
 
 
 def server_time_s(response: Response) -> float:

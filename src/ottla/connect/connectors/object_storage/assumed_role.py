@@ -6,7 +6,7 @@ import ssl
 from collections.abc import Mapping
 from contextlib import aclosing
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import urlencode
@@ -19,14 +19,12 @@ from botocore.session import Session
 
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect import ConnectError, Retry
+from ottla.net.renewal import Renewal
 from ottla.web.http_client import HttpClient, PeerUnreachable
 from ottla.web.messages import Response
 
-_RENEWAL_MARGIN: Final = timedelta(minutes=10)
-"""How long before their expiry the credentials are renewed.
-
-The margin must exceed 5 minutes, because `obstore` asks for new credentials 5 minutes before they expire.
-"""
+_RENEWAL_MARGIN_S: Final = 600
+"""This must exceed the 5 minutes before their expiry at which `obstore` asks for new credentials."""
 _TIMEOUT_S: Final = 30
 _RESPONSE_BYTES_MAX: Final = 2**16
 _ELEMENTS: Final = {
@@ -50,6 +48,7 @@ class AssumedRole:
     authorities: bytes | None
     """PEM certificates to trust in addition to the system's."""
     _credentials: dict[str, Any] = field(default_factory=dict)
+    _renewal: Renewal = field(default_factory=Renewal)
     _renewing: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     def __call__(self) -> Any:
@@ -58,9 +57,17 @@ class AssumedRole:
     async def renew(self) -> None:
         """Fetch new credentials if the current ones are about to expire. May raise Retry or ConnectError."""
         async with self._renewing:
-            now = datetime.fromtimestamp(wall_ms() / 1000, UTC)
-            if self._credentials.get("expires_at", now) - now < _RENEWAL_MARGIN:
+            now_s = wall_ms() / 1000
+            if not self._renewal.is_due(now_s):
+                return
+            try:
                 self._credentials = _parse_credentials(await self._ask())
+            except ConnectError:
+                if not self._renewal.postpone(wall_ms() / 1000):
+                    raise
+            else:
+                expiry_s = self._credentials["expires_at"].timestamp()
+                self._renewal.on_success(now_s, expiry_s, margin_s=_RENEWAL_MARGIN_S)
 
     async def _ask(self) -> Response:
         body = urlencode({"Action": "AssumeRole", "Version": "2011-06-15", **self.parameters}).encode()
