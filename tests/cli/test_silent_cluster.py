@@ -1,12 +1,15 @@
 """Tests that a tool suggests how to diagnose an unresponsive cluster before its call times out."""
 
+import re
 import socket
 from pathlib import Path
+from threading import Thread
 
 import pytest
 
 from ottla.cli.main import run
 from ottla.cli.shared import cluster_connection
+from ottla.testing import broker
 
 
 def test_the_status_command_is_suggested_for_an_unresponsive_cluster(
@@ -19,3 +22,27 @@ def test_the_status_command_is_suggested_for_an_unresponsive_cluster(
         address = f"127.0.0.1:{silent.getsockname()[1]}"
         assert run(["topics", "--bootstrap-server", address, "--command-config", str(path), "--list"]) == 1
     assert f"status {address} --command-config FILE" in capsys.readouterr().err
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("command", ["export", "apply"])
+def test_a_slow_cluster_is_not_reported_as_absent(
+    command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def answer_only_the_handshake(listener: socket.socket, port: int) -> None:
+        with listener.accept()[0] as client, socket.create_connection(("127.0.0.1", port)) as upstream:
+            upstream.sendall(client.recv(2**16))
+            client.sendall(upstream.recv(2**16))
+            while client.recv(2**16):
+                pass
+
+    (tmp_path / "client.properties").write_text("default.api.timeout.ms=2000\n")
+    (tmp_path / "ward").mkdir()
+    if command == "apply":
+        (tmp_path / "ward/a.yaml").write_text("topics: {beds: {partitions: 1}}")
+    with broker() as kafka, socket.create_server(("127.0.0.1", 0)) as slow:
+        port = int(kafka.bootstrap.rpartition(":")[2])
+        Thread(target=answer_only_the_handshake, args=(slow, port), daemon=True).start()
+        arguments = [str(tmp_path / "ward"), f"127.0.0.1:{slow.getsockname()[1]}"]
+        assert run([command, *arguments, "--command-config", str(tmp_path / "client.properties")]) == 1
+    assert re.search(r"The request \w+ to \S+ timed out", capsys.readouterr().err)

@@ -142,7 +142,7 @@ def test_equivalent_spellings_of_a_value_do_not_count_as_changes(operator: Opera
         ("topics: {a: {}}", "a is already declared"),
         ("topics: {b: {config: {retention: 1}}}", "topic b: .*Unknown topic config name: retention"),
         ("topics: {b: {replication_factor: 2}}", "topic b: "),
-        ("topics: &b {b: *b}", "recursive alias"),
+        ("topics: &b {b: *b}", "alias contains itself"),
         ("users: {b: {}}", "needs a password"),
         ("users: {b: {password: !env UNSET_VARIABLE}}", "UNSET_VARIABLE is not set"),
         ("acls: {b: [{allow: read, topic: *}]}", "Put quotes"),

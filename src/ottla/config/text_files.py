@@ -7,6 +7,8 @@ from typing import Final
 
 from ottla.config.config_exception import ConfigException
 
+LINE_BYTES_MAX: Final = 64 * 2**20
+"""The longest line that a producer reads, which is 64 times the default limit for a record."""
 _UTF_16_LINE_END: Final = re.compile(rb"\0(?<!\0\0)(?<![^\0-\x08]{2}\0)(?![^\r\n])")
 """Matches the single NUL that UTF-16 leaves at the end of a line, which is valid UTF-8.
 
@@ -38,6 +40,10 @@ def decode_text(content: bytes, source: object, *, line_number: int = 1) -> str:
 
 def describe_invalid_line(source: object, line_number: int) -> str:
     return f"{source} is not UTF-8 text (line {line_number}). Save it as UTF-8."
+
+
+def describe_long_line(line_number: int) -> str:
+    return f"Line {line_number} is longer than {LINE_BYTES_MAX // 2**20} MiB. Put one record on each line."
 
 
 def is_utf_16(content: bytes) -> bool:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import compress
 from typing import Any, Final, NamedTuple, TypeVar
 
-from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut, unanswered
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import list_offsets
 from ottla.client.core.admin.quorum import describe_quorum
@@ -39,13 +39,15 @@ async def call_once(cluster: Cluster, call: Call[Result], timeout_s: float = _AN
     A timeout closes the connection. This keeps later calls from picking the unresponsive broker when any
     broker would do.
     """
+    channel = None
     try:
         async with asyncio.timeout(timeout_s):
             channel = await cluster.channel(call.to)
         version = call.version_max and min(call.version_max, channel.connection.version_of(call.request))
         return call.read(await cluster.send(channel, call.request, version, timeout_s))
     except (Disconnected, TimeoutError) as error:
-        raise CallTimedOut(f"The broker did not respond. Call: {call.name}") from error
+        message = f"The broker did not respond. Call: {call.name}"
+        raise (CallTimedOut(message) if channel is None else unanswered(call.name, message)) from error
     except RetriableError as error:
         raise ApiError(error.code, error.message) from None
 

@@ -1,5 +1,7 @@
-"""Reads and writes the JSON text of Avro schemas and JSON Schemas."""
+"""Reads and writes the JSON text of schemas, and limits how deeply JSON is nested."""
 
+import re
+from itertools import accumulate
 from typing import Any, Final
 
 from msgspec import MsgspecError, json
@@ -7,6 +9,8 @@ from msgspec import MsgspecError, json
 from ottla.schemas.errors import InvalidSchema
 
 _DEPTH_MAX: Final = 128
+_BRACKET_OR_STRING: Final = re.compile(rb'([][{}])|"(?:[^"\\]|\\.)*+"?')
+_DEPTH_CHANGES: Final = {b"[": 1, b"{": 1, b"]": -1, b"}": -1, b"": 0}
 
 
 def read_json(text: str) -> Any:
@@ -25,6 +29,16 @@ def read_json(text: str) -> Any:
         if not level:
             return value
     raise too_deep
+
+
+def describe_depth(text: str | bytes) -> str:
+    """Say why JSON has raised RecursionError, as the end of a sentence."""
+    return f"is nested {depth_of(text):,} levels deep, which is too deep"
+
+
+def depth_of(text: str | bytes) -> int:
+    brackets = _BRACKET_OR_STRING.findall(text.encode(errors="replace") if isinstance(text, str) else text)
+    return max(accumulate(map(_DEPTH_CHANGES.__getitem__, brackets)), default=0)
 
 
 def write_json(value: Any, *, is_sorted: bool = False) -> str:

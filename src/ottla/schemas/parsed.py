@@ -24,3 +24,5 @@ class Parsed(NamedTuple):
     """The full name of the Avro record or of the first Protobuf message, or the title of the JSON Schema."""
     model: Any
     """The format-specific representation, which this format's `compare` function takes."""
+    refusal: str | None = None
+    """Why the schema can't be registered as a new version. Stored and imported versions remain usable."""

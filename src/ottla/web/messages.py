@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any, Final, NamedTuple
 
+from ottla.schemas.json_text import describe_depth
 from ottla.web.errors import HttpError
 from ottla.web.users import ANYONE, Credentials, User
 
@@ -54,8 +55,10 @@ class Request:
             json.dumps(value, ensure_ascii=False, allow_nan=False).encode()  # rejects NaN and lone surrogates
         except json.JSONDecodeError as error:
             raise HttpError(HTTPStatus.BAD_REQUEST, f"The body is not JSON: {error}.") from None
-        except (ValueError, RecursionError):
-            text = "The body contains an invalid character or number, or is nested too deeply."
+        except RecursionError:
+            raise HttpError(HTTPStatus.BAD_REQUEST, f"The body {describe_depth(self.body)}.") from None
+        except ValueError:
+            text = "The body contains an invalid character or number."
             raise HttpError(HTTPStatus.BAD_REQUEST, text) from None
         return value
 

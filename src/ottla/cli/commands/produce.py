@@ -21,7 +21,7 @@ from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.blocking import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.serdes.serde import RegistryError
-from ottla.config.text_files import InvalidFile, decode_text
+from ottla.config.text_files import LINE_BYTES_MAX, InvalidFile, decode_text, describe_long_line
 from ottla.host.windows import END_OF_INPUT
 from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, encode
@@ -34,7 +34,6 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import AuthorizationFailed, RecordTooLarge
 from ottla.schemas.errors import Code
 
-_LINE_BYTES_MAX: Final = 64 * 2**20
 _REMEDY: Final = "Specify a registry with --registry URL, or a --subject. For plain data, add --no-schema."
 
 
@@ -285,9 +284,9 @@ class _Line(NamedTuple):
 
 def _numbered_lines() -> Iterator[_Line]:
     """Yield the non-empty lines of standard input, without a leading byte order mark."""
-    for number, line in enumerate(iter(lambda: sys.stdin.buffer.readline(_LINE_BYTES_MAX), b""), start=1):
-        if len(line) == _LINE_BYTES_MAX:
-            raise click.ClickException(f"Line {number} is too long for a record.")
+    for number, line in enumerate(iter(lambda: sys.stdin.buffer.readline(LINE_BYTES_MAX), b""), start=1):
+        if len(line) == LINE_BYTES_MAX:
+            raise click.ClickException(describe_long_line(number))
         content = line.removesuffix(b"\n").removesuffix(b"\r")
         if number == 1:
             content = content.removeprefix(BOM_UTF8)

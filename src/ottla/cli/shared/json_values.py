@@ -6,6 +6,7 @@ from typing import Any, Final, TypeVar
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.files import UnreadableFile, read_text
 from ottla.protocol.ids import TopicPartition
+from ottla.schemas.json_text import describe_depth
 
 OPERATION: Final = "org.apache.kafka.tools.AdminOperationException"
 COMMAND: Final = "org.apache.kafka.tools.AdminCommandFailedException"
@@ -30,6 +31,8 @@ def first_value(text: str) -> Any:
         raise ValueError("The input string shouldn't be empty")
     try:
         value, end = json.JSONDecoder().raw_decode(text, len(text) - len(text.lstrip()))
+    except RecursionError:
+        raise ValueError(f"The input string {describe_depth(text)}") from None
     except ValueError as error:
         raise ValueError(f"The input string is not a valid JSON: {error}") from None
 

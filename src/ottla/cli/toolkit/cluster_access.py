@@ -17,7 +17,7 @@ from ottla.cli.toolkit.addresses import TargetCluster as TargetCluster
 from ottla.cli.toolkit.hints import format_hint, hint_command
 from ottla.cli.toolkit.options import Callback, Decorator, config_option
 from ottla.client.administering.groups import NodesUnknown
-from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut, unanswered_call
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE
 from ottla.config.config_exception import ConfigException
@@ -88,11 +88,15 @@ def reporting_failures(target: TargetCluster) -> Iterator[None]:
     """Convert client errors into a ClickException that tells the user what to do next."""
     try:
         yield
-    except (CallTimedOut, Disconnected, NodesUnknown):
-        raise click.ClickException(
-            f"No broker is responding at {target.bootstrap}. To use a different one, add HOST:PORT.\nTo "
-            f"find out why: {hint_command('status', target.bootstrap.partition(',')[0])}"
-        ) from None
+    except (CallTimedOut, Disconnected, NodesUnknown) as error:
+        problem = f"No broker is responding at {target.bootstrap}. To use a different one, add HOST:PORT."
+        if call := unanswered_call(error):
+            problem = (
+                f"The request {call} to {target.bootstrap} timed out. If the cluster is only "
+                "slow, raise request.timeout.ms and default.api.timeout.ms in --command-config FILE."
+            )
+        status = hint_command("status", target.bootstrap.partition(",")[0])
+        raise click.ClickException(f"{problem}\nTo find out why: {status}") from None
     except NotFound as error:
         raise click.ClickException(f"{error} " + "\n".join(map(format_hint, error.suggestions))) from None
     except UnreadableFile as error:

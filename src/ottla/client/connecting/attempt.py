@@ -9,6 +9,20 @@ class CallTimedOut(KafkaError, TimeoutError):
     Java: `TimeoutException`.
     """
 
+    _sent_call: str | None = None
+
+
+def unanswered(call_name: str, message: str) -> CallTimedOut:
+    """Return the error for a call that reached a broker."""
+    error = CallTimedOut(message)
+    error._sent_call = call_name  # noqa: SLF001  # not part of the public class
+    return error
+
+
+def unanswered_call(error: Exception) -> str | None:
+    """Return the name of the call that timed out, unless no broker could be reached."""
+    return error._sent_call if isinstance(error, CallTimedOut) else None  # noqa: SLF001
+
 
 class Attempt:
     """The retry state of one call. Times are in seconds on the event loop's clock."""
@@ -22,7 +36,8 @@ class Attempt:
         if not self.tries:
             return CallTimedOut(f"Timed out waiting for a node assignment. Call: {name}")
         deadline_ms = int(self.deadline_s * 1000)
-        return CallTimedOut(
+        return unanswered(
+            name,
             f"Call(callName={name}, deadlineMs={deadline_ms}, tries={self.tries}, nextAllowedTryMs=0) "
-            f"timed out at {deadline_ms} after {self.tries} attempt(s)"
+            f"timed out at {deadline_ms} after {self.tries} attempt(s)",
         )

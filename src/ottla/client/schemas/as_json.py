@@ -1,33 +1,26 @@
 """Converts data in any registered schema to and from JSON, for user-facing tools."""
 
 import json
-from collections.abc import Iterator
 from contextlib import suppress
 from decimal import Decimal
-from fractions import Fraction
-from functools import lru_cache
-from math import isfinite
 from typing import Any, Final
-from urllib.parse import urljoin
 
 from google.protobuf import json_format
 from google.protobuf.message import DecodeError, EncodeError
 from google.protobuf.message_factory import GetMessageClass
 from google.protobuf.unknown_fields import UnknownFieldSet
-from jsonschema import Draft7Validator, ValidationError, validators
 from msgspec import Raw
 from msgspec.json import encode
-from referencing import Registry, Resource
-from referencing.exceptions import Unresolvable
-from referencing.jsonschema import DRAFT7
 
 from ottla.client.schemas.avro_logical import encode_decimal, encode_temporal, is_decimal, is_time
 from ottla.client.schemas.avro_plain import label_of, plain_avro
+from ottla.client.schemas.json_validation import first_error
 from ottla.client.schemas.message_indexes import message_at, possible_messages, read_indexes
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.schemas.avro.types import Type
 from ottla.schemas.avro.values import is_scalar_of
+from ottla.schemas.json_text import describe_depth
 
 _JSON_TYPES: Final = {
     "null": "null",
@@ -103,6 +96,8 @@ def from_json(schema: ResolvedSchema, text: bytes, *, is_readable: bool = False)
         return b"\0" + bytes(message.SerializeToString(deterministic=True))
     except BrokenRule:  # also a TypeError, which the next clause would catch
         raise
+    except RecursionError:
+        raise InvalidData(f"it {describe_depth(text)}") from None
     except (
         json.JSONDecodeError,
         UnicodeError,
@@ -110,7 +105,6 @@ def from_json(schema: ResolvedSchema, text: bytes, *, is_readable: bool = False)
         EncodeError,
         ArithmeticError,
         TypeError,
-        RecursionError,
     ) as error:
         raise InvalidData(str(error).partition("\n")[0]) from None
 
@@ -143,11 +137,7 @@ def read_message(schema: ResolvedSchema, content: bytes) -> Any:
 
 def check_json(schema: ResolvedSchema, tree: Any) -> None:
     """Raise ValueError if a value violates a JSON Schema. The message never quotes the value."""
-    try:
-        error = next(_validator(schema).iter_errors(tree), None)
-    except Unresolvable:
-        raise InvalidData("a $ref in its schema is not among the references") from None
-    if error is not None:
+    if (error := first_error(schema, tree)) is not None:
         message = f"it violates the rule #/{'/'.join(map(str, error.absolute_schema_path))} in its schema"
         raise BrokenRule(message, *_json_rule(error))
 
@@ -183,37 +173,6 @@ def _json_rule(error: Any) -> tuple[str, str | None, Any]:
 
 def _reject_constant(name: str) -> None:
     raise InvalidData(f"JSON does not support {name}")
-
-
-@lru_cache(100)
-def _validator(schema: ResolvedSchema) -> Any:
-    """Return a JSON Schema validator that never fetches remote references."""
-    root = json.loads(schema.text)
-    draft = validators.extend(validators.validator_for(root, Draft7Validator), {"multipleOf": _multiple_of})  # type: ignore[no-untyped-call]
-    return draft(root, registry=_references(schema))
-
-
-def reference_resolver(schema: ResolvedSchema) -> Any:
-    """Return a `referencing` resolver for the `$ref` keywords in a JSON Schema."""
-    return _references(schema).resolver_with_root(Resource.from_contents(json.loads(schema.text), DRAFT7))
-
-
-def _references(schema: ResolvedSchema) -> Registry[Any]:
-    resources = [
-        (name, Resource.from_contents(json.loads(text), DRAFT7)) for name, text in schema.dependencies()
-    ]
-    root = json.loads(schema.text)
-    base = str(root.get("$id", "")) if isinstance(root, dict) else ""
-    resources += [(urljoin(base, name), resource) for name, resource in resources]
-    return Registry().with_resources(resources)
-
-
-def _multiple_of(validator: Any, step: float, value: Any, schema: Any) -> Iterator[ValidationError]:
-    """Check `multipleOf` in decimal, because in binary 19.99 isn't a multiple of 0.01."""
-    if not isinstance(value, float) or not isfinite(value):
-        yield from Draft7Validator.VALIDATORS["multipleOf"](validator, step, value, schema)
-    elif Fraction(repr(value)) % Fraction(repr(step)):
-        yield ValidationError("multipleOf")
 
 
 def _avro_datum(tree: Any, type_: Type, path: str, is_readable: bool) -> Any:

@@ -1,6 +1,7 @@
 """Reads YAML files. Scalars stay strings unless a field needs a number, so `no` remains `no`."""
 
 import os
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,6 +13,10 @@ from ottla.operations.apply.change import ApplyRefused, resource_error_context
 from ottla.operations.apply.declarations import Declarations
 
 _SECTIONS: Final = Declarations.__struct_fields__
+_DEPTH_MAX: Final = 100
+_REPEATS_MAX: Final = 1_000_000
+"""How many values aliases may repeat. Nested aliases would let a tiny file fill the memory."""
+_TOO_DEEP: Final = f"The file is nested more than {_DEPTH_MAX} levels deep, or an alias contains itself."
 
 
 class Files:
@@ -21,6 +26,9 @@ class Files:
         self.declared = Declarations()
         self.secrets: set[str] = set()
         """The values that were loaded with `!env` and `!file`."""
+        self._seen: set[yaml.Node] = set()
+        self._repeats = 0
+        self._read_secret = cache(_secret)
 
         paths = [path for path in root.rglob("*") if path.suffix.lower() in (".yaml", ".yml")]
         visible = [path for path in paths if not any(part[0] == "." for part in path.relative_to(root).parts)]
@@ -35,40 +43,53 @@ class Files:
 
     def _documents(self, text: str, directory: Path) -> list[Any]:
         try:
-            return [self._value(node, directory) for node in yaml.compose_all(text, yaml.BaseLoader)]
+            return [self._value(node, directory, 0) for node in yaml.compose_all(text, yaml.BaseLoader)]
         except yaml.MarkedYAMLError as error:  # the full message quotes the line, which may contain a secret
             line = error.problem_mark.line + 1 if error.problem_mark else 1
             remedy = "Put quotes around text with * or other special characters."
             if error.problem_mark and text.startswith("\t", error.problem_mark.index):
                 remedy = "Indent with spaces instead of tabs."
             raise ApplyRefused(f"line {line}: {error.problem}. {remedy}") from None
-        except (yaml.YAMLError, RecursionError):
-            raise ApplyRefused("The file contains control characters or a recursive alias.") from None
+        except yaml.YAMLError:
+            raise ApplyRefused("The file contains control characters.") from None
+        except RecursionError:
+            raise ApplyRefused(_TOO_DEEP) from None
 
-    def _value(self, node: yaml.Node, directory: Path) -> Any:
+    def _value(self, node: yaml.Node, directory: Path, depth: int) -> Any:
+        if depth > _DEPTH_MAX:
+            raise ApplyRefused(_TOO_DEEP)
+        if node in self._seen:
+            self._repeats += 1 + len(node.value) // 100  # a long string counts as several values
+            if self._repeats > _REPEATS_MAX:
+                raise ApplyRefused(
+                    f"Its aliases repeat more than {_REPEATS_MAX:,} values. Nest fewer aliases."
+                )
+        self._seen.add(node)
+
         if isinstance(node, yaml.SequenceNode):
-            return [self._value(item, directory) for item in node.value]
+            return [self._value(item, directory, depth + 1) for item in node.value]
         if isinstance(node, yaml.MappingNode):
-            return self._mapping(node, directory)
+            return self._mapping(node, directory, depth)
         if node.tag.startswith("!"):
             with resource_error_context(f"line {node.start_mark.line + 1}"):
-                self.secrets.add(secret := _secret(node.tag, node.value, directory))
+                self.secrets.add(secret := self._read_secret(node.tag, node.value, directory))
             return secret
         return {} if not node.value and not getattr(node, "style", None) else node.value
 
-    def _mapping(self, node: yaml.MappingNode, directory: Path) -> dict[str, Any]:
+    def _mapping(self, node: yaml.MappingNode, directory: Path, depth: int) -> dict[str, Any]:
         mapping: dict[str, Any] = {}
         for key, value in node.value:
             if not isinstance(key.value, str) or key.value in mapping:
                 raise ApplyRefused(f"line {key.start_mark.line + 1}: The key is repeated, or is not a name.")
-            mapping[key.value] = self._value(value, directory)
+            mapping[key.value] = self._value(value, directory, depth + 1)
 
         merged = mapping.pop("<<", [])
-        for defaults in merged if isinstance(merged, list) else [merged]:
+        inherited: dict[str, Any] = {}
+        for defaults in reversed(merged) if isinstance(merged, list) else [merged]:
             if not isinstance(defaults, dict):
                 raise ApplyRefused(f"line {node.start_mark.line + 1}: << needs a mapping.")
-            mapping = defaults | mapping
-        return mapping
+            inherited |= defaults
+        return inherited | mapping
 
     def _add(self, document: object, directory: Path) -> None:
         if not isinstance(document, dict):

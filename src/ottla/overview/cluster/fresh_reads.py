@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final, TypeVar
 
-from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut, unanswered
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.quorum import describe_quorum
@@ -44,4 +44,4 @@ async def _first_fresh_response(cluster: Cluster, call: Call[Result]) -> tuple[N
             if (broker := brokers.get(replica.replica_id)) and replica.log_end_offset >= committed >= 0:
                 with suppress(CallTimedOut):
                     return broker, await call_once(cluster, replace(call, to=Node(broker.id)))
-    raise CallTimedOut(f"No broker with current metadata responded. Call: {call.name}")
+    raise unanswered(call.name, f"No broker with current metadata responded. Call: {call.name}")

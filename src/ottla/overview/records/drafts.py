@@ -19,6 +19,7 @@ from ottla.overview.text import Text
 from ottla.protocol.records.records import Header
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message
+from ottla.schemas.json_text import depth_of
 
 if TYPE_CHECKING:
     pass
@@ -202,7 +203,11 @@ def _compact(text: str) -> bytes:
     try:
         json.decode(text, type=Raw)
         return json.format(text, indent=-1).encode()
-    except (MsgspecError, RecursionError) as error:
+    except RecursionError:
+        raise ReadRefused(
+            Text("The JSON is nested {depth} levels deep, which is too deep.", depth=f"{depth_of(text):,}")
+        ) from None
+    except MsgspecError as error:
         raise ReadRefused(Text("This is not JSON: {reason}", reason=str(error))) from None
 
 

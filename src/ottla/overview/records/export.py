@@ -12,6 +12,7 @@ from ottla.overview.records.decoding.display import visible
 from ottla.protocol.records.records import Header
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message
+from ottla.schemas.json_text import describe_depth
 
 _NULL: Final = Raw(b"null")
 
@@ -109,7 +110,9 @@ def parse_json_line(text: bytes) -> ExportedRecord:
             for header in line.headers
             if header.name not in old_ids
         ]
-    except (MsgspecError, RecursionError, Hl7Error) as error:
+    except RecursionError:
+        raise ValueError(f"It {describe_depth(text)}.") from None
+    except (MsgspecError, Hl7Error) as error:
         raise ValueError(f"This is not a record as `tail --json` prints it: {error}") from None
     return ExportedRecord(key, value, headers, timestamp_ms=line.timestamp if line.timestamp >= 0 else None)
 

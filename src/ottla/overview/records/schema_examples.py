@@ -10,8 +10,8 @@ from typing import Any, Final
 from google.protobuf.descriptor import FieldDescriptor
 from referencing.exceptions import Unresolvable
 
-from ottla.client.schemas.as_json import reference_resolver
 from ottla.client.schemas.avro_logical import as_text, is_decimal, is_time
+from ottla.client.schemas.json_validation import reference_resolver
 from ottla.client.schemas.message_indexes import message_at
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.schemas.avro.types import Type

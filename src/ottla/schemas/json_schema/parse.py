@@ -14,6 +14,12 @@ from ottla.schemas.json_schema.nodes import ANYTHING, NOTHING, TYPES, Node, enum
 from ottla.schemas.json_text import read_json, write_json
 from ottla.schemas.parsed import Dependencies, Parsed
 
+CHECKS_MAX: Final = 10_000
+"""How many subschemas may apply to one value. A choice among 1,000 referenced types needs 2,000."""
+TOO_MANY_CHECKS: Final = (
+    f"checks one value against more than {CHECKS_MAX:,} subschemas. Nest fewer anyOf, oneOf and allOf"
+)
+
 _SCHEMAS: Final = (
     *("items", "additionalProperties", "not", "if", "then", "else", "contains", "propertyNames"),
     *("unevaluatedItems", "unevaluatedProperties"),
@@ -52,9 +58,9 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
     plain = write_json(schema)
     normalized = write_json(schema, is_sorted=True)
     title = schema.get("title") if isinstance(schema, dict) else None
-    return Parsed(
-        "JSON", plain, normalized, plain, normalized, title if isinstance(title, str) else None, root
-    )
+    title = title if isinstance(title, str) else None
+    refusal = f"it {TOO_MANY_CHECKS}." if parser.most_checks > CHECKS_MAX else None
+    return Parsed("JSON", plain, normalized, plain, normalized, title, root, refusal)
 
 
 class _Scope(NamedTuple):
@@ -71,6 +77,8 @@ class _Parser:
         """The scope of each JSON object, by its `id()`."""
         self._nodes: dict[int, Node] = {}
         self._pending: list[dict[str, Any]] = []
+        self.most_checks = 0
+        """The largest number of subschemas that `resolve` has found to apply to one value."""
 
     def add(self, document: Any, name: str) -> None:
         self._by_uri[name] = document
@@ -86,12 +94,15 @@ class _Parser:
         graph = {
             node: [child for key in in_place for child in node.get(key, ())] for node in self._nodes.values()
         }
+        checks: dict[Node, int] = {}
         try:
-            TopologicalSorter(graph).prepare()
+            for node in TopologicalSorter(graph).static_order():
+                checks[node] = min(1 + sum(checks[child] for child in graph.get(node, ())), CHECKS_MAX + 1)
         except CycleError:
             raise InvalidSchema(
                 "a $ref refers to itself, without a property or an item in between."
             ) from None
+        self.most_checks = max(checks.values(), default=0)
         return root
 
     def _index(self, schema: Any, scope: _Scope, *, has_keywords: bool = True) -> None:

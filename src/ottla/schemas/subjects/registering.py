@@ -73,6 +73,9 @@ class Registrar:
                     f"version {reference.version} of its reference {shown(reference.subject)} is deleted."
                 )
 
+        if refusal := self.parser.parse(schema).refusal:
+            raise InvalidSchema(refusal)
+
         schema = _inherit_metadata(schema, versions)
         if problems := incompatibilities(self.parser, schema, versions, config):
             raise Refusal(

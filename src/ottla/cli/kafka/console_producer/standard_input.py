@@ -5,6 +5,9 @@ import threading
 from collections.abc import AsyncIterator, Callable
 from queue import SimpleQueue
 
+from ottla.cli.java.exceptions import JavaException
+from ottla.config.text_files import LINE_BYTES_MAX, describe_long_line
+
 _STDIN = 0
 _CHUNK = 65_536
 
@@ -15,29 +18,28 @@ async def lines(before_each: Callable[[], None]) -> AsyncIterator[bytes]:
     `before_each` is called before waiting for each line, so that the caller can print a prompt.
     """
     chunks = _Chunks()
-    rest = b""
+    rest = bytearray()
     ended_with_cr = False
+    count = 0
 
     before_each()
-    while True:
-        chunk = await chunks.next()
-        if ended_with_cr and chunk.startswith(b"\n"):
-            chunk = chunk[1:]
-            ended_with_cr = False
-            if not chunk:
-                continue
-
-        *complete_lines, rest = (rest + chunk).replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
+    while chunk := await chunks.next():
+        fresh = chunk.removeprefix(b"\n") if ended_with_cr else chunk
         ended_with_cr = chunk.endswith(b"\r")
-        for line in complete_lines:
-            yield line
+        *line_ends, start = fresh.replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
+        for line_end in line_ends:
+            yield bytes(rest) + line_end if rest else line_end
+            rest.clear()
+            count += 1
             before_each()
 
-        if not chunk:
-            if rest:
-                yield rest
-                before_each()
-            return
+        rest += start
+        if len(rest) > LINE_BYTES_MAX:
+            raise JavaException(describe_long_line(count + 1), "java.io.IOException")
+
+    if rest:
+        yield bytes(rest)
+        before_each()
 
 
 class _Chunks:

@@ -8,6 +8,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.config.text_files import decode_text
 from ottla.connect.core.config_state import TargetState
+from ottla.schemas.json_text import describe_depth
 
 
 def read_properties(path: str) -> dict[str, str]:
@@ -31,6 +32,8 @@ def read_connector(path: str) -> tuple[dict[str, str], TargetState | None]:
             properties, target = _from_json(json.loads(text))
         except json.JSONDecodeError as error:
             raise ConfigException(f"{path} is not valid JSON: {error}") from None
+        except RecursionError:
+            raise ConfigException(f"{path} {describe_depth(text)}.") from None
         except ValueError as error:
             raise ConfigException(f"{path}: {error}") from None
 

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
+from ottla.schemas.json_text import describe_depth
 
 STRING: Final = Schema(Type.STRING)
 CTRL_Z: Final = "\x1a"
@@ -57,7 +58,9 @@ class JsonLines(Lines):
             return json.loads(
                 text.rstrip(CTRL_Z), parse_float=_parse_fraction, parse_constant=_reject_constant
             )
-        except (ValueError, ArithmeticError, RecursionError):
+        except RecursionError:
+            raise DataError(f"The line {describe_depth(text)}.") from None
+        except (ValueError, ArithmeticError):
             raise DataError("The line is not JSON.") from None
 
     def is_blank(self, text: str) -> bool:

@@ -1,0 +1,107 @@
+"""Validates values against a JSON Schema, without fetching references, and in a bounded time."""
+
+import json
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextvars import ContextVar
+from fractions import Fraction
+from functools import cached_property, lru_cache
+from math import isfinite
+from typing import Any, Final
+from urllib.parse import urljoin
+
+from jsonschema import Draft7Validator, ValidationError, validators
+from referencing import Registry, Resource
+from referencing.exceptions import Unresolvable
+from referencing.jsonschema import DRAFT7
+
+from ottla.client.schemas.schema import ResolvedSchema
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.schemas.json_schema.parse import CHECKS_MAX, TOO_MANY_CHECKS
+
+_BRANCHING: Final = ("$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "oneOf")
+Keyword = Callable[[Any, Any, Any, Any], Any]
+
+
+class _Checks:
+    """Counts how often each part of a value is checked. Shared subschemas can make that exponential."""
+
+    def __init__(self, tree: Any) -> None:
+        self._tree = tree
+        self._counts = Counter[int]()
+
+    def add(self, value: Any) -> None:
+        count = self._counts[id(value)] = self._counts[id(value)] + 1
+        if count > CHECKS_MAX and count > CHECKS_MAX * self._occurrences[id(value)]:
+            raise InvalidData(f"its schema {TOO_MANY_CHECKS}")
+
+    @cached_property
+    def _occurrences(self) -> Counter[int]:
+        """One object, such as None or a small number, can occur in many places."""
+        parts = [self._tree]
+        for part in parts:  # the list grows as we iterate
+            if isinstance(part, dict):
+                parts += [*part, *part.values()]
+            elif isinstance(part, list):
+                parts += part
+        return Counter(map(id, parts))
+
+
+_CHECKS: Final = ContextVar[_Checks]("checks")
+
+
+def first_error(schema: ResolvedSchema, tree: Any) -> Any:
+    """Return the first ValidationError, or None. Raises InvalidData if the value can't be checked."""
+    token = _CHECKS.set(_Checks(tree))
+    try:
+        return next(_validator(schema).iter_errors(tree), None)
+    except Unresolvable:
+        raise InvalidData("a $ref in its schema is not among the references") from None
+    finally:
+        _CHECKS.reset(token)
+
+
+def reference_resolver(schema: ResolvedSchema) -> Any:
+    """Return a `referencing` resolver for the `$ref` keywords in a JSON Schema."""
+    return _references(schema).resolver_with_root(Resource.from_contents(json.loads(schema.text), DRAFT7))
+
+
+@lru_cache(100)
+def _validator(schema: ResolvedSchema) -> Any:
+    root = json.loads(schema.text)
+    draft = validators.validator_for(root, Draft7Validator)
+    keywords = {name: _counted(check) for name, check in draft.VALIDATORS.items() if name in _BRANCHING}
+    extended = validators.extend(draft, {**keywords, "multipleOf": _multiple_of})  # type: ignore[no-untyped-call]
+
+    # At a document that names its draft, jsonschema would switch back to that draft's own keywords.
+    references = _references(schema)
+    for document in (root, *(resource.contents for resource in references.values())):
+        if isinstance(document, dict) and validators.validator_for(document, draft) is draft:
+            document.pop("$schema", None)
+    return extended(root, registry=references)
+
+
+def _references(schema: ResolvedSchema) -> Registry[Any]:
+    resources = [
+        (name, Resource.from_contents(json.loads(text), DRAFT7)) for name, text in schema.dependencies()
+    ]
+    root = json.loads(schema.text)
+    base = str(root.get("$id", "")) if isinstance(root, dict) else ""
+    resources += [(urljoin(base, name), resource) for name, resource in resources]
+    return Registry().with_resources(resources)
+
+
+def _counted(check: Keyword) -> Keyword:
+    def counted(validator: Any, argument: Any, value: Any, schema: Any) -> Any:
+        _CHECKS.get().add(value)
+        return check(validator, argument, value, schema)
+
+    return counted
+
+
+def _multiple_of(validator: Any, step: float, value: Any, schema: Any) -> Iterator[ValidationError]:
+    """Check `multipleOf` in decimal, because in binary 19.99 isn't a multiple of 0.01."""
+    if not isinstance(value, float) or not isfinite(value):
+        yield from Draft7Validator.VALIDATORS["multipleOf"](validator, step, value, schema)
+    elif Fraction(repr(value)) % Fraction(repr(step)):
+        yield ValidationError("multipleOf")
