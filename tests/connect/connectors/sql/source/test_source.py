@@ -210,13 +210,15 @@ def test_a_recreated_table_fails_the_task_at_its_first_row(db: Sqlite) -> None:
             source.read()
 
 
-def test_declared_ids_below_the_offset_are_logged_once(db: Sqlite, caplog: pytest.LogCaptureFixture) -> None:
+def test_declared_ids_below_the_offset_are_a_warning_until_they_pass_it(db: Sqlite) -> None:
     db.execute("create table results (id int primary key)", "insert into results values (5)")
     with source_of(db, "incrementing", **DECLARED) as source:
-        assert (ids(source), ids(source), caplog.text) == ([5], [], "")
+        assert (ids(source), ids(source), source.warning) == ([5], [], None)
         db.execute("update results set id = 1")
         assert ids(source) + ids(source) == []
-    assert caplog.text.count("below the offset") == 1
+        assert "below the offset" in (source.warning or "")
+        db.execute("insert into results values (6)")
+        assert (ids(source), source.warning) == ([6], None)
 
 
 def test_a_new_row_below_the_offset_fails_the_task(db: Sqlite) -> None:

@@ -1,6 +1,5 @@
 """Reads new rows from one table, or from the configured query."""
 
-import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
@@ -33,7 +32,6 @@ from ottla.connect.connectors.sql.source.positions import Condition, Order
 from ottla.connect.connectors.sql.tables import TableName, reflect, result_types
 from ottla.connect.converters.values.invalid_value import InvalidValue
 
-_log: Final = logging.getLogger("ottla.connect")
 _MYSQL_DELAY_MS: Final = 30_000
 """Covers a statement that has taken its id or timestamp, but is waiting for a lock to write its row."""
 _ROUNDING: Final = timedelta(seconds=1)
@@ -72,6 +70,7 @@ class TableReader:
         self._waiting_since_s = 0.0
         self._transaction_warning: str | None = None
         self._future_warning: str | None = None
+        self._ids_warning: str | None = None
         self._below: tuple[int, Any] | None = None
         """The offset and the table's highest id from the last check, if that id was below the offset."""
         self._order: Order | None = None
@@ -86,8 +85,8 @@ class TableReader:
 
     @property
     def warning(self) -> str | None:
-        """Why new rows have been held back for a long time, or None if there is no such delay."""
-        return self._transaction_warning or self._future_warning
+        """Why new rows have been held back for a long time or may be missed, or None."""
+        return self._transaction_warning or self._future_warning or self._ids_warning
 
     def read(self, connection: sa.Connection, offset: Position, now_s: float) -> Iterator[list[SourceRecord]]:
         """Yield the rows after the offset that are safe to read.
@@ -188,6 +187,7 @@ class TableReader:
             delay_ms = 0
 
         position = connection.scalar(self._select(sa.func.max(order.terms[0])).where(*conditions))
+        self._ids_warning = None
         if position is None:
             self._check_lower_ids(connection, order, offset)
             return None
@@ -249,12 +249,11 @@ class TableReader:
             raise ConnectError(
                 f"The table's ids restarted below the offset, so rows are being missed. {advice}"
             )
-        if highest > -inf and earlier is None and issued is None:
-            text = (
-                "All ids in %s are below the offset. If the ids were reset, rows are being missed. In that "
-                "case: %s"
+        if highest > -inf and issued is None:
+            self._ids_warning = (
+                f"All ids in {self.name} are below the offset. If its newest rows were removed, the next row "
+                f"ends this warning. If the ids were reset, rows are being missed. In that case: {advice}"
             )
-            _log.warning(text, self.name, advice)
 
     def _check_timestamps(self, connection: sa.Connection, order: Order) -> None:
         unreadable = order.unreadable()
