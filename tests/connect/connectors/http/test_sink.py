@@ -41,7 +41,7 @@ def sink(server: WebServer, path: str = "/", **named: object) -> SinkDriver:
 def test_the_body_uses_the_configured_format(
     server: WebServer, named: dict[str, object], bodies: list[bytes]
 ) -> None:
-    with sink(server, "/", **named) as driver:
+    with sink(server, "/", behavior_on_null_values="ignore", **named) as driver:
         driver.write({"a": 1}, None, "b")
     assert [each.body for each in server.calls] == bodies
 
@@ -61,6 +61,14 @@ def test_a_value_in_the_url_cannot_change_the_path(server: WebServer) -> None:
         ["/test/..%2Fa%20b?bed=1%26x"],
         [1, 2],
     )
+
+
+def test_a_null_value_is_not_dropped_by_default(server: WebServer) -> None:
+    with sink(server, errors_tolerance="none") as driver:
+        driver.write("a", key="7")
+        with pytest.raises(ConnectError, match=r"behavior\.on\.null\.values"):
+            driver.write(None, key="7")
+    assert [each.body for each in server.calls] == [b"a"]
 
 
 def test_a_null_value_can_send_a_delete_request(server: WebServer) -> None:

@@ -85,8 +85,8 @@ class HttpSink(ReportingSink, ClientConfig):
     r"""In the `string` format, the text to put between the values. `\n` stands for a line break."""
     batch_suffix: str = ""
     """In the `string` format, the text to put after the values."""
-    behavior_on_null_values: Literal["ignore", "log", "delete", "fail"] = "ignore"
-    """How to handle a null value.
+    behavior_on_null_values: Literal["ignore", "log", "delete", "fail"] = "fail"
+    """How to handle a null value, which usually means that its key was deleted.
 
     `delete` sends DELETE to the record's URL. `fail` treats the record as invalid.
     """
@@ -158,7 +158,7 @@ class HttpSink(ReportingSink, ClientConfig):
             method = "DELETE" if first.value is None else self.request_method
             await self._send(method, fill(self._url.target, first), headers, body)
         else:
-            raise DataError("The value is null, and behavior.on.null.values is fail.")
+            raise DataError("The value is null. Set behavior.on.null.values to delete or to ignore.")
 
     async def close(self) -> None:
         await self._client.aclose()
