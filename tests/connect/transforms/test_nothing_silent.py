@@ -67,6 +67,14 @@ def test_tombstones_nulls_rare_fields_and_nested_namesakes_pass(kind, key, value
 
 
 @each_mask
+@pytest.mark.parametrize(("value", "schema"), [('{"id": "1"}', TEXT), (b"id", None), ([{"id": "1"}], None)])
+def test_a_source_cannot_tolerate_a_value_without_fields(kind, key, value, schema):
+    with pytest.raises(ConnectError, match="no fields to hide") as error:
+        apply(f"{kind}$Value", {key: "id"}, value, schema)
+    assert not isinstance(error.value, DataError)
+
+
+@each_mask
 def test_a_source_stops_even_if_it_tolerates_errors(kind, key):
     config = {"transforms": "t", "transforms.t.type": f"{kind}$Value", f"transforms.t.{key}": "nationalid"}
     with SourceDriver(OnePatient, config | {"errors.tolerance": "all"}) as source:

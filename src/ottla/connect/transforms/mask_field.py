@@ -37,6 +37,7 @@ class MaskField(KeyOrValue, HidesFields):
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         if value is None:
             return schema, None
+        self.stop_source_without_fields(self.fields, value, record)
         if schema is None:
             entries = require_map(value, _PURPOSE)
             self.require(self.fields, entries, record)

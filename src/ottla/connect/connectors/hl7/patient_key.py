@@ -27,3 +27,13 @@ class PatientKey(Configurable):
                 if self.hl7_key_authority in names and message.value(identifier) not in _NO_VALUE:
                     return message.value(identifier)
         return next((key for key in map(message.get, self.hl7_key_fallback) if key not in _NO_VALUE), None)
+
+
+def patient_ids(message: Message) -> list[str]:
+    """Return the ids in PID-2 and PID-3."""
+    return [
+        message.value(identifier)
+        for segment in message.all("PID")
+        for field in (2, 3)
+        for identifier in segment.field(field).split(message.delimiters.repetition)
+    ]

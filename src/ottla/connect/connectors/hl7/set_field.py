@@ -3,10 +3,11 @@
 from ottla import __version__
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
-from ottla.connect.api.errors import DataError
-from ottla.connect.api.records import Record
+from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.api.records import Record, SourceRecord
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.connectors.hl7.data_errors import as_data_error
+from ottla.connect.connectors.hl7.patient_key import patient_ids
 from ottla.connect.connectors.hl7.type_header import type_header
 from ottla.schemas.hl7.editing import check_editable, with_copy, with_value
 from ottla.schemas.hl7.json_form import as_message, to_json
@@ -30,6 +31,8 @@ class SetHl7Field(Transformation):
     """The new text, which may be empty. Delimiters and backslashes in it are escaped."""
     value_from: str | None = setting(default=None, check=parse_path)
     """The path of a part to copy, with all its components. Use this instead of `value`."""
+    keep_key: bool = False
+    """Whether a source's record may keep a patient id as its key after that id is replaced in the message."""
 
     def __post_init__(self) -> None:
         if (self.value is None) == (self.value_from is None):
@@ -40,12 +43,14 @@ class SetHl7Field(Transformation):
             return record
 
         with as_data_error():
-            message = as_message(record.value)
+            original = as_message(record.value)
             if self.value_from:
-                message = with_copy(message, self.field, self.value_from)
+                message = with_copy(original, self.field, self.value_from)
             else:
-                message = with_value(message, self.field, self.value or "")
+                message = with_value(original, self.field, self.value or "")
             self._check_nothing_is_missed(message)
+            if isinstance(record, SourceRecord) and not self.keep_key:
+                self._check_key(record.key, original, message)
 
             new_type = type_header(message)
             headers = tuple(new_type if header.key == new_type.key else header for header in record.headers)
@@ -54,6 +59,15 @@ class SetHl7Field(Transformation):
             if isinstance(record.value, str):
                 return record.replace(value=message.to_text(), headers=headers)
             return record.replace(value=to_json(message), value_schema=None, headers=headers)
+
+    def _check_key(self, key: object, original: Message, edited: Message) -> None:
+        """Raise if the key would leak a replaced id. A dead letter would too, so this isn't a DataError."""
+        if key in patient_ids(original) and key not in patient_ids(edited):
+            raise ConnectError(
+                f"The record's key still holds the patient id that was replaced in {self.field}. To hide it, "
+                "remove hl7.key.authority and set hl7.key.fallback=MSH-4. To keep it, set the "
+                "transformation's keep.key=true."
+            )
 
     def _check_nothing_is_missed(self, edited: Message) -> None:
         """Raise DataError if an omitted index has left a value unchanged, which would leak past a mask."""

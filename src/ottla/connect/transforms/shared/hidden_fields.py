@@ -6,6 +6,8 @@ from typing import Final
 from ottla.config.settings import setting
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.records import Record, SourceRecord
+from ottla.connect.converters.values.invalid_value import type_name
+from ottla.connect.converters.values.python_types import as_dict
 from ottla.connect.transforms.shared.checks import check_no_empty_names
 from ottla.connect.transforms.shared.structs import ReadsFields
 
@@ -17,6 +19,16 @@ class HidesFields(ReadsFields):
 
     optional_fields: list[str] = setting(default=[], check=check_no_empty_names)
     """The hidden fields that a record may lack. If it lacks another one, it fails instead of leaking."""
+
+    def stop_source_without_fields(self, hidden: Iterable[str], value: object, record: Record) -> None:
+        """Raise if a source's value, such as text, would become an unmasked dead letter."""
+        if value.__class__ is dict or not isinstance(record, SourceRecord) or as_dict(value) is not None:
+            return
+        if set(hidden) - set(self.optional_fields):
+            raise ConnectError(
+                f"The record has no fields to hide, because its type is {type_name(value)}. Let the source "
+                "parse its input, for example as JSON or CSV, or skip such records with a predicate."
+            )
 
     def require(self, hidden: Iterable[str], present: Collection[str], record: Record) -> None:
         """Raise unless the record has each field that is to be hidden."""
