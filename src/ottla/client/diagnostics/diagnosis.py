@@ -12,7 +12,7 @@ from ottla.client.core.admin.permissions import check_group_permission, topic_pe
 from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.settings import ClientSettings
-from ottla.client.diagnostics.protocol_check import LISTENERS, find_problem
+from ottla.client.diagnostics.protocol_check import LISTENERS, SLOW, find_problem
 from ottla.net.resolver import resolve
 from ottla.ottla_command import portable_command, with_runnable_commands
 from ottla.protocol.authorization import Operation
@@ -59,8 +59,8 @@ async def check_connection(addresses: Sequence[tuple[str, int]], settings: Clien
         steps = await _check_address(host, port, settings)
         if not steps[-1].succeeded:
             failed += steps
-        elif (view := await _fetch_metadata(host, port, settings)) is None:
-            failed += [*steps, StepResult(False, "it does not respond to metadata requests", _NO_METADATA)]
+        elif isinstance(view := await _fetch_metadata(host, port, settings), StepResult):
+            failed += [*steps, view]
         else:
             finding = f"it belongs to cluster {view.cluster_id} with {len(view.nodes)} broker(s)"
             brokers = await _check_brokers(view, settings)
@@ -162,7 +162,10 @@ async def _check_brokers(view: ClusterView, settings: ClientSettings) -> list[St
         location = f"broker {broker} is at {host}:{port}"
         if not last.succeeded:
             results.append(StepResult(False, f"{location}, but {last.what}", advice.format(broker)))
-        elif (other := await _fetch_metadata(host, port, settings)) and other.cluster_id != view.cluster_id:
+        elif (
+            isinstance(other := await _fetch_metadata(host, port, settings), ClusterView)
+            and other.cluster_id != view.cluster_id
+        ):
             finding = f"{location}, but this address belongs to another cluster"
             results.append(StepResult(False, finding, _ADVERTISED.format(broker)))
         else:
@@ -231,12 +234,14 @@ async def _check_address(host: str, port: int, settings: ClientSettings) -> list
     return steps if user is None else [*steps, StepResult(True, f"it accepts the client as User:{user}")]
 
 
-async def _fetch_metadata(host: str, port: int, settings: ClientSettings) -> ClusterView | None:
-    """Return the cluster's metadata from this node, or None if it does not respond to the request."""
+async def _fetch_metadata(host: str, port: int, settings: ClientSettings) -> ClusterView | StepResult:
+    """Return the cluster's metadata from this node, or the step that failed."""
     cluster = Cluster([(host, port)], settings)
     try:
         return await cluster.refresh(())
+    except CallTimedOut:
+        return StepResult(False, f"the request Metadata timed out after {_timeout_s(settings):g} s", SLOW)
     except _FAILURES:
-        return None
+        return StepResult(False, "it does not respond to metadata requests", _NO_METADATA)
     finally:
         await cluster.close()

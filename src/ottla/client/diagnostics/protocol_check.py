@@ -13,6 +13,7 @@ from ottla.protocol.errors import AuthenticationFailed
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 
 LISTENERS: Final = "Is the node running, and is it listening on this port?"
+SLOW: Final = "The node is running, but it is slow. Try again, or check its machine's load."
 _NAMES = "Use a host name listed in the node's certificate, or create a certificate for this name."
 _INVALID_CREDENTIALS = (
     "The user name or the password is wrong, or the user has no password for this sasl.mechanism."
@@ -45,8 +46,10 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
     """
     security = security_of(settings, current_ports().entropy)
     channel = Channel(host, port, "connection-check", security=security)
+    is_open = False
     try:
         await channel.open(timeout_s)
+        is_open = True
         mechanisms = (
             [] if security.authenticate is not None else await _required_mechanisms(channel, timeout_s)
         )
@@ -58,6 +61,8 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
             return Finding(
                 f"the client couldn't obtain a token: {error.__cause__}", "Check the identity provider."
             )
+        if isinstance(error, ResponseTimedOut) and is_open:
+            return Finding(f"the request SaslHandshake timed out after {timeout_s:g} s", SLOW)
         if isinstance(error, ResponseTimedOut):
             return Finding("it accepts connections, but does not respond", LISTENERS)
         return await _explain_disconnection(host, port, settings, timeout_s)
