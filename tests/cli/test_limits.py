@@ -12,6 +12,7 @@ import pytest
 from ottla.client.schemas.as_json import check_json
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.operations.apply.files import Files
+from ottla.schemas.json_schema.parse import parse
 from ottla.testing import Kafka, broker, schema_registry
 from tests.system.backup.commands import environment
 
@@ -19,6 +20,7 @@ pytestmark = [
     pytest.mark.integration,
     pytest.mark.skipif(sys.platform != "linux", reason="needs RLIMIT_DATA"),
 ]
+_DRAFT_7 = "http://json-schema.org/draft-07/schema#"
 _DEEP = "[" * 100_000 + "]" * 100_000
 
 
@@ -118,9 +120,25 @@ def test_a_stored_schema_is_only_checked_for_so_long(kafka: Kafka, registry: str
 
 def test_a_recursive_schema_is_only_checked_for_so_long() -> None:
     branch = {"properties": {"a": {"$ref": "#"}}, "type": "object"}
-    schema = {"$schema": "http://json-schema.org/draft-07/schema#", "anyOf": [branch, branch]}
+    schema = {"$schema": _DRAFT_7, "anyOf": [branch, branch]}
     with pytest.raises(ValueError, match="more than 10,000 subschemas"):
         check_json(ResolvedSchema("JSON", json.dumps(schema)), json.loads('{"a":' * 16 + "1" + "}" * 16))
+
+
+@pytest.mark.parametrize("draft", [_DRAFT_7, "https://json-schema.org/draft/2020-12/schema"])
+def test_a_subschema_that_names_its_draft_is_bounded_too(draft: str) -> None:
+    schema = json.loads(branching_schema(14))
+    schema["$defs"]["d0"]["$schema"] = draft
+    with pytest.raises(ValueError, match="more than 10,000 subschemas"):
+        check_json(ResolvedSchema("JSON", json.dumps(schema)), 1)
+
+
+def test_a_long_list_of_codes_can_be_registered_and_used() -> None:
+    text = json.dumps(
+        {"oneOf": [{"const": f"A{number}", "title": "a diagnosis"} for number in range(15_000)]}
+    )
+    assert parse(text, []).refusal is None
+    check_json(ResolvedSchema("JSON", text), "A7")
 
 
 def test_a_large_value_may_repeat_one_number() -> None:

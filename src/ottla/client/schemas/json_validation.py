@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextvars import ContextVar
 from fractions import Fraction
-from functools import cached_property, lru_cache
+from functools import cache, cached_property, lru_cache
 from math import isfinite
 from typing import Any, Final
 from urllib.parse import urljoin
@@ -69,16 +69,27 @@ def reference_resolver(schema: ResolvedSchema) -> Any:
 @lru_cache(100)
 def _validator(schema: ResolvedSchema) -> Any:
     root = json.loads(schema.text)
-    draft = validators.validator_for(root, Draft7Validator)
+    return _extended(validators.validator_for(root, Draft7Validator))(root, registry=_references(schema))
+
+
+@cache
+def _extended(draft: Any) -> Any:
+    """Return a draft's validator class with our keywords."""
     keywords = {name: _counted(check) for name, check in draft.VALIDATORS.items() if name in _BRANCHING}
     extended = validators.extend(draft, {**keywords, "multipleOf": _multiple_of})  # type: ignore[no-untyped-call]
+    plain_evolve = extended.evolve
 
-    # At a document that names its draft, jsonschema would switch back to that draft's own keywords.
-    references = _references(schema)
-    for document in (root, *(resource.contents for resource in references.values())):
-        if isinstance(document, dict) and validators.validator_for(document, draft) is draft:
-            document.pop("$schema", None)
-    return extended(root, registry=references)
+    def evolve(validator: Any, **changes: Any) -> Any:
+        """At a subschema that names its draft, jsonschema would switch to that draft's own keywords."""
+        evolved = plain_evolve(validator, **changes)
+        evolved_class: Any = type(evolved)
+        if evolved_class is extended:
+            return evolved
+        state = {field.alias: getattr(evolved, field.name) for field in evolved.__attrs_attrs__ if field.init}
+        return _extended(evolved_class)(**state)
+
+    extended.evolve = evolve
+    return extended
 
 
 def _references(schema: ResolvedSchema) -> Registry[Any]:

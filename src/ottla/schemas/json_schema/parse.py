@@ -59,7 +59,7 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
     normalized = write_json(schema, is_sorted=True)
     title = schema.get("title") if isinstance(schema, dict) else None
     title = title if isinstance(title, str) else None
-    refusal = f"it {TOO_MANY_CHECKS}." if parser.most_checks > CHECKS_MAX else None
+    refusal = f"it {TOO_MANY_CHECKS}." if parser.has_too_many_checks else None
     return Parsed("JSON", plain, normalized, plain, normalized, title, root, refusal)
 
 
@@ -77,8 +77,8 @@ class _Parser:
         """The scope of each JSON object, by its `id()`."""
         self._nodes: dict[int, Node] = {}
         self._pending: list[dict[str, Any]] = []
-        self.most_checks = 0
-        """The largest number of subschemas that `resolve` has found to apply to one value."""
+        self.has_too_many_checks = False
+        """Whether `resolve` has found too many subschemas that apply to one value."""
 
     def add(self, document: Any, name: str) -> None:
         self._by_uri[name] = document
@@ -91,18 +91,22 @@ class _Parser:
             self._fill(self._nodes[id(subschema)], subschema)
 
         in_place = ("allOf", "anyOf", "oneOf")
+        written = set(self._nodes.values())  # without the nodes that stand for a `const` or a boolean
         graph = {
-            node: [child for key in in_place for child in node.get(key, ())] for node in self._nodes.values()
+            node: [child for key in in_place for child in node.get(key, ()) if child in written]
+            for node in self._nodes.values()
         }
+        # A long list of plain choices, such as diagnosis codes, only takes linear time.
+        checks_max = CHECKS_MAX + sum(not children for children in graph.values())
         checks: dict[Node, int] = {}
         try:
             for node in TopologicalSorter(graph).static_order():
-                checks[node] = min(1 + sum(checks[child] for child in graph.get(node, ())), CHECKS_MAX + 1)
+                checks[node] = min(1 + sum(checks[child] for child in graph[node]), checks_max + 1)
         except CycleError:
             raise InvalidSchema(
                 "a $ref refers to itself, without a property or an item in between."
             ) from None
-        self.most_checks = max(checks.values(), default=0)
+        self.has_too_many_checks = max(checks.values(), default=0) > checks_max
         return root
 
     def _index(self, schema: Any, scope: _Scope, *, has_keywords: bool = True) -> None:
