@@ -18,6 +18,7 @@ _SHORTEST_FORMS = {
     "make simulate SECONDS": ("--last 1 --seconds 1 --jobs 1", " 0 failed"),
     "make simulate ARGS='--cluster": ("--seconds 1 --picture {directory}/history.svg", "operations"),
     "make simulate ARGS='--world": ("--seeds 1 --jobs 1", " 0 failed"),
+    "make simulate ARGS='--backup": ("--seconds 1", "operations"),
     "make chaos": ("--fault pause --seconds 0 --seed 1", "acknowledged"),
     "make endurance": ("--seconds 0 --round 0", "in each quarter of 4 rounds"),
     "make fuzz": ("--only broker:fetch:12: --frames 2 --seed 1", " 0 findings"),

@@ -58,7 +58,7 @@ def test_transformations_accept_values_from_python_sources(
     [
         (
             "ReplaceField$Value",
-            "exclude=a",
+            "include=a",
             "a line",
             "found: str. Use a converter .* or wrap the value with HoistField",
         ),
