@@ -40,7 +40,7 @@ HARMLESS = {
     "s3": "schema.generator.class=a s3.part.retries=1 locale=en path.format=YYYY s3.object.tagging=false",
     "http": "confluent.topic.ssl.key.password=p https.ssl.truststore.type=JKS http.connect.timeout.ms=1",
     "mqtt": "confluent.license= confluent.topic.replication.factor=1 records.buffer.queue.size=1",
-    "helpers": "value.converter.schemas.enable=false key.converter.schemas.enable=false transforms.u.type=A",
+    "helpers": "value.converter.schemas.enable=false key.converter.schemas.enable=false transforms.u.field=A",
 }
 REFUSED = [
     ("capture", "slot.drop.on.stop=true", "pg_drop_replication_slot"),

@@ -124,3 +124,22 @@ def test_a_sink_cannot_use_the_worker_group(key: str) -> None:
 def test_a_misspelled_setting_is_rejected_but_other_unknown_settings_are_not() -> None:
     errors = errors_of(validated(LAB | {"task.max": "2", "comment": "for the lab"}))
     assert errors == {"task.max": ["Lab does not apply the key task.max. Did you mean tasks.max?"]}
+
+
+@pytest.mark.parametrize("chain", [{}, {"transforms": "a"}])
+def test_a_transformation_that_is_not_listed_is_rejected(chain: dict[str, str]) -> None:
+    keys = {"transforms.a.type": "Filter", "transforms.mask.type": "MaskField$Value"}
+    (error,) = errors_of(validated(LAB | keys | chain))["transforms.mask.type"]
+    assert "Add mask to transforms" in error
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"transforms.time.type": "", "transforms.time.target.type": "Date"},
+        {"#transforms.mask.type": "MaskField$Value", "transforms.mask.fields": "name"},
+        {"predicates.unused.type": "RecordIsTombstone"},
+    ],
+)
+def test_the_settings_of_a_transformation_without_a_type_may_stay(keys: dict[str, str]) -> None:
+    assert not errors_of(validated(LAB | keys))

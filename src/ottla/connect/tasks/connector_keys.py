@@ -1,5 +1,6 @@
 """Checks which settings of a connector and its helper plugins are applied, ignored or rejected."""
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final
@@ -47,7 +48,16 @@ def classify_connector_keys(
             more_refusals, more_ignored = classify_keys(plugin.__name__, claimed, rules)
             refusals |= more_refusals
             ignored_keys += more_ignored
-    return refusals, [*ignored_keys, *unclaimed]
+    return refusals | _unlisted_transformations(unclaimed), [*ignored_keys, *unclaimed]
+
+
+def _unlisted_transformations(unclaimed: Mapping[str, str]) -> dict[str, str]:
+    """Reject each transformation that would never run, because it may be there to hide something."""
+    return {
+        key: f"The transformation {found[1]} would never run. Add {found[1]} to transforms, or remove {key}."
+        for key, text in unclaimed.items()
+        if (found := re.fullmatch(r"transforms\.([^.]+)\.type", key)) and text.strip()
+    }
 
 
 def _helpers(properties: Mapping[str, str]) -> Iterator[tuple[str, Callable[..., Plugin], str]]:
