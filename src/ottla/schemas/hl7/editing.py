@@ -8,6 +8,16 @@ from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import EVERY, FieldPath, Message, Segment, parse_path, part_of
 
 _NUMBER_MAX: Final = 9_999
+_STANDARD_SEGMENTS: Final = """
+    ABS ACC ADD ADJ AFF AIG AIL AIP AIS AL1 APR ARQ ARV AUT BHS BLC BLG BPO BPX BTS BTX BUI CDM CDO CER CM0
+    CM1 CM2 CNS CON CSP CSR CSS CTD CTI DB1 DEV DG1 DMI DON DPS DRG DSC DSP ECD ECR EDU EQL EQP EQU ERQ ERR
+    EVN FAC FHS FT1 FTS GOL GP1 GP2 GSC GSP GSR GT1 IAM IAR IIM ILT IN1 IN2 IN3 INV IPC IPR ISD ITM IVC IVT
+    LAN LCC LCH LDP LOC LRL MCP MFA MFE MFI MRG MSA MSH NCK NDS NK1 NPU NSC NST NTE OBR OBX ODS ODT OH1 OH2
+    OH3 OH4 OM1 OM2 OM3 OM4 OM5 OM6 OM7 OMC ORC ORG ORO OVR PAC PCE PCR PD1 PDA PDC PEO PES PID PKG PM1 PMT
+    PR1 PRA PRB PRC PRD PRT PSG PSH PSL PSS PTH PV1 PV2 PYE QAK QID QPD QRD QRF QRI RCP RDF RDT REL RF1 RFI
+    RGS RMI ROL RQ1 RQD RXA RXC RXD RXE RXG RXO RXR RXV SAC SCD SCH SCP SDD SFT SGH SGT SHP SID SLT SPM SPR
+    STF STZ TCC TCD TQ1 TQ2 TXA UAC UB1 UB2 URD URS VAR VND VTQ
+"""
 
 
 def check_editable(path: str) -> None:
@@ -17,6 +27,12 @@ def check_editable(path: str) -> None:
         raise ValueError("MSH-1 and MSH-2 are the delimiters, and can't be set")
     if max(place.field, place.repetition, place.component, place.subcomponent) > _NUMBER_MAX:
         raise ValueError(f"The numbers in a path must not exceed {_NUMBER_MAX}")
+    # `[*]` accepts a message without the segment, so a misspelt name would never hide anything.
+    if place.occurrence == EVERY and place.segment[0] != "Z" and place.segment not in _STANDARD_SEGMENTS:
+        raise ValueError(
+            f"{place.segment} is not a standard segment, and doesn't begin with Z. Correct the name, or "
+            "replace its [*] with a number"
+        )
 
 
 def with_value(message: Message, path: str, value: str) -> Message:

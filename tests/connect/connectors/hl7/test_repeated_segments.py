@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from ottla.connect import DataError, Record
+from ottla.connect import ConfigException, DataError, Record
 from ottla.connect.connectors.hl7.extract_fields import ExtractHl7Fields
 from ottla.connect.connectors.hl7.set_field import SetHl7Field
 
@@ -74,3 +74,14 @@ def test_setting_fails_if_it_would_leave_a_later_value_unchanged(path: str, advi
 )
 def test_setting_needs_no_index_if_no_other_value_remains(path: str, value: str, text: str) -> None:
     assert text in SetHl7Field(field=path, value=value).apply(MESSAGE).value
+
+
+@pytest.mark.parametrize("path", ["PDI[*]-5", "NKI[*]-2[*].1"])
+def test_setting_every_segment_rejects_a_misspelt_name(path: str) -> None:
+    with pytest.raises(ConfigException, match="not a standard segment"):
+        SetHl7Field.from_properties({"field": path, "value": "X"})
+
+
+@pytest.mark.parametrize("path", ["GT1[*]-3", "ZPI[*]-1"])
+def test_a_message_may_lack_a_standard_or_local_segment(path: str) -> None:
+    assert SetHl7Field.from_properties({"field": path, "value": "X"}).apply(MESSAGE).value == MESSAGE.value
