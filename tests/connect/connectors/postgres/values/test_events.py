@@ -1,10 +1,11 @@
 import pytest
 
 from ottla.config.config_exception import ConfigException
+from ottla.connect.api.errors import ConnectError
 from ottla.connect.connectors.postgres.values.column_masks import parse_column_masks
 from ottla.connect.connectors.postgres.values.events import Events, Place
 from ottla.connect.connectors.postgres.values.pgoutput import Relation, TableChange
-from ottla.connect.connectors.postgres.values.tables import Column, Table, field_of
+from ottla.connect.connectors.postgres.values.tables import Column, EventField, Table, field_of
 from ottla.connect.connectors.postgres.values.types import Codecs, PgType
 
 
@@ -24,3 +25,25 @@ def test_an_invalid_record_does_not_expose_excluded_or_masked_values() -> None:
 def test_a_config_variable_cannot_be_used_as_a_salt() -> None:
     with pytest.raises(ConfigException, match="Variables are not resolved"):
         parse_column_masks({"column.mask.hash.v2.SHA-256.with.salt.${env:SALT}": ".*"})
+
+
+def truncated(pattern: str, type_name: str, *, is_key: bool) -> EventField:
+    column = Column("born", PgType(type_name))
+    codec = Codecs().of(column.type)
+    assert codec is not None
+    (mask,) = parse_column_masks({"column.truncate.to.4.chars": pattern})
+    return (mask.mask_key_field if is_key else mask.in_value)(field_of(0, column, codec), column.type)
+
+
+@pytest.mark.parametrize("pattern", ["public.patients.born", r".*\.(zip|BORN)"])
+@pytest.mark.parametrize(("type_name", "is_key"), [("date", False), ("int4", False), ("text", True)])
+def test_a_named_column_that_cannot_be_truncated_is_not_sent_whole(
+    pattern: str, type_name: str, *, is_key: bool
+) -> None:
+    with pytest.raises(ConnectError, match=r"column born .* column\.mask"):
+        truncated(pattern, type_name, is_key=is_key)
+
+
+@pytest.mark.parametrize(("type_name", "is_key"), [("date", False), ("text", True)])
+def test_truncating_a_whole_table_leaves_its_keys_and_other_types(type_name: str, *, is_key: bool) -> None:
+    assert truncated("public.born..*", type_name, is_key=is_key).mask is None

@@ -82,8 +82,9 @@ class _Truncation(ColumnMask):
     length: int
 
     def in_value(self, field: EventField, type_: PgType) -> EventField:
-        is_longer = (_length_max(type_) or self.length + 1) > self.length
-        if type_.name not in ("text", "varchar", "bpchar", "citext", "bytea") or not is_longer:
+        if type_.name not in ("text", "varchar", "bpchar", "citext", "bytea"):
+            return self._whole(field, f"has the type {type_.name}")
+        if (_length_max(type_) or self.length + 1) <= self.length:
             return field
         end = len(r"\x") + 2 * self.length if type_.name == "bytea" else self.length
         schema = replace(field.schema, parameters={"truncateLength": str(self.length)})
@@ -91,6 +92,16 @@ class _Truncation(ColumnMask):
 
     def mask_key_field(self, field: EventField, type_: PgType) -> EventField:
         del type_
+        return self._whole(field, "is in the record key")
+
+    def _whole(self, field: EventField, reason: str) -> EventField:
+        """Return a field that can't be truncated, if only a wildcard has matched it."""
+        for pattern in self.columns:
+            if field.name.lower() in re.findall(r"\w+", pattern.rpartition(".")[2].lower()):
+                raise ConnectError(
+                    f"The column {field.name} {reason}, so it can't be truncated. Remove it from "
+                    "column.truncate.*, and hide it with column.mask.* instead."
+                )
         return field
 
 
