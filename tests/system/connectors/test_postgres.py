@@ -205,6 +205,47 @@ def test_a_misspelt_mask_fails_the_task_before_a_row_is_read(
             source.read(1)
 
 
+PATIENTS = """
+    create table patients (id int primary key, name text, phone text, ssn text);
+    insert into patients values (1, 'Ada', '555', '7')
+"""
+
+
+@pytest.mark.parametrize(
+    ("setting", "patterns", "error"),
+    [
+        ("column_mask_with_2_chars", "public.patients.(name|phoen|ssn)", "lists phoen, which"),
+        ("column_exclude_list", r"public\.patients\.(?:name|phone|snn)$", "lists snn, which"),
+        ("column_include_list", "public.patients.(id|name|phoen)", "lists phoen, which"),
+        ("column_include_list", "public.patients.id,public.patients.nmae", "nmae matches no column"),
+    ],
+)
+def test_a_misspelt_name_among_correct_ones_fails_the_task(
+    database: Database, setting: str, patterns: str, error: str
+) -> None:
+    database.execute(PATIENTS)
+    with (
+        pytest.raises(ConnectError, match=error),
+        capture(database, table_include_list="public.patients", **{setting: patterns}) as source,
+    ):
+        source.read(1)
+
+
+def test_a_list_of_names_may_plan_a_rename_and_lose_a_column(database: Database) -> None:
+    database.execute(PATIENTS)
+    keys = {
+        "column_mask_with_2_chars": "public.patients.(name|full_name),public.patients.(id_card|ssn)",
+        "column_include_list": "public.patients.(id|name|ssn),public.patients.phone",
+    }
+    with capture(database, table_include_list="public.patients", **keys) as source:
+        source.read(1)
+        database.execute("alter table patients drop ssn, drop phone; insert into patients values (2)")
+        source.read(1)
+        source.restart()
+        database.execute("insert into patients values (3)")
+        assert source.read(1)[0].value["after"] == {"id": 3, "name": "**"}
+
+
 def test_a_mask_that_has_matched_once_may_lose_its_table(database: Database) -> None:
     database.execute(f"{BEDS}; create table notes (id int primary key, note text)")
     database.execute("insert into beds values (1, 60)")

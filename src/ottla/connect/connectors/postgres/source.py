@@ -33,6 +33,7 @@ from ottla.connect.connectors.postgres.database.slot import (
 from ottla.connect.connectors.postgres.database.standby import STANDBY_WARNING, is_standby_candidate
 from ottla.connect.connectors.postgres.inventory import inventory
 from ottla.connect.connectors.postgres.inventory.catalog import Catalog
+from ottla.connect.connectors.postgres.inventory.column_lists import check_column_lists
 from ottla.connect.connectors.postgres.inventory.gaps import Gap, format_gap_warning
 from ottla.connect.connectors.postgres.inventory.later_snapshots import plan_snapshot, with_request
 from ottla.connect.connectors.postgres.inventory.outboxes import (
@@ -202,7 +203,9 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             first = CaptureProgress(0, table_oid=0 if self.takes_snapshots else None)
             progress = await self._review_catalog(await self._after_requests(stored) or first)
             await log_keyless_tables(session, self)
-            matched = inventory.check_patterns(inventory.decode(progress.inventory), self, progress.matched)
+            tables = inventory.decode(progress.inventory)
+            matched = inventory.check_patterns(tables, self, progress.matched)
+            matched += tuple(check_column_lists(tables, self, progress.matched))
             matched += tuple(await check_exclusions(session, self, progress.matched))
             progress = progress._replace(matched=matched)
 
