@@ -51,7 +51,7 @@ _COLUMNS: Final = """
     SELECT attname, atttypid, atttypmod, format_type(atttypid, atttypmod),
         nullif(attcollation, 0)::regcollation::text, concat_ws(' ', attnum, typcategory, attcollation)
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
-    WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+    WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped
     ORDER BY attnum
 """
 _STORAGE: Final = """
@@ -266,11 +266,7 @@ class Snapshot:
             raise Retry(f"The table {name} was rewritten before the snapshot could lock it.")
 
         column_rows = await self._session.query(_COLUMNS, oid)
-        columns = [
-            RelationColumn._make((*column[:3], False))
-            for column in column_rows
-            if column[0] in (published.columns or column[:1])
-        ]
+        columns = [RelationColumn._make((*row[:3], False)) for row in column_rows if published.sends(row[0])]
         relation = Relation(oid, published.schema, published.name, published.identity, columns)
         table = await catalog.table(self._session, relation, inventory.decode(self.progress.inventory))
 

@@ -35,7 +35,7 @@ _CONNECTED: Final = "00000"
 _SILENT: Final = "08001"
 _UNAUTHENTICATED: Final = "28P01"
 _SILENCE_MS_MAX: Final = 5_000
-_RETRIABLE_STATES: Final = ("08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03")
+_RETRIABLE_STATES: Final = ("08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03", "25P04")
 """SQLSTATEs worth retrying, covering connections, deadlocks, resources, shutdowns, I/O, locks, failover and
 timeouts."""
 

@@ -65,6 +65,15 @@ _PUBLISHED: Final = """
             SELECT FROM pg_index
             WHERE indrelid = c.oid AND indimmediate
                 AND (indisreplident OR indisprimary AND relreplident = 'd')
+        ),
+        ARRAY(
+            SELECT attname::text FROM pg_attribute
+            WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND NOT coalesce(
+                nullif(to_jsonb(r) -> 'prattrs', 'null') @> to_jsonb(attnum),
+                to_jsonb(p) ->> 'pubgencols' = attgenerated::text,
+                false
+            )
+            ORDER BY attnum
         )
     FROM p CROSS JOIN pg_class c JOIN pg_namespace n ON n.oid = relnamespace
         LEFT JOIN pg_publication_rel r ON (prpubid, prrelid) = (p.oid, c.oid) AND NOT $in_schema
@@ -103,6 +112,15 @@ class Published(NamedTuple):
     filter_oid: int | None
     """The oid of the table's row in `pg_publication_rel`, if the table has a row filter."""
     has_identity: bool
+    unsent_generated: list[str]
+    """The generated columns that the log doesn't include.
+
+    PostgreSQL 18 includes stored ones if they are in the column list or, without such a list, if
+    `publish_generated_columns` is set.
+    """
+
+    def sends(self, column: str) -> bool:
+        return column not in self.unsent_generated and (self.columns is None or column in self.columns)
 
 
 async def published_tables(session: Session, config: CaptureConfig) -> list[Published]:

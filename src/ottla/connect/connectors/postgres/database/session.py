@@ -83,12 +83,21 @@ class Session:
             arguments["replication"] = "database"
 
         try:
-            return cls(
+            session = cls(
                 await psycopg.AsyncConnection.connect(autocommit=True, prepare_threshold=None, **arguments),
                 arguments,
             )
         except psycopg.Error as error:
             raise await asyncio.to_thread(connection_error, error) from None
+
+        # This can't be in `_SETTINGS`, because an older server would refuse the connection.
+        if session.version >= 17 and not keeps_defaults:
+            try:
+                await session.query("SET transaction_timeout = 0")
+            except BaseException:
+                await session.aclose()
+                raise
+        return session
 
     async def query(self, statement: str, *parameters: Any) -> list[Any]:
         watching = asyncio.create_task(self._watch())

@@ -66,10 +66,6 @@ _TABLES: Final = f"""
             SELECT indkey::int2[] FROM pg_index WHERE indrelid = c.oid AND (indisreplident OR indisprimary)
             ORDER BY indisreplident DESC LIMIT 1
         ), '{{}}'),
-        ARRAY(
-            SELECT attname::text FROM pg_attribute
-            WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped
-        ),
         (
             SELECT json_object_agg(part.oid, json_build_array(
                 part.oid::regclass::text, relfilenode::int8,
@@ -89,7 +85,7 @@ _TABLES: Final = f"""
                 CASE WHEN atttypid >= 16384 THEN ARRAY({_TYPE_PARTS}) ELSE '{{}}' END
             ) ORDER BY attnum)
             FROM pg_attribute a
-            WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+            WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped
         )
     FROM pg_class c JOIN pg_publication p ON pubname = %s,
         LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)) AS oids) up,
@@ -226,24 +222,25 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
 
     query = _TABLES.replace("$entries", _ENTRIES + _SCHEMA_ENTRIES * (session.version >= 15))
     rows = await session.query(query, config.publication_name, list(captured))
-    for oid, count, publication, entries, is_listed, key, generated, storage, ancestors, column_rows in rows:
+    for oid, count, publication, entries, is_listed, key, storage, ancestors, all_columns in rows:
         table = captured[oid]
         name = f"{table.schema}.{table.name}"
+        generated = table.unsent_generated
+        column_rows = [row for row in all_columns or () if row[1] not in generated]
         old_columns = old.columns if (old := earlier.get(oid)) else {}
         required = {(number, column.name) for number, column in old_columns.items() if column.is_required}
         columns = {number: replace(column, is_captured=False) for number, column in old_columns.items()}
-        parents = ancestors or former_parents(oid, (column[1] for column in column_rows or ()), earlier)
+        parents = ancestors or former_parents(oid, (column[1] for column in column_rows), earlier)
 
-        for number, column, is_not_null, version, has_missing_value, type_parts in column_rows or ():
+        for number, column, is_not_null, version, has_missing_value, type_parts in column_rows:
             names = [f"{owner}.{column}" for owner in (name, *parents)]
-            is_published = table.columns is None or column in table.columns
             columns[number] = ColumnState(
                 name=column,
                 version=version,
                 has_missing_value=has_missing_value,
                 type_parts=type_parts,
                 is_required=is_not_null and (old is None or (number, column) in required),
-                is_captured=is_published and config.captures_column(*names),
+                is_captured=table.sends(column) and config.captures_column(*names),
                 is_hidden=config.hides_column(*names),
             )
 

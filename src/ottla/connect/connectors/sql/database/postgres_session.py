@@ -45,6 +45,8 @@ def prepare_source(connection: psycopg.Connection[Any]) -> None:
     connection.prepare_threshold = None  # a prepared `SELECT *` fails when its table changes
     connection.execute("SET DateStyle = ISO; SET TimeZone = UTC; SET extra_float_digits = 3")
     connection.execute("SET synchronize_seqscans = off")  # `bulk` can only resume if the row order is stable
+    if connection.info.server_version >= 170_000:  # a query's transaction lasts until Kafka has all its rows
+        connection.execute("SET transaction_timeout = 0")
     connection.commit()
     connection.read_only = True
     connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
