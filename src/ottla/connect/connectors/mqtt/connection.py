@@ -24,7 +24,7 @@ _QOS_BITS: Final = 0b110
 _PACKETS_PER_READ: Final = 500
 _RECEIVE_MAXIMUM: Final = 1_000
 """How many unacknowledged messages an MQTT 5 server may send."""
-_NEVER_EXPIRES: Final = 0xFFFF_FFFF
+NEVER_EXPIRES: Final = 0xFFFF_FFFF
 PACKET_TOO_LARGE: Final = 0x95
 _FIRST_FAILURE: Final = 0x80
 _UNSUPPORTED_VERSION: Final = 0x84
@@ -151,6 +151,11 @@ class Connection:
         self._event_count = self._unanswered_pings = 0
         self._ping_timer: asyncio.TimerHandle | None = None
 
+    @property
+    def session_expiry_s(self) -> int:
+        """How long the server keeps a persistent session. Only an MQTT 5 server can announce a limit."""
+        return getattr(self.limits, "SessionExpiryInterval", NEVER_EXPIRES)
+
     async def open(self, server: Server) -> None:
         """Connect and authenticate, raising Retry or ConnectError on failure."""
         self.name = f"The MQTT server {server}"
@@ -226,7 +231,7 @@ class Connection:
         if self.is_version_5:
             properties = Properties(PacketTypes.CONNECT)  # type: ignore[no-untyped-call]
             properties.ReceiveMaximum = _RECEIVE_MAXIMUM
-            properties.SessionExpiryInterval = 0 if self._is_clean else _NEVER_EXPIRES
+            properties.SessionExpiryInterval = 0 if self._is_clean else NEVER_EXPIRES
             options = {"clean_start": self._is_clean, "properties": properties}
         client.connect(server.host, server.port, config.mqtt_keepalive_interval_seconds, **options)
 
@@ -307,7 +312,7 @@ class Connection:
         self, _client: Client, _data: None, flags: ConnectFlags, reason: ReasonCode, limits: Properties | None
     ) -> None:
         if reason.is_failure:
-            text = f"{self.name} refused the connection: {reason}."
+            text = f"{self.name} refused the connection: {reason}.{_redirection(limits)}"
             if reason.value == _UNSUPPORTED_VERSION:
                 self.fail(_VersionRefused(f"{text} Change mqtt.version."))
                 return
@@ -324,10 +329,15 @@ class Connection:
         self.notify()
 
     def _on_disconnect(
-        self, _client: Client, _data: None, flags: DisconnectFlags, reason: ReasonCode, _: Properties | None
+        self,
+        _client: Client,
+        _data: None,
+        flags: DisconnectFlags,
+        reason: ReasonCode,
+        details: Properties | None,
     ) -> None:
         if flags.is_disconnect_packet_from_server:
-            cause = f"Its reason: {reason}."
+            cause = f"Its reason: {reason}.{_redirection(details)}"
         elif self.has_session is None:
             cause = "Check whether it expects TLS or a client certificate."
         else:
@@ -339,6 +349,15 @@ class Connection:
         if flags.is_disconnect_packet_from_server:
             kind = TooLarge if reason.value == PACKET_TOO_LARGE else Retry
         self.fail(kind(f"{self.name} closed the connection. {cause}{self._version_advice}"))
+
+
+def _redirection(properties: Properties | None) -> str:
+    """Return a sentence about the other server that CONNACK or DISCONNECT names, if any.
+
+    We don't follow the reference, because the credentials are meant only for the configured servers.
+    """
+    other = getattr(properties, "ServerReference", "")
+    return f" It refers to {other!r}, which you can add to mqtt.server.uri." if other else ""
 
 
 async def connect(

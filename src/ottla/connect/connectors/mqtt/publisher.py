@@ -1,6 +1,7 @@
 """Publishes messages, several at a time, and waits for their acknowledgements."""
 
 import asyncio
+import math
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
@@ -16,7 +17,6 @@ _IN_FLIGHT_MAX: Final = 500
 _IN_FLIGHT_MAX_QOS_2: Final = 20
 """Mosquitto's default in-flight limit, which we assume because MQTT 3.1.1 servers can't announce a limit."""
 _PACKET_BYTES_MAX: Final = 268_435_455
-_HEADER_BYTES: Final = 10
 _FILTER_BYTES_MAX: Final = 65_000
 _ALWAYS_ACCEPTED_BYTES: Final = 256
 _PAUSES_S: Final = (0.1, 0.3, 0)
@@ -25,6 +25,12 @@ _NOT_AUTHORIZED: Final = 0x87
 _PER_MESSAGE_REASONS: Final = (0x90, 0x99, PACKET_TOO_LARGE)
 """Reason codes that affect only a single message: invalid topic name, invalid payload format, and too
 large."""
+
+
+def _packet_size(content_bytes: int) -> int:
+    """Return the size of an MQTT 5 PUBLISH whose topic and payload have this size together."""
+    remaining = content_bytes + 5  # the topic's length, the packet id and the properties' length
+    return 1 + math.ceil(remaining.bit_length() / 7) + remaining
 
 
 class Publisher:
@@ -88,7 +94,7 @@ class Publisher:
         self._refused = {}
 
         for index, (topic, payload) in enumerate(messages):
-            size = _HEADER_BYTES + len(topic.encode()) + len(payload)
+            size = _packet_size(len(topic.encode()) + len(payload))
             if size > self._packet_bytes_max:
                 self._refused[index] = f"The MQTT server accepts at most {self._packet_bytes_max} bytes."
             elif size > self._largest_accepted_bytes:

@@ -1,7 +1,6 @@
 """An MQTT source that is compatible with Confluent's `MqttSourceConnector`."""
 
 import json
-import logging
 from collections.abc import Mapping, Sequence
 from functools import lru_cache, partial
 from itertools import product
@@ -14,11 +13,18 @@ from ottla import __version__
 from ottla.connect import ConnectError, Header, Schema, Source, SourceRecord, Type, setting
 from ottla.connect.api.connector import SelfReconnecting
 from ottla.connect.connectors.mqtt.config import REFUSED_KEYS, MqttConfig
+from ottla.connect.connectors.mqtt.losses import Losses
 from ottla.connect.connectors.mqtt.subscriber import Subscriber
-from ottla.connect.connectors.mqtt.topics import Route, check_filter, check_kafka_topic, is_shared, overlap
+from ottla.connect.connectors.mqtt.topics import (
+    Route,
+    check_filter,
+    check_kafka_topic,
+    has_wildcard,
+    is_shared,
+    overlap,
+)
 from ottla.connect.connectors.tls_config import JAVA_TLS_KEYS
 
-_log = logging.getLogger(__name__)
 _TEXT: Final = Schema(Type.STRING)
 _BYTES: Final = Schema(Type.BYTES)
 _SCHEMAS: Final = {"bytes": _BYTES, "text": _TEXT, "json": None}
@@ -36,9 +42,7 @@ def _check_filters(filters: list[str]) -> None:
     for topic_filter in filters or [""]:
         check_filter(topic_filter)
     patterns = {
-        topic_filter
-        for topic_filter in filters
-        if "+" in topic_filter or "#" in topic_filter or is_shared(topic_filter)
+        topic_filter for topic_filter in filters if has_wildcard(topic_filter) or is_shared(topic_filter)
     }
     for first, second in product(sorted(patterns), filters):
         if first != second and overlap(first, second):
@@ -92,13 +96,18 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
         self._routes = [Route(route) for route in self.mqtt_routes]
         self._cached_target = lru_cache(_CACHED_TOPICS_MAX)(self._target)
         self._subscribers: list[Subscriber] = []
+        self._client_ids = [self.client_id(self.task.connector, task) for task in range(self.task.count)]
+        self._own_id = self.client_id(self.task.connector, self.task.id)
+        self._losses = Losses(self.task, set(self._client_ids) - {self._own_id})
 
     async def run(self) -> None:
-        await self.close()
+        self._disconnect()
         filters = [
             topic_filter for topic_filter in self.mqtt_topics if is_shared(topic_filter) or self.task.id == 0
         ]
-        subscriber = await self._subscribe(self.client_id(self.task.connector, self.task.id), filters)
+        subscriber = await self._subscribe(self._own_id, filters)
+        if not self.mqtt_clean_session_enabled:
+            self._losses.set_expiry(subscriber.connection.session_expiry_s)
         if self.task.id == 0:
             await self._drain_former_sessions()
 
@@ -110,11 +119,15 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
 
         The connections stay open after `run` ends, so that a stopping task can acknowledge its last messages.
         """
-        while self._subscribers:
-            self._subscribers.pop().connection.close()
+        self._disconnect()
+        self._losses.close()
 
     def check_offset(self, partition: Mapping[str, Any] | None, offset: Mapping[str, Any]) -> None:
         raise ConnectError("The offsets only list the connector's sessions. You can delete them.")
+
+    def _disconnect(self) -> None:
+        while self._subscribers:
+            self._subscribers.pop().connection.close()
 
     async def _subscribe(self, client_id: str, filters: list[str]) -> Subscriber:
         """Connect, subscribe, and remove obsolete subscriptions.
@@ -127,17 +140,13 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
         self._subscribers.append(subscriber)
 
         stored = self.task.offset({"client.id": client_id})
-        if stored and not is_clean and not subscriber.connection.has_session:
-            _log.warning(
-                "%s lost the session %s and its messages. Enable persistence on the server.",
-                subscriber.connection.name,
-                client_id,
-            )
+        if stored and not (stored.get("clean") or is_clean or subscriber.connection.has_session):
+            await self._losses.add(client_id)
 
         earlier = set(json.loads(stored["filters"]) if stored else ())
         subscriber.subscribe(filters, self.mqtt_qos, obsolete=earlier - set(filters))
         await self.task.advance(
-            {"client.id": client_id}, {"filters": json.dumps(sorted({*earlier, *filters}))}
+            {"client.id": client_id}, {"filters": json.dumps(sorted({*earlier, *filters})), "clean": is_clean}
         )
         return subscriber
 
@@ -146,9 +155,8 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
 
         Otherwise the server would keep routing messages of shared subscriptions to these sessions.
         """
-        current = {self.client_id(self.task.connector, task) for task in range(self.task.count)}
         for partition, _ in self.task.offsets():
-            if "client.id" in partition and partition["client.id"] not in current:
+            if "client.id" in partition and partition["client.id"] not in self._client_ids:
                 subscriber = await self._subscribe(partition["client.id"], [])
                 while messages := await subscriber.receive_remaining(_QUIET_S):
                     await self._enqueue_all(subscriber, messages)

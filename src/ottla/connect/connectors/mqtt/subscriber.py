@@ -1,6 +1,7 @@
 """Receives the messages of one session, and acknowledges them on request."""
 
 import asyncio
+import logging
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Final
@@ -12,7 +13,9 @@ from paho.mqtt.subscribeoptions import SubscribeOptions
 from ottla.connect import ConnectError
 from ottla.connect.connectors.mqtt.config import MqttConfig
 from ottla.connect.connectors.mqtt.connection import Connection, connect
+from ottla.connect.connectors.mqtt.topics import has_wildcard, is_shared
 
+_log = logging.getLogger(__name__)
 _INBOX_BYTES_MAX: Final = 4 * 1024 * 1024
 _MESSAGE_BYTES: Final = 1_024
 """The estimated memory overhead of a message, on top of its payload."""
@@ -25,7 +28,7 @@ class Subscriber:
         self._inbox: list[MQTTMessage] = []
         self._inbox_bytes = self._unacknowledged_count = 0
         self._requests: dict[int | None, tuple[str, int]] = {}
-        """The filter and QoS of each subscription that the server hasn't confirmed yet, by packet id."""
+        """The filter and QoS of each request that the server hasn't answered yet, by packet id."""
 
     async def open(self, config: MqttConfig, client_id: str, *, is_clean: bool) -> None:
         self.connection = await connect(config, client_id, is_clean=is_clean, prepare=self._prepare)
@@ -33,8 +36,16 @@ class Subscriber:
     def subscribe(self, filters: Sequence[str], qos: int, *, obsolete: Collection[str]) -> None:
         """Change the subscriptions, without waiting for the server's response.
 
-        The response may be stuck behind a backlog of messages.
+        The response may be stuck behind a backlog of messages. Raises ConnectError if the server has
+        announced that it doesn't support a kind of filter.
         """
+        for topic_filter in filters:
+            if feature := self._missing_feature(topic_filter):
+                raise ConnectError(
+                    f"{self.connection.name} doesn't support {feature}, as in {topic_filter}. Change "
+                    "mqtt.topics."
+                )
+
         client = self.connection.client
         for topic_filter in filters:
             if self.connection.is_version_5:
@@ -46,7 +57,8 @@ class Subscriber:
 
         # Unsubscribe last, or we could lose messages that match both an old filter and a new one.
         for topic_filter in obsolete:
-            client.unsubscribe(topic_filter)
+            _, packet_id = client.unsubscribe(topic_filter)
+            self._requests[packet_id] = topic_filter, qos
 
     async def take(self) -> list[MQTTMessage]:
         """Wait for messages to arrive, and return all of them.
@@ -82,10 +94,19 @@ class Subscriber:
         if self.connection.error is None:
             self.connection.client.ack(packet_id, qos)
 
+    def _missing_feature(self, topic_filter: str) -> str | None:
+        limits = self.connection.limits
+        if has_wildcard(topic_filter) and not getattr(limits, "WildcardSubscriptionAvailable", True):
+            return "wildcards"
+        if is_shared(topic_filter) and not getattr(limits, "SharedSubscriptionAvailable", True):
+            return "shared subscriptions"
+        return None
+
     def _prepare(self, connection: Connection) -> None:
         self.connection = connection
         connection.client.on_message = self._on_message
         connection.client.on_subscribe = self._on_subscribe
+        connection.client.on_unsubscribe = self._on_unsubscribe
 
     def _on_message(self, _client: Client, _data: None, message: MQTTMessage) -> None:
         self._inbox.append(message)
@@ -94,6 +115,21 @@ class Subscriber:
         if self._inbox_bytes >= _INBOX_BYTES_MAX:
             self.connection.set_reading(False)
         self.connection.notify()
+
+    def _on_unsubscribe(
+        self, _client: Client, _data: None, packet_id: int, reasons: list[ReasonCode], _: object
+    ) -> None:
+        """Log a refusal. It must not fail the task, because the server may have refused to subscribe too."""
+        text, _ = self._requests.pop(packet_id)
+        for reason in reasons:
+            if reason.is_failure:
+                _log.warning(
+                    "%s refused to end the subscription %s: %s. Its messages may keep arriving. Check the "
+                    "user's permissions.",
+                    self.connection.name,
+                    text,
+                    reason,
+                )
 
     def _on_subscribe(
         self, _client: Client, _data: None, packet_id: int, reasons: list[ReasonCode], _: object

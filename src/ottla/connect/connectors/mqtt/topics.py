@@ -28,7 +28,7 @@ def check_text(text: str) -> None:
 def check_name(name: str) -> None:
     """Raise ValueError unless a client may publish to a topic."""
     check_text(name)
-    if "+" in name or "#" in name or name.startswith("$"):
+    if has_wildcard(name) or name.startswith("$"):
         raise ValueError("It must not contain + or #, or start with $")
 
 
@@ -41,6 +41,10 @@ def check_filter(text: str) -> None:
     *levels, last = text.split("/")
     if "#" in levels or any(len(level) > 1 and {"+", "#"} & set(level) for level in (*levels, last)):
         raise ValueError("+ and # must be whole levels, and # must be the last one")
+
+
+def has_wildcard(text: str) -> bool:
+    return "+" in text or "#" in text
 
 
 def is_shared(text: str) -> bool:
