@@ -90,7 +90,7 @@ def test_hapi_understands_the_acknowledgements(deployment: Deployment) -> None:
             client.ask(admission(n, name=name, acks="AL|NE" if n == 3 else "|", charset="8859/1").decode())
             for n, name in enumerate(names)
         ]
-    assert [Message.from_text(each).get("MSA-1") for each in answers] == ["AA", "AR", "AR", "CA"]
+    assert [Message.from_text(each).get("MSA-1") for each in answers] == ["AA", "AE", "AE", "CA"]
     stored = [Message.parse(each.value or b"").get("PID-5") for each in deployment.kafka.read(topic)]
     assert stored == ["Zoë", "Last"]
     assert "private" not in deployment.worker.log

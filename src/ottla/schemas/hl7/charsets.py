@@ -12,6 +12,8 @@ _WIDE: Final = {
     "GB180302000": "gb18030",
     "ISOIR159": "iso2022_jp_1",  # a superset of the next one, so it must come first
     "ISOIR87": "iso2022_jp",
+    "JAS2020": "iso2022_jp",
+    "JISX0202": "iso2022_jp",
 }
 """Multi-byte character sets, in which the second byte of a character can look like a delimiter."""
 _CODECS: Final = {
@@ -25,6 +27,7 @@ _CODECS: Final = {
     "ISOIR14": "iso2022_jp",
     "KSX1001": "euc_kr",
 }
+_NAMES: Final = {"utf-8": "UNICODE UTF-8", "big5": "BIG-5", "gb18030": "GB 18030-2000"}
 _ASCII: Final = ("", "ASCII", "USASCII", "ISOIR6")
 _PUNCTUATION: Final = re.compile("[ /_-]")
 _REPETITIONS: Final = re.compile(r"[\w /-]+", re.ASCII)
@@ -49,7 +52,7 @@ def declared_encoding(header: str) -> str | None:
 
 def charset_name(encoding: str) -> str | None:
     """Return the MSH-18 value for a Python encoding, or None if there isn't one."""
-    name = "UNICODE UTF-8" if encoding == "utf-8" else encoding.replace("iso8859-", "8859/").upper()
+    name = _NAMES.get(encoding) or encoding.replace("iso8859-", "8859/").upper()
     return name if _PUNCTUATION.sub("", name) in _CODECS else None
 
 

@@ -47,10 +47,18 @@ class Delimiters:
             parts = self._formatting.split(text)
             parts[::2] = [part.translate(self._escapes) for part in parts[::2]]
             return "".join(parts)
-        return self.escape_all(text)
+        return self._translate(text)
 
     def escape_all(self, text: str) -> str:
-        """Like `escape`, for plain text, in which a backslash is only a backslash."""
+        """Like `escape`, for plain text, in which a backslash is only a backslash.
+
+        A truncation character at the end is escaped too, because it would mark the value as incomplete.
+        """
+        if (truncation := self.characters[5:]) and text.endswith(truncation):
+            return f"{self._translate(text[:-1])}{self.escape_character}P{self.escape_character}"
+        return self._translate(text)
+
+    def _translate(self, text: str) -> str:
         escaped = text.translate(self._escapes)
         if not self.escape_character and escaped != text:
             raise Hl7Error("A value contains a delimiter, but MSH-2 doesn't define an escape character.")

@@ -48,7 +48,7 @@ def answer(connection: socket.socket) -> str:
 def test_a_message_is_acknowledged_only_when_it_is_durable() -> None:
     with feed(hl7_key_authority="NORTH") as adt:
         sender = adt.send(frame(admission()))
-        assert answer(adt.send(frame(b"x"))) == "AR"
+        assert answer(adt.send(frame(b"x"))) == "AE"
         assert not select.select([sender], [], [], 0)[0]
         (record,) = adt.source.read(1)
         assert (record.key, record.headers[0].value) == ("p1", "ADT^A01")
@@ -77,10 +77,10 @@ def test_a_sender_receives_the_acknowledgements_it_requests(mode: str, acks: str
 @pytest.mark.parametrize(
     ("data", "expected"),
     [
-        (frame(b"private"), "AR"),
-        (b"\x0b" + admission(name="private"), "AR 1"),
-        (frame(admission(charset="private", name="Zoë", acks="AL|NE")), "CR 1"),
-        (frame(admission(name="private" * 750_000)), "AR 1"),
+        (frame(b"private"), "AE"),
+        (b"\x0b" + admission(name="private"), "AE 1"),
+        (frame(admission(charset="private", name="Zoë", acks="AL|NE")), "CE 1"),
+        (frame(admission(name="private" * 750_000)), "AE 1"),
     ],
     ids=["garbage", "cut", "charset", "large"],
 )
@@ -99,12 +99,12 @@ def test_an_invalid_message_affects_only_itself(
 def test_a_foreign_protocol_or_a_stalled_frame_closes_the_connection(data: bytes) -> None:
     with feed(receive_timeout_ms=10) as adt:
         sender = adt.send(data)
-        assert (answer(sender)[:2], read_frame(sender), adt.source.read()) == ("AR", b"", [])
+        assert (answer(sender)[:2], read_frame(sender), adt.source.read()) == ("AE", b"", [])
 
 
 def test_a_converter_failure_is_reported_to_the_sender_as_a_rejection() -> None:
     with feed(value_converter="ByteArrayConverter", errors_tolerance="all") as adt:
-        assert answer(adt.send(frame(admission()))) == "AR 1"
+        assert answer(adt.send(frame(admission()))) == "AE 1"
 
 
 def test_only_identical_content_counts_as_a_duplicate_even_after_a_restart() -> None:
@@ -121,7 +121,7 @@ def test_a_new_connection_replaces_the_oldest_idle_one() -> None:
     with feed(max_connections=1) as adt:
         idle = adt.send(frame(b"x"))
         answer(idle)
-        assert (answer(adt.send(frame(b"x"))), read_frame(idle)) == ("AR", b"")
+        assert (answer(adt.send(frame(b"x"))), read_frame(idle)) == ("AE", b"")
 
 
 def test_connections_that_send_no_message_do_not_evict_a_feed() -> None:
@@ -129,7 +129,7 @@ def test_connections_that_send_no_message_do_not_evict_a_feed() -> None:
         sender = adt.send(frame(admission(1)))
         adt.source.read(1)
         assert answer(sender) == "AA 1"
-        assert [answer(adt.send(frame(b"x"))) for _ in range(5)] == ["AR"] * 5
+        assert [answer(adt.send(frame(b"x"))) for _ in range(5)] == ["AE"] * 5
         sender.sendall(frame(admission(1)))
         assert answer(sender) == "AA 1"
 
@@ -213,7 +213,7 @@ def test_a_name_is_decoded_using_all_character_sets_that_the_message_declares(na
 def test_a_message_with_too_many_parts_is_rejected_before_conversion(part: bytes) -> None:
     with feed(message_max_parts=500) as adt:
         reply = read_frame(adt.send(frame(admission() + b"NTE|" + part * 500)))
-    assert b"MSA|AR|1" in reply
+    assert b"MSA|AE|1" in reply
     assert b"message.max.parts" in reply
 
 
@@ -264,5 +264,5 @@ def test_senders_beyond_the_limit_wait_until_kafka_has_the_earlier_messages() ->
 def test_shutdown_reports_each_sender_with_unstored_messages(caplog: pytest.LogCaptureFixture) -> None:
     with feed() as adt:
         adt.send(frame(admission(acks="NE|NE")))
-        assert answer(adt.send(frame(b"x"))) == "AR"
+        assert answer(adt.send(frame(b"x"))) == "AE"
     assert caplog.text.count("before Kafka had stored all messages from 127.0.0.1") == 1

@@ -1,6 +1,7 @@
 """Chooses, builds and parses HL7 acknowledgements (HL7 2.5.1, section 2.9)."""
 
 import re
+from collections.abc import Iterator
 from typing import Final, Literal, NamedTuple
 
 from ottla.connect.api.errors import RejectedByReceiver
@@ -11,10 +12,11 @@ from ottla.schemas.hl7.message import Message, Segment
 Mode = Literal["requested", "both", "original"]
 CODES: Final = ("AA", "AE", "AR", "CA", "CE", "CR")
 _CONDITIONS: Final = ("AL", "NE", "ER", "SU")
-_INVALID_MESSAGE_CODES: Final = re.compile(r"10[0-4]|20[0-5]")
+_INVALID_MESSAGE_CODES: Final = re.compile(r"10[0-4]|19[89]|20[0-5]")
 """The codes in HL7 table 0357 that mean the message is invalid. The others indicate a receiver error."""
 _RECEIVER_ERRORS: Final = {"206": "206 (record locked)", "207": "207 (internal error)"}
 _FIRST_LINE: Final = re.compile(rb"MSH[!-~][^\r\n]*")
+_BATCH_HEADER: Final = re.compile(rb"(?<![!-~])BHS([!-~])([^\r\n]*)")
 _UNKNOWN: Final = Message([Segment(["MSH", "|", "^~\\&"])], STANDARD)
 
 
@@ -67,7 +69,8 @@ def codes_for(message: Message, mode: Mode, *, is_accepted: bool) -> list[str]:
     """Return the acknowledgement codes that the sender requested in MSH-15 and MSH-16."""
     accept = message.header.field(15)
     application = message.header.field(16)
-    commit_code, application_code = ("CA", "AA") if is_accepted else ("CR", "AR")
+    # AR and CR are for an unsupported kind of message, and AR also for an outage, so senders often retry it.
+    commit_code, application_code = ("CA", "AA") if is_accepted else ("CE", "AE")
     if mode == "original" or (accept not in _CONDITIONS and application not in _CONDITIONS):
         return [application_code]
 
@@ -100,6 +103,17 @@ def acknowledge(message: Message, code: str, error: Hl7Error | None, *, time: st
     return Message(list(map(Segment, segments)), delimiters, message.encoding).to_bytes()
 
 
+def acknowledge_batch(batch: bytes, acks: list[bytes]) -> bytes:
+    """Wrap acknowledgements in a batch that is addressed to the sender, and refers to its BHS-11."""
+    found = _BATCH_HEADER.search(batch, 0, 4096)
+    separator, rest = found.groups() if found else (b"|", b"^~\\&")
+    field = dict(enumerate(rest.split(separator), 2))
+    # The source of each field of the response, from BHS-2 to BHS-12. Zero leaves it empty.
+    header = [b"BHS", *(field.get(number, b"") for number in (2, 5, 6, 3, 4, 0, 0, 0, 0, 0, 11))]
+    lines = separator.join(header).rstrip(separator), b"".join(acks), separator, len(acks)
+    return b"%b\r%bBTS%b%d\r" % lines
+
+
 def read_acknowledgement(data: bytes) -> Acknowledgement | None:
     """Parse an acknowledgement, or return None if the data is not one. Tolerates encoding errors."""
     header = parse_partial_header(data)
@@ -112,6 +126,17 @@ def read_acknowledgement(data: bytes) -> Acknowledgement | None:
     if (code := message.get("MSA-1").strip()) not in CODES:
         return None
 
-    error_code = message.get("ERR-3") or message.get("ERR-1.4")
+    codes = list(filter(None, _error_codes(message)))
+    error_code = next(filter(_INVALID_MESSAGE_CODES.fullmatch, codes), codes[0] if codes else "")
     control_id = message.get("MSA-2").strip()
     return Acknowledgement(code, control_id, error_code, data)
+
+
+def _error_codes(message: Message) -> Iterator[str]:
+    """Yield the code of each error, but not of warnings and notes. Before 2.5, ERR-1 or MSA-6 has them."""
+    for segment in message.all("ERR"):
+        if message.value(segment.field(4)) not in ("W", "I"):
+            yield message.value(segment.field(3))
+            for location in segment.field(1).split(message.delimiters.repetition):
+                yield message.value(location, 4)
+    yield message.get("MSA-6")

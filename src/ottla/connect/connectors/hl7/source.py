@@ -17,7 +17,13 @@ from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError, DataError, TaskStopped
 from ottla.connect.api.records import Position, SourceRecord
-from ottla.connect.connectors.hl7.acknowledgements import Mode, acknowledge, codes_for, parse_partial_header
+from ottla.connect.connectors.hl7.acknowledgements import (
+    Mode,
+    acknowledge,
+    acknowledge_batch,
+    codes_for,
+    parse_partial_header,
+)
 from ottla.connect.connectors.hl7.dead_letters import with_dead_letters
 from ottla.connect.connectors.hl7.duplicates import DuplicateDetector, digest_of, is_offset, position_of
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
@@ -353,7 +359,7 @@ def _response(frame: Frame, acks: list[bytes], message_count: int) -> bytes:
         return b""
 
     if is_batch(frame.data):
-        acks = [b"BHS|^~\\&\r%bBTS|%d\r" % (b"".join(acks), len(acks))]
+        acks = [acknowledge_batch(frame.data, acks)]
     elif message_count > 1:
         acks = [b"".join(acks)]
     return b"".join(b"\x0b%b\x1c\r" % ack.replace(b"\x1c", b"") for ack in acks)
