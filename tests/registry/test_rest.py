@@ -211,3 +211,19 @@ def test_a_metaschema_needs_no_reference_and_restricts_values(url: str, uri: str
 
 def test_a_token_with_hundreds_of_groups_fits_into_a_request(url: str) -> None:
     assert call(f"{url}/subjects", headers={"Authorization": f"Bearer {'x' * 30_000}"}).status == 200
+
+
+def test_soft_deleted_referrers_are_listed_on_request(client: SchemaRegistryClient, url: str) -> None:
+    client.register_schema("r", FIRST)
+    id_ = client.register_schema("s", Schema('["null","R"]', "AVRO", [SchemaReference("R", "r", 1)]))
+    path = f"{url}/subjects/r/versions/1/referencedby"
+    client.delete_subject("s")
+    assert [call(path).body, call(f"{path}?deleted=true").body] == [[], [id_]]
+    client.delete_subject("r")
+    assert [call(path).body, call(f"{path}?deleted=true").body] == [[], [id_]]
+
+
+def test_a_guid_can_be_translated_to_its_id(client: SchemaRegistryClient, url: str) -> None:
+    guid = client.register_schema_full_response("r", FIRST).guid
+    client.register_schema("s", FIRST)
+    assert call(f"{url}/schemas/guids/{guid}/ids").body == [{"context": ".", "id": 1}]

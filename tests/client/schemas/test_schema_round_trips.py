@@ -301,3 +301,25 @@ def test_an_ambiguous_dst_time_survives_an_avro_round_trip(fold: int) -> None:
     serde = avro("mock://autumn", record("Dose", field=MILLIS), dict)
     read = serde.deserialize(serde.serialize({"field": moment}))
     assert read["field"] == datetime(2025, 10, 26, fold, 30, 0, 1000, UTC)
+
+
+@pytest.mark.parametrize(
+    ("type_", "default", "expected"),
+    [
+        ("bytes", "\xff", b"\xff"),
+        ({"type": "fixed", "name": "Two", "size": 2}, "a\xff", b"a\xff"),
+        (["null", "bytes"], "\xff", b"\xff"),
+        (["string", "bytes"], "\xff", "\xff"),
+        (["null", MILLIS], 0, datetime(1970, 1, 1, tzinfo=UTC)),
+        ([MILLIS, "null"], None, None),
+        ([MILLIS, "boolean"], True, True),
+        (["null", {"type": "array", "items": MILLIS}], [0], [datetime(1970, 1, 1, tzinfo=UTC)]),
+    ],
+)
+def test_a_default_is_a_value_of_the_first_type_that_it_matches(
+    type_: Any, default: Any, expected: Any
+) -> None:
+    old, new = record("Visit", bed="int"), record("Visit", bed="int")
+    new["fields"].append({"name": "added", "type": type_, "default": default})
+    writer, reader = (avro(f"mock://defaults-{type_}", each, dict) for each in (old, new))
+    assert reader.deserialize(writer.serialize({"bed": 1})) == {"bed": 1, "added": expected}

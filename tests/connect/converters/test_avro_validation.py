@@ -8,7 +8,7 @@ from uuid import uuid4
 
 import pytest
 
-from ottla.client.schemas import SchemaRegistry
+from ottla.client.schemas import Avro, SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.connect import DataError, Schema, Type
 from ottla.connect.api.schema import DATE_SCHEMA, decimal_schema
@@ -135,3 +135,13 @@ def test_one_field_can_use_its_own_default_while_another_uses_the_registered_def
     written = round_trip(struct(bed=SEVEN, ward=TEXT.as_optional()), {}, uses_latest=True, url=url)
 
     assert written == {"bed": 7, "ward": "north"}
+
+
+@pytest.mark.parametrize("branches", [["null", "int"], ["int", "null"]])
+def test_an_optional_field_keeps_its_default_in_either_order_of_its_union(branches: list[str]) -> None:
+    schema = {"type": "record", "name": "R", "fields": [{"name": "bed", "type": branches, "default": 7}]}
+    url = f"mock://{uuid4()}"
+    serde = Avro(SchemaRegistry(url), json.dumps(schema), dict)
+    serde.register_blocking("t-value")
+    converter = AvroConverter.from_properties({"schema.registry.url": url})
+    assert converter.deserialize("t", serde.serialize({"bed": 1}))[0].fields["bed"].default == 7

@@ -2,9 +2,17 @@
 
 from collections.abc import Mapping
 from io import BytesIO
-from typing import Any
+from typing import Any, Final
 
 from fastavro import schemaless_reader, schemaless_writer
+
+_KINDS: Final[dict[type, tuple[str, ...]]] = {
+    int: ("int", "long", "float", "double"),
+    str: ("string", "bytes", "fixed", "enum"),
+    list: ("array",),
+    dict: ("map", "record"),
+}
+"""The Avro types that a JSON value can be the default of. Other JSON values never need converting."""
 
 
 def convert_defaults(named: Mapping[str, Any]) -> None:
@@ -15,10 +23,9 @@ def convert_defaults(named: Mapping[str, Any]) -> None:
 
 
 def _convert_default(default: Any, schema: Any, named: Mapping[str, Any]) -> Any:
-    if isinstance(schema, list):  # a union's default always belongs to its first branch
-        return _convert_default(default, schema[0], named)
-    if isinstance(schema, str):
-        schema = named.get(schema, {"type": schema})
+    if isinstance(schema, list):  # a union's default belongs to the first branch that it matches
+        schema = next((branch for branch in schema if _matches(default, _resolve(branch, named))), "null")
+    schema = _resolve(schema, named)
 
     if "logicalType" in schema and isinstance(default, int | str):
         return _logical_value(default, schema)
@@ -29,6 +36,15 @@ def _convert_default(default: Any, schema: Any, named: Mapping[str, Any]) -> Any
         others = schema.get("values", "null")
         return {key: _convert_default(item, types.get(key, others), named) for key, item in default.items()}
     return default
+
+
+def _resolve(schema: Any, named: Mapping[str, Any]) -> Any:
+    return named.get(schema, {"type": schema}) if isinstance(schema, str) else schema
+
+
+def _matches(default: Any, schema: dict[str, Any]) -> bool:
+    is_unknown_symbol = schema["type"] == "enum" and default not in schema["symbols"]
+    return schema["type"] in _KINDS.get(type(default), ()) and not is_unknown_symbol
 
 
 def _logical_value(default: int | str, schema: dict[str, Any]) -> Any:

@@ -28,6 +28,8 @@ _BUSY_PAUSE_S: Final = 1
 """The back-off between extra rounds while the registry is overloaded, such as when many clients authenticate
 at once."""
 _BYTES_MAX: Final = 2**28
+_INCOMPATIBLE: Final = 40901
+"""The code that recent releases of Confluent's registry send for an incompatible schema, instead of 409."""
 _TEXT_MAX: Final = 5_000
 _LOGIN_ADVICE: Final = (
     "The registry requires valid credentials. Set basic.auth.user.info=NAME:PASSWORD or bearer.auth.token. "
@@ -188,7 +190,8 @@ class RegistryClient:
                 return json.decode(response, type=type_)
             refusal = json.decode(response, type=_Error)
             text = f"The schema registry rejected {method} {path}: {refusal.message[:_TEXT_MAX]}"
-            raise RegistryError(text, error_code=refusal.error_code, is_temporary=is_temporary)
+            code = HTTPStatus.CONFLICT.value if refusal.error_code == _INCOMPATIBLE else refusal.error_code
+            raise RegistryError(text, error_code=code, is_temporary=is_temporary)
         text = f"The schema registry rejected {method} {path}: HTTP {status} from {url}. Is it a registry?"
         raise RegistryError(text, is_temporary=is_temporary)
 

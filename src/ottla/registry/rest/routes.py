@@ -56,6 +56,7 @@ _OTHERS: Final[dict[str, Handler]] = {
     "GET /schemas": schemas.list_schemas,
     "GET /schemas/ids/{id}/subjects": schemas.list_subjects,
     "GET /schemas/ids/{id}/versions": schemas.list_versions,
+    "GET /schemas/guids/{id}/ids": schemas.list_ids,
     "GET /subjects": subjects.list_subjects,
     "POST /subjects/{subject}": subjects.look_up,
     "DELETE /subjects/{subject}": subjects.delete_subject,

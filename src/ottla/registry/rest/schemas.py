@@ -36,6 +36,10 @@ async def get_text(call: Call) -> object:
     return (await call.shown(await _version(call)))["schema"].encode()
 
 
+async def list_ids(call: Call) -> object:
+    return [{"context": ".", "id": id_} for id_ in sorted({version.id for version in await _versions(call)})]
+
+
 async def list_subjects(call: Call) -> object:
     return call.page(sorted({subject for subject, _ in await _places(call)}))
 

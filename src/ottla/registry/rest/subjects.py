@@ -7,7 +7,7 @@ from ottla.protocol.authorization import Operation
 from ottla.registry import permissions
 from ottla.registry.rest.call import Call
 from ottla.schemas.errors import Code, Refusal
-from ottla.schemas.schema import Version
+from ottla.schemas.schema import LATEST, Version
 from ottla.schemas.subjects import deleting
 from ottla.schemas.subjects.lookup import find_version, find_versions
 from ottla.web.errors import HttpError
@@ -46,8 +46,13 @@ async def get_text(call: Call) -> object:
 
 
 async def list_referenced_by(call: Call) -> object:
-    users = await call.visible(call.store.state.versions_referring_to(await _version(call)))
-    return call.page(sorted({referrer.id for referrer in users if not referrer.is_deleted}))
+    state = call.store.state
+    subject = await call.subject()
+    version = find_version(
+        state, subject, call.version, with_deleted=call.version != LATEST or call.flag("deleted")
+    )
+    users = await call.visible(state.versions_referring_to(version))
+    return call.page(sorted({user.id for user in users if call.flag("deleted") or not user.is_deleted}))
 
 
 async def get_by_metadata(call: Call) -> object:

@@ -92,8 +92,9 @@ def _or_null(convert: Convert) -> Convert:
 def _default_datum(default: Any, type_: Type) -> Any:
     match type_.kind, default:
         case "union", _ if type_.inner and (default is None or not is_labelled(type_)):
-            # A union's default belongs to its first branch.
-            return _default_datum(default, type_.inner[0])
+            # The default belongs to the first branch that it matches.
+            matching = (branch for branch in type_.inner if (branch.kind == "null") == (default is None))
+            return _default_datum(default, next(matching, type_.inner[0]))
         case "record", dict() if default.keys() >= type_.fields.keys():
             return {name: _default_datum(default[name], field.type) for name, field in type_.fields.items()}
         case "array", list():
