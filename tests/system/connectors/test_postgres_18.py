@@ -1,16 +1,17 @@
 """Tests for the settings and generated columns that only recent versions of PostgreSQL have."""
 
+import asyncio
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import aclosing, closing
 
 import psycopg
 import pytest
 
+from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.database.session import Session
 from ottla.connect.connectors.sql.database.postgres_session import prepare_source
 from ottla.connect.connectors.sql.libpq import is_retriable
 from tests.support.postgres import Database, Postgres, newest_programs, postgres_server
-from tests.support.waiting import wait_until
 from tests.system.connectors.test_postgres import capture, drop_slots, streaming, wait_for_warning
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("postgres18")]
@@ -30,26 +31,18 @@ def database(newest: Postgres) -> Iterator[Database]:
     drop_slots(created)
 
 
-def test_a_snapshot_outlasts_the_transaction_timeout(database: Database) -> None:
-    def snapshot() -> list[int]:
-        with capture(database) as source:
-            return [record.value["after"]["id"] for record in source.read(2)]
+@pytest.mark.parametrize("is_replication", [False, True])
+def test_a_capture_transaction_outlasts_the_timeout(database: Database, is_replication: bool) -> None:
+    async def run() -> list[tuple[int]]:
+        options = CaptureConfig.from_properties(
+            database.capture_keys() | {"topic.prefix": "db"}
+        ).libpq_options()
+        async with aclosing(await Session.connect(options, is_replication=is_replication)) as session:
+            await session.query("BEGIN")
+            return await session.query("SELECT 1 FROM pg_sleep(1.5)")
 
-    database.execute("""
-        create table t (id int primary key); insert into t values (1);
-        create publication dbz_publication for table t
-    """)
-    has_waited = """
-        select 1 from pg_stat_activity where wait_event_type = 'Lock' and now() - query_start > '1.5 s'
-    """
-    with database.connect() as writer:
-        writer.execute("insert into t values (2)")  # the snapshot's transaction waits for this one
-        database.execute(f"alter database {database.name} set transaction_timeout = '1s'")
-        with ThreadPoolExecutor() as pool:
-            reading = pool.submit(snapshot)
-            wait_until(lambda: reading.done() or database.execute(has_waited))
-            writer.commit()
-            assert reading.result() == [1, 2]
+    database.execute(f"alter database {database.name} set transaction_timeout = '1s'")
+    assert asyncio.run(run()) == [(1,)]
 
 
 def test_the_sql_source_has_no_transaction_timeout(database: Database) -> None:
