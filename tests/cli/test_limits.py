@@ -141,6 +141,13 @@ def test_a_long_list_of_codes_can_be_registered_and_used() -> None:
     check_json(ResolvedSchema("JSON", text), "A7")
 
 
+def test_the_limit_does_not_grow_with_the_value() -> None:
+    schema = json.loads(branching_schema(14))
+    schema["items"] = {"$ref": schema.pop("$ref")}
+    with pytest.raises(ValueError, match="more than 10,000 subschemas"):
+        check_json(ResolvedSchema("JSON", json.dumps(schema)), [None] * 2_000)
+
+
 def test_a_large_value_may_repeat_one_number() -> None:
     schema = {"items": {"anyOf": [{"type": "null"}, {"type": "integer"}]}}
     with pytest.raises(ValueError, match="violates"):

@@ -62,12 +62,13 @@ def test_a_missing_bucket_is_not_mistaken_for_a_missing_object(amazon: Amazon) -
         asyncio.run(bucket_of(amazon).get("segment"))
 
 
-def test_a_failed_upload_is_not_mistaken_for_the_object_that_it_should_replace(amazon: Amazon) -> None:
+@pytest.mark.parametrize("code", ["InternalError", "ServiceUnavailable"])
+def test_a_failed_upload_is_not_mistaken_for_the_object_that_it_should_replace(
+    code: str, amazon: Amazon
+) -> None:
     amazon.objects["segment"] = Stored(b"old data")
-    amazon.fault = lambda request: (
-        error(200, "InternalError") if request.action.startswith("Complete") else None
-    )
-    with pytest.raises(StoreFailure, match="InternalError"):
+    amazon.fault = lambda request: error(200, code) if request.action.startswith("Complete") else None
+    with pytest.raises(StoreFailure, match="problem of its own"):
         asyncio.run(bucket_of(amazon).put("segment", two_parts()))
 
 

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextvars import ContextVar
 from fractions import Fraction
-from functools import cache, cached_property, lru_cache
+from functools import cache, lru_cache
 from math import isfinite
 from typing import Any, Final
 from urllib.parse import urljoin
@@ -23,36 +23,14 @@ _BRANCHING: Final = ("$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "
 Keyword = Callable[[Any, Any, Any, Any], Any]
 
 
-class _Checks:
-    """Counts how often each part of a value is checked. Shared subschemas can make that exponential."""
-
-    def __init__(self, tree: Any) -> None:
-        self._tree = tree
-        self._counts = Counter[int]()
-
-    def add(self, value: Any) -> None:
-        count = self._counts[id(value)] = self._counts[id(value)] + 1
-        if count > CHECKS_MAX and count > CHECKS_MAX * self._occurrences[id(value)]:
-            raise InvalidData(f"its schema {TOO_MANY_CHECKS}")
-
-    @cached_property
-    def _occurrences(self) -> Counter[int]:
-        """One object, such as None or a small number, can occur in many places."""
-        parts = [self._tree]
-        for part in parts:  # the list grows as we iterate
-            if isinstance(part, dict):
-                parts += [*part, *part.values()]
-            elif isinstance(part, list):
-                parts += part
-        return Counter(map(id, parts))
-
-
-_CHECKS: Final = ContextVar[_Checks]("checks")
+_CHECKS: Final = ContextVar[Counter[int]]("checks")
+"""How often each part of the value has been checked, by its `id()`. Shared subschemas can make that
+exponential."""
 
 
 def first_error(schema: ResolvedSchema, tree: Any) -> Any:
     """Return the first ValidationError, or None. Raises InvalidData if the value can't be checked."""
-    token = _CHECKS.set(_Checks(tree))
+    token = _CHECKS.set(Counter())
     try:
         return next(_validator(schema).iter_errors(tree), None)
     except Unresolvable:
@@ -103,9 +81,18 @@ def _references(schema: ResolvedSchema) -> Registry[Any]:
 
 
 def _counted(check: Keyword) -> Keyword:
-    def counted(validator: Any, argument: Any, value: Any, schema: Any) -> Any:
-        _CHECKS.get().add(value)
-        return check(validator, argument, value, schema)
+    def counted(validator: Any, argument: Any, value: Any, schema: Any) -> Iterator[ValidationError]:
+        checks = _CHECKS.get()
+        is_first = id(value) not in checks
+        checks[id(value)] += 1
+        if checks[id(value)] > CHECKS_MAX:
+            raise InvalidData(f"its schema {TOO_MANY_CHECKS}")
+
+        try:
+            yield from check(validator, argument, value, schema)
+        finally:
+            if is_first and not isinstance(value, dict | list):  # one None or 0 can occur in many places
+                del checks[id(value)]
 
     return counted
 

@@ -11,7 +11,7 @@ _RESPONSE_CAUSES: Final = (
     r"<Code>([\w.]+)</Code>",
     r"\(code: (\w+)\)",
     r"(status code: \d+)",
-    "(without LOCATION)",
+    "(without LOCATION|invalid multipart response)",
 )
 _OTHER_CAUSES: Final = (
     r"(InvalidCertificate\(\s*\w+)",
@@ -47,7 +47,9 @@ _ADVICE: Final = {
     r".*QuotaExceeded|.*StorageFull|status code: 507|.*os error 28\)": "Free some space in the store.",
     r"KeyTooLong.*|.*os error 36\)": "Choose a shorter {prefix}.",
     r".*os error (13|17|20|30)\)": "Check the directory's mount and permissions.",
-    "InternalError|ServiceUnavailable|status code: 5..": "The server has a problem of its own.",
+    "InternalError|ServiceUnavailable|invalid multipart.*|status code: 5..": (
+        "The server has a problem of its own."
+    ),
     "InvalidCertificate.*": (
         "Check the certificate's names and dates. For a private CA, set {trust} to its PEM file."
     ),
