@@ -103,3 +103,41 @@ def test_a_standby_without_a_restore_point_raises_an_alert(tmp_path: Path) -> No
         watching(tmp_path, [], [address]) as prometheus,
     ):
         prometheus.expect("OttlaStandbyBehind")
+
+
+def node_file(directory: Path) -> Path:
+    properties = {
+        "node.id": 1,
+        "process.roles": "broker,controller",
+        "listeners": "PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2",
+        "controller.listener.names": "CONTROLLER",
+        "controller.quorum.voters": "1@127.0.0.1:2",
+        "log.dirs": directory / "second",
+    }
+    (directory / "node.properties").write_text(
+        "".join(f"{key}={value}\n" for key, value in properties.items())
+    )
+    return directory / "node.properties"
+
+
+def test_a_promotion_with_other_brokers_loads_the_missing_logs_from_the_backup(tmp_path: Path) -> None:
+    url = tmp_path / "backup"
+    config = ("--config", node_file(tmp_path))
+    with broker() as kafka:
+        topic = kafka.topic(2)
+        for partition in range(2):
+            kafka.produce(topic, b"a", partition=partition)
+        ottla("backup", "run", url, kafka.bootstrap)
+    with standby(url, *config, "--brokers=1,2") as (_, address):
+        wait_until(lambda: is_ready(address))
+
+    [point] = json.loads(ottla("standby", "list", *config, "--json"))["restorePoints"]
+    options = (*config, "--brokers=1", f"--at={point}", "--json")
+    assert "add the URL" in ottla("standby", "promote", *options, code=1)
+    ottla("standby", "promote", url, *options)
+    assert len([log for log in tmp_path.glob(f"second/{topic}-*/*.log") if log.stat().st_size]) == 2
+
+
+def test_a_standby_must_name_its_brokers_because_the_first_site_may_grow(tmp_path: Path) -> None:
+    arguments = ("standby", "run", tmp_path / "backup", "--config", node_file(tmp_path))
+    assert "--brokers" in ottla(*arguments, code=1)

@@ -81,6 +81,9 @@ def run(
     new: NewNodes, url: str, key_file: str | None, window_ms: int | None, metrics: Listener | None
 ) -> None:
     """Follow the backup at URL to keep the node directories current."""
+    if new.brokers is None:  # the backup's own list would come to include brokers that this site lacks
+        raise click.ClickException("List all the brokers of the standby cluster, such as --brokers 4,5,6.")
+
     dump_stacks_on_sigquit()
     with new.on_disk() as nodes, lock(nodes):
         standby = Standby(partial(open_backup, url, key_file), nodes, new.brokers, window_ms or WINDOW_MS)
@@ -134,7 +137,7 @@ def promote(
 
     async def restore(nodes: list[NodeToRestore]) -> NewCluster:
         repository = None
-        if url and (stored := await _find_point_in_backup(url, key_file, nodes, at_ms)):
+        if url and (stored := await _find_point_in_backup(url, key_file, new, nodes, at_ms)):
             repository, point = stored
             cluster = plan_new_cluster(
                 new, point, await repository.history(point), keeps_expired=keeps_expired
@@ -189,17 +192,20 @@ def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as
 
 
 async def _find_point_in_backup(
-    url: str, key_file: str | None, nodes: Sequence[NodeToRestore], at_ms: int | None
+    url: str, key_file: str | None, new: NewNodes, nodes: Sequence[NodeToRestore], at_ms: int | None
 ) -> tuple[Repository, Manifest] | None:
     """Open the backup, and return it along with its latest restore point at or before `at_ms`.
 
     Return None if the standby's own restore point should be used instead. This happens if that point is
-    exactly at `at_ms`, or if it is newer than the backup's because the store was rolled back.
+    exactly at `at_ms` and has the logs for these brokers, or if it is newer than the backup's because the
+    store was rolled back.
     """
     times = [time_ms for time_ms in HeldPoints(nodes[0]).times() if at_ms is None or time_ms <= at_ms]
     held_ms = next(_intact_times(nodes, times[::-1]), -1)
     if held_ms == at_ms:
-        return None
+        held = _held_cluster(new, nodes, at_ms, keeps_expired=False)
+        if not any(StagedLogs(node).promotion_problem(held) for node in nodes):
+            return None
 
     try:
         repository = await open_backup(url, key_file)

@@ -127,7 +127,7 @@ _LOCATION_OPTIONS = (
         "broker_ids",
         type=_broker_ids,
         metavar="IDS",
-        help="With --config: the ids of all new brokers. Default: the old ids.",
+        help="With --config: the ids of all new brokers. A restore defaults to the old ids.",
     ),
     override_option,
 )
