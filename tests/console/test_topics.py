@@ -68,7 +68,22 @@ def test_a_retention_preview_counts_the_messages_that_would_be_deleted(
     topic = kafka.topic()
     kafka.produce(topic, b"1", b"2")
     shown = visitor.get(f"/topics/{topic}/settings/preview", key="retention.bytes", value="1 B")
-    assert "will delete about 2 of 2 records" in shown.text
+    assert "About 2 of 2 records exceed the retention limits." in shown.text
+    assert "About 2 can stay" in shown.text
+
+
+def test_a_retention_preview_does_not_promise_to_delete_part_of_a_segment(
+    visitor: Visitor, kafka: Kafka
+) -> None:
+    topic = kafka.topic()
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for timestamp_ms in (1, 2, None):
+            producer.send(topic, b"1", timestamp_ms=timestamp_ms)
+    text = visitor.get(f"/topics/{topic}/settings/preview", key="retention.ms", value="1 h").text
+    assert "About 2 of 3 records exceed" in text
+    assert "About 2 can stay" in text
+    assert "within 7 d." in text
+    assert "next retention check" not in text
 
 
 def test_a_retention_preview_says_that_imported_records_stay_longer(visitor: Visitor, kafka: Kafka) -> None:

@@ -18,6 +18,7 @@ from ottla.client.runtime.ports import wall_ms
 from ottla.overview.brokers import call_or_none, fetch_leader_offsets, probe_brokers, validate
 from ottla.overview.lagging_groups import LaggingGroups
 from ottla.overview.phrases import join_truncated
+from ottla.overview.retention import Excess, describe_excess, excess_of, limit_of
 from ottla.overview.text import Text
 from ottla.overview.topic_names import is_internal_state_topic
 from ottla.overview.topics import PartitionState
@@ -39,7 +40,7 @@ class TopicChange(NamedTuple):
     effects: Sequence[str]
     warnings: Sequence[str] = ()
     records_deleted: int | None = 0
-    """How many records the change deletes, or None if unknown."""
+    """How many records the change deletes, now or later, or None if unknown."""
 
 
 class TopicPlanner:
@@ -79,24 +80,13 @@ class TopicPlanner:
         if given.keys().isdisjoint(_RETENTION_KEYS):
             return change._replace(records_deleted=None if warnings else 0)
 
-        if (count := await self._count_expired(after)) is None:
+        after["segment.bytes"] = old.get("segment.bytes", "")  # existing segments keep their size
+        if (excess := await self._excess(after)) is None:
             effects.append(Text("Can't determine how many records exceed the retention limits."))
-        else:
-            effects.append(
-                Text(
-                    "Retention will delete about {count} of {total} records.",
-                    count=count,
-                    total=self._records,
-                )
-            )
-        if count and _limit(after["retention.ms"]) < inf:
-            effects.append(
-                Text(
-                    "Records that were imported with old timestamps first stay for retention.ms after the "
-                    "import, or for a week if that is shorter."
-                )
-            )
-        return change._replace(effects=effects, records_deleted=count)
+            return change._replace(effects=effects, records_deleted=None)
+
+        effects += describe_excess(excess, self._records, after)
+        return change._replace(effects=effects, records_deleted=sum(part.records for part in excess))
 
     async def plan_add_partitions(self, added: int) -> TopicChange:
         before = len(self._partitions)
@@ -149,24 +139,21 @@ class TopicPlanner:
         if is_internal_state_topic(self._name):
             yield Text("This name looks like a state topic used by brokers, Streams or Connect.")
 
-    async def _count_expired(self, values: Mapping[str, str]) -> int | None:
-        """Estimate how many records are beyond the retention limits.
-
-        Brokers only delete whole segments, so some of these records will stay longer.
-        """
+    async def _excess(self, values: Mapping[str, str]) -> list[Excess] | None:
+        """Estimate how many records in each partition exceed the retention limits, or return None."""
         if self._offline or not values.keys() >= set(_RETENTION_KEYS):
             return None
         if "delete" not in values["cleanup.policy"]:
-            return 0
+            return []
 
         names = [partition.topic_partition for partition in self._partitions]
-        oldest_ms = int(max(0, wall_ms() - _limit(values["retention.ms"])))
+        oldest_ms = int(max(0, wall_ms() - limit_of(values["retention.ms"])))
         first_kept = await fetch_leader_offsets(
             self._cluster, await probe_brokers(self._cluster), names, oldest_ms
         )
-        bytes_max = _limit(values["retention.bytes"])
+        bytes_max = limit_of(values["retention.bytes"])
 
-        count = 0
+        excess = []
         for partition in self._partitions:
             offset = first_kept.get(partition.topic_partition)
             if offset is None or (partition.size is None and bytes_max < inf):
@@ -174,9 +161,8 @@ class TopicPlanner:
             records = partition.records or 0
             too_old = records if offset < 0 else offset - (partition.start or 0)
             size = max(partition.size or 0, partition.remote_size or 0)  # the two tiers overlap
-            too_many = round(records * (1 - bytes_max / size)) if size > bytes_max else 0
-            count += max(too_old, too_many)
-        return count
+            excess.append(excess_of(values, records=records, too_old=too_old, size=size))
+        return excess
 
     async def _default_retention(self) -> dict[str, str]:
         """Return the brokers' default retention settings, or as many as the user is allowed to see."""
@@ -200,7 +186,7 @@ def data_loss_warnings(key: str, old: str, new: str | None) -> Iterator[Text]:
     """
     if key in _RETENTION_KEYS and new is None:
         yield Text("Loses data if the brokers' default retains less than {key}={old}.", key=key, old=old)
-    elif key in _LIMITS and _limit(new) < _limit(old):
+    elif key in _LIMITS and limit_of(new) < limit_of(old):
         yield Text("Loses data: records that exceed the new, lower {key} are deleted.", key=key)
     elif key == "remote.storage.enable" and old == "true" and (new or "false").lower() != old:
         yield Text("Loses data: the history in tiered storage is deleted. Only the local records stay.")
@@ -214,7 +200,3 @@ def data_loss_warnings(key: str, old: str, new: str | None) -> Iterator[Text]:
 def _difference(key: str, old: str, new: str | None) -> Text:
     shown = Text("the brokers' value") if new is None else with_unit(key, new)
     return Text("{key}: from {old} to {new}.", key=key, old=with_unit(key, old), new=shown)
-
-
-def _limit(text: str | None) -> float:
-    return int(text) if text and int(text) >= 0 else inf
