@@ -16,6 +16,9 @@ import pytest
 from ottla.cli.main import run
 from ottla.client.blocking import Admin
 from ottla.server.config.definitions import KAFKA_SERIES
+from ottla.server.node.first_start.quick_start import choose_ports
+from ottla.server.node.system.ports import is_free
+from tests.support.console import Visitor
 from tests.support.nodes.ottla_node import both_listeners
 from tests.support.nodes.start_command import STARTED, environment, properties, refused, started, stop
 from tests.support.oracle.ports import free_ports
@@ -266,3 +269,24 @@ def test_a_port_conflict_between_metrics_and_a_listener_is_reported(listener: st
     error = refused([f"--override={setting}" for setting in settings], tmp_path)
     assert f"ottla.metrics.listener and the listener {listener} both use port {ports[listener]}." in error
     assert "log.dirs" not in error
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        "--port 23410 --console-port 23410",
+        "--port 23410 --nodes 3 --console-port 23412",
+        "--port 0 --registry-port 23411 --console-port 23411",
+    ],
+)
+def test_two_options_cannot_share_a_port(options: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["start", "--temporary", *options.split()]) == 2
+    assert f"--console-port both need port {options.split()[-1]}" in capsys.readouterr().err
+
+
+def test_the_console_can_use_the_port_after_the_client_port(tmp_path: Path) -> None:
+    port, console_port = choose_ports(0)
+    with started(["--port", str(port), "--console-port", str(console_port)], tmp_path) as process:
+        wait_until(lambda: not is_free(console_port))
+        assert Visitor(f"http://localhost:{console_port}").get("/health").status == 200
+        assert stop(process) == 0

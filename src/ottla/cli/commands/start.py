@@ -93,6 +93,7 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
         arguments.directory = path
 
     _check(arguments)
+    _check_ports(arguments)
     check_server_is_installed()
     with freeze_new_objects():
         from ottla.config.config_exception import ConfigException
@@ -129,6 +130,25 @@ def _check(arguments: StartArguments) -> None:
             "DIRECTORY/node-*/server.properties, but keep the listener CONTROLLER. Start each node with "
             "its file."
         )
+
+
+def _requested_ports(arguments: StartArguments) -> list[tuple[str, int]]:
+    """Return every port that the command line asks for, along with its option."""
+    client_port = 0 if arguments.properties_file else arguments.port
+    ranges = (
+        ("--port", client_port, arguments.nodes),
+        ("--metrics-port", arguments.metrics_port, arguments.nodes),
+        ("--registry-port", arguments.registry_port, 1),
+        ("--console-port", arguments.console_port, 1),
+    )
+    return [(option, first + index) for option, first, count in ranges if first for index in range(count)]
+
+
+def _check_ports(arguments: StartArguments) -> None:
+    owners: dict[int, str] = {}
+    for option, port in _requested_ports(arguments):
+        if (owner := owners.setdefault(port, option)) != option:
+            raise click.UsageError(f"{owner} and {option} both need port {port}. Change one of them.")
 
 
 def _start(arguments: StartArguments) -> None:
@@ -186,7 +206,7 @@ def _start(arguments: StartArguments) -> None:
             )
             return
 
-        ports = choose_ports(arguments.port)
+        ports = choose_ports(arguments.port, reserved=[port for _, port in _requested_ports(arguments)])
         properties = single_node_properties(directory, ports) | metrics_properties(_metrics_port(arguments))
         if arguments.secure:
             properties |= _set_up_security(directory, ports)

@@ -46,3 +46,8 @@ def test_the_controller_uses_the_next_free_port() -> None:
         chosen = choose_ports(port)
         assert chosen.broker == port
         assert chosen.controller > port + 1
+
+
+def test_the_controller_leaves_reserved_ports_alone() -> None:
+    usual = choose_ports(0)
+    assert choose_ports(usual.broker, reserved=[usual.controller]).controller != usual.controller

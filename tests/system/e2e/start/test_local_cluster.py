@@ -109,3 +109,8 @@ def test_a_dynamic_quorum_does_not_start_if_one_of_its_ports_is_taken(tmp_path: 
     address = _controller_address(_stopped_cluster(tmp_path, 1)[0])
     with socket.create_server(address), pytest.raises(ConfigException, match=f"Port {address[1]} is in use"):
         local_nodes(tmp_path, 3, 0, [])
+
+
+def test_every_node_stores_streams_topologies(tmp_path: Path) -> None:
+    nodes = local_nodes(tmp_path, 3, 0, [])
+    assert all(node.settings.get("group.streams.topology.description.plugin.class") for node in nodes)

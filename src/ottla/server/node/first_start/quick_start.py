@@ -2,7 +2,7 @@
 
 import logging
 import os
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 
 from ottla.config.config_exception import ConfigException
@@ -62,14 +62,14 @@ def single_node_properties(directory: str, ports: Ports) -> dict[str, str]:
     }
 
 
-def choose_ports(port: int) -> Ports:
+def choose_ports(port: int, reserved: Collection[int] = ()) -> Ports:
     """Return the client port (`port`, or any free port for 0) and a nearby port for the controller.
 
-    Raises ConfigException.
+    The controller avoids the `reserved` ports, which are opened later. Raises ConfigException.
     """
     port = port or free_port()
     for controller in range(port + 1, min(port + _PORT_SEARCH_RANGE, 65_536)):
-        if is_free(controller):
+        if controller not in reserved and is_free(controller):
             return Ports(port, controller)
     raise ConfigException(
         f"There is no free port near {port} for the controller. Choose another with --port."

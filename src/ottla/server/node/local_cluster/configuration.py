@@ -9,6 +9,7 @@ from ottla.config.properties_file import format_properties
 from ottla.host.entropy import SystemEntropy
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.protocol.uuid import format_uuid
+from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
 from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError, is_dynamic_quorum_state
 from ottla.server.node.configuration.files import read_properties_file
 from ottla.server.node.configuration.node_config import node_config, with_overrides
@@ -98,6 +99,7 @@ def local_nodes(
                     "share.coordinator.state.topic.replication.factor": str(min(count, _REPLICAS_MAX)),
                     "share.coordinator.state.topic.min.isr": str(min(count, _REPLICAS_MAX - 1)),
                     "group.initial.rebalance.delay.ms": "0",
+                    "group.streams.topology.description.plugin.class": TOPOLOGY_DESCRIPTIONS,
                     **metrics_properties(metrics_port and metrics_port + node_id - 1),
                 },
                 overrides,
