@@ -94,7 +94,9 @@ class Language:
 
     def with_times(self, sentence: str) -> str:
         """Mark up the UTC times in a reader's or worker's report, so that the script converts them too."""
-        html = _UTC_TIME.sub(r'<time datetime="\1T\2Z">\g<0></time>', escape(self.translated(sentence)))
+        # Use a plain string, because Python 3.11 expands the replacement with Markup.join, which escapes it.
+        escaped = str(escape(self.translated(sentence)))
+        html = _UTC_TIME.sub(r'<time datetime="\1T\2Z">\g<0></time>', escaped)
         return Markup(html)  # noqa: S704  # the sentence is escaped
 
     def _digits(self, value: float, decimals: int) -> str:
