@@ -1,5 +1,6 @@
 """Tests for the dead-letter pages, metric and command."""
 
+import asyncio
 import json
 import re
 from uuid import uuid4
@@ -9,10 +10,11 @@ import pytest
 from ottla.cli.main import run
 from ottla.client import TopicPartition
 from ottla.client.blocking import Admin
-from ottla.client.core.dead_letter import ReplayObstacle
+from ottla.client.core.dead_letter import LetterId, ReplayObstacle
+from ottla.client.dead_letters.states import DeadLetterStatus, State, StateTopic
 from ottla.testing import Kafka
 from tests.console.conftest import Audit
-from tests.overview.letters import write_letters
+from tests.overview.letters import operating, write_letters
 from tests.support.console import Visitor, console
 from tests.support.waiting import wait_until
 
@@ -138,7 +140,23 @@ def test_a_message_page_shows_how_each_reader_handled_it(kafka: Kafka) -> None:
         form = dict(re.findall(r'name="(topic_id|ids)" value="(.*?)"', page.html))
         assert form["ids"] == "0@1"
         visitor.post(f"/dead-letters/{origin}.failed/discard", **form)
-        assert "group:billing Failed, then replayed or discarded" in visitor.get(path).text
+        assert "group:billing Failed, then discarded" in visitor.get(path).text
+
+
+def test_a_message_page_shows_that_a_dead_letter_was_replayed(visitor: Visitor, kafka: Kafka) -> None:
+    origin = kafka.topic(3)
+    write_letters(kafka.bootstrap, f"{origin}.failed", None, origin=origin)
+
+    async def finish_replay() -> None:
+        async with operating(kafka.bootstrap, f"{origin}.failed") as operator:
+            states = StateTopic(operator.topic._cluster, operator.topic.name)
+            await states.read_to_end()
+            await states.write([states.record(LetterId(0, 0), DeadLetterStatus(State.REPLAYED))])
+
+    asyncio.run(finish_replay())
+    page = visitor.get(f"/topics/{origin}/messages/2/40/consumers")
+    assert "group:billing Failed, then replayed" in page.text
+    assert "discarded" not in page.text
 
 
 def test_open_dead_letters_are_reported_as_a_finding(

@@ -40,9 +40,13 @@ async def operating(bootstrap: str, topic: str) -> AsyncIterator[Operator]:
 
 
 def write_letters(
-    bootstrap: str, topic: str, *obstacles: ReplayObstacle | None, origin: str = "admissions"
+    bootstrap: str,
+    topic: str,
+    *obstacles: ReplayObstacle | None,
+    origin: str = "admissions",
+    reader: str = "group:billing",
 ) -> None:
-    """Write one dead letter of the group `billing` for each argument."""
+    """Write one dead letter of `reader` for each argument."""
     error = {"exception.class.name": "LookupError", "exception.message": "Quixote has no <b>insurance</b>."}
     with Producer(bootstrap_servers=bootstrap) as producer:
         for offset, obstacle in enumerate(obstacles, 40):
@@ -51,7 +55,7 @@ def write_letters(
                 (),
                 CONNECT,
                 context,
-                reader="group:billing",
+                reader=reader,
                 attempts=4,
                 now_ms=wall_ms(),
                 timestamp_ms=1,

@@ -179,6 +179,9 @@ class DeadLetterTopic:
     def is_open(self, id_: LetterId) -> bool:
         return id_ not in self._states.closed
 
+    def is_discarded(self, id_: LetterId) -> bool:
+        return id_ in self._states.discarded
+
     def open_counts(self) -> dict[str, int]:
         """Return each reader's number of open dead letters, including those with a pending replay."""
         return {

@@ -12,10 +12,10 @@ from ottla.protocol.ids import TopicPartition
 class Delivery(NamedTuple):
     """What happened to one record at one reader.
 
-    The outcome "closed" means that the record's dead letter was replayed or discarded.
+    The outcomes "replayed" and "discarded" say how the record's latest dead letter was closed.
     """
 
-    outcome: Literal["passed", "waiting", "failed", "closed"]
+    outcome: Literal["passed", "waiting", "failed", "replayed", "discarded"]
     topic: DeadLetterTopic | None = None
     letter: OpenLetter | None = None
     """The open dead letter in `topic`, if the outcome is "failed"."""
@@ -42,7 +42,11 @@ async def deliveries(
     failed = {}
     for topic in dead_letter_topics:
         letters = topic.letters_of(partition, offset)
-        outcomes |= dict.fromkeys(letters.values(), Delivery("closed"))
+        for id_, reader in letters.items():
+            if topic.is_open(id_):
+                outcomes[reader] = Delivery("failed")
+            else:
+                outcomes[reader] = Delivery("discarded" if topic.is_discarded(id_) else "replayed")
         async for letter in topic.describe(filter(topic.is_open, letters)):
             failed[letter.reader] = Delivery("failed", topic, letter)
 

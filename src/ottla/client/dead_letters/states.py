@@ -104,6 +104,8 @@ class StateTopic:
         self._own_id = own_id
         self._offset = 0
         self.closed = IdSet()
+        self.discarded = IdSet()
+        """The closed dead letters that were discarded rather than replayed."""
         self.unclosed: dict[LetterId, DeadLetterStatus] = {}
         """The dead letters whose replay has been requested, started or rejected."""
         self.entries = ReaderEntries()
@@ -190,8 +192,13 @@ class StateTopic:
         self.unclosed.pop(key.letter, None)
         if status is None:
             self.closed.discard(key.letter)
+            self.discarded.discard(key.letter)
         elif status.is_closed:
             self.closed.add(key.letter)
+            if status.state is State.DISCARDED:
+                self.discarded.add(key.letter)
+            else:  # a replay that was already under way can finish after a discard
+                self.discarded.discard(key.letter)
         elif key.letter not in self.closed:
             self.unclosed[key.letter] = status
 
