@@ -1,15 +1,17 @@
 """Finds a cluster's open transactions, and the partitions that they are blocking."""
 
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST
 from ottla.client.core.admin.transactions import describe_producers, describe_transaction, list_transactions
+from ottla.client.core.call import Node
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.brokers import Brokers, fetch_leader_offsets, probe_brokers
+from ottla.overview.brokers import FAILURES, Brokers, call_once, fetch_leader_offsets, probe_brokers
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 _OPEN = ("Ongoing", "PrepareCommit", "PrepareAbort")
@@ -34,7 +36,7 @@ class OpenTransaction(NamedTuple):
     producer_id: int
     state: str
     """The transaction's state. Without a transactional id, the state is Hanging, or Unknown if a coordinator
-    is unavailable."""
+    is unavailable or ACLs may hide the id."""
     duration_ms: int
     timeout_ms: int | None
     partitions: tuple[HeldPartition, ...]
@@ -86,7 +88,8 @@ async def fetch_transactions(cluster: Cluster) -> TransactionsState:
 
     is_complete = _have_all_coordinators_answered(cluster, brokers)
     if held:
-        transactions += await _unlisted(cluster, brokers, held, "Hanging" if is_complete else "Unknown")
+        is_certain = is_complete and not await may_hide_ids(cluster, min(brokers.responding))
+        transactions += await _unlisted(cluster, brokers, held, "Hanging" if is_certain else "Unknown")
     transactions.sort(key=lambda transaction: -transaction.duration_ms)
     return TransactionsState(transactions, cluster.address, is_complete)
 
@@ -103,6 +106,13 @@ def findings(state: TransactionsState) -> list[Finding]:
         )
         look = Suggestion(Text("To see what is wrong:"), ("status", "--bootstrap-server", state.address))
         return [Finding(Severity.WARNING, gap, look)]
+
+    if any(transaction.state == "Unknown" for transaction in state.transactions):
+        hidden = Text(
+            "You don't have permission to describe all transactional ids, so you can't see the state of the "
+            "transactions that are shown without an id."
+        )
+        return [Finding(Severity.INFO, hidden)]
 
     blocked = [
         held
@@ -124,6 +134,18 @@ def findings(state: TransactionsState) -> list[Finding]:
     )
     abort = Suggestion(Text("If you have permission to describe all transactional ids, abort one:"), command)
     return [Finding(Severity.CRITICAL, what, abort)]
+
+
+async def may_hide_ids(cluster: Cluster, broker: int) -> bool:
+    """Return whether ACLs may hide transactional ids, because the user lacks `Describe` on `*`.
+
+    This needs a separate check, because listings silently omit the ids that the user can't see.
+    """
+    try:
+        await call_once(cluster, replace(describe_transaction("*"), to=Node(broker)))
+    except FAILURES as error:
+        return isinstance(error, AuthorizationFailed)
+    return False
 
 
 def _have_all_coordinators_answered(cluster: Cluster, brokers: Brokers) -> bool:

@@ -1,6 +1,7 @@
 """Browser tests for the connector, schema and transaction pages, and for the map."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -55,7 +56,9 @@ def test_a_connector_is_managed_and_its_dead_letters_are_found(
         expect(page.get_by_text("The connector was created.")).to_be_visible()
         kafka.read(dead, 1, timeout_ms=60_000)
         page.reload()
-        expect(page.get_by_role("link", name=f"1 message in {dead}")).to_be_visible()
+        expect(
+            page.get_by_role("link", name=re.compile(f"1 (open dead letter|message) in {dead}"))
+        ).to_be_visible()
         assert "tell-nobody" not in page.content()
         check_page(page, "connector")
 

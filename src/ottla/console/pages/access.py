@@ -60,6 +60,8 @@ async def list_users(request: ConsoleRequest) -> Response:
 
 async def list_acls(request: ConsoleRequest) -> Response:
     all_acls, error = await _call_or_default(request, describe_acls(AclFilter()), [])
+    if principal := request.query.get("principal"):
+        all_acls = [acl for acl in all_acls if acl.principal in (principal, "User:*")]
     rows = listing(request.query, _by_resource(all_acls), lambda row: row.searchable_text)
     is_off = error is not None and error.code is ErrorCode.SECURITY_DISABLED
     return request.render("acls.html", listing=rows, error=error, is_off=is_off, names=_NAMES)

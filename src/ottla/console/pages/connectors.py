@@ -6,9 +6,10 @@ from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
-from ottla.client.core.dead_letter import reader_name
+from ottla.client.core.dead_letter import group_of, reader_name
 from ottla.console.pages.connector_descriptions import DESCRIPTIONS
 from ottla.console.pages.connector_form import connector_form
+from ottla.console.pages.dead_letters import COUNTING_S
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.console.watching.connector_plugins import fetch_errors, fetch_plugins, validate
@@ -20,9 +21,11 @@ from ottla.console.watching.connectors import (
     is_ottla_worker,
 )
 from ottla.console.watching.services import RestService
+from ottla.overview.findings import NotFound
 from ottla.overview.readers import NEEDS_DEAD_LETTERS
 from ottla.overview.text import Text
 from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import KafkaError
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
@@ -59,7 +62,10 @@ async def list_connectors(request: ConsoleRequest) -> Response:
         name=lambda connector: connector.name,
         state=lambda connector: connector.overall_state,
     )
-    return request.render("connectors.html", listing=rows, error=error)
+    with suppress(HttpError):  # Connect's status is still useful when the brokers are down
+        await request.watcher.snapshot()
+    lags = {connector.name: _lag(request, connector) for connector in rows.rows}
+    return request.render("connectors.html", listing=rows, lags=lags, error=error)
 
 
 async def show_connector(request: ConsoleRequest) -> Response:
@@ -80,10 +86,11 @@ async def show_connector(request: ConsoleRequest) -> Response:
     if not dead_topic and "MllpSource" in (config.get("connector.class") or ""):
         dead_topic = f"{config.get('topic')}.failed"  # the only source with a default dead-letter topic
 
-    snapshot = request.watcher.latest
+    connector = next((connector for connector in connectors if connector.name == name), Connector(name))
     return request.render(
         "connector.html",
-        connector=next((connector for connector in connectors if connector.name == name), Connector(name)),
+        connector=connector,
+        lag=_lag(request, connector),
         config=config,
         config_text=json.dumps(config, indent=2, ensure_ascii=False),
         topics=topics,
@@ -91,8 +98,8 @@ async def show_connector(request: ConsoleRequest) -> Response:
         waits=readers.waits(reader),
         needs_dead_letters=NEEDS_DEAD_LETTERS,
         dead_topic=dead_topic,
-        dead_letters=snapshot
-        and sum(partition.records or 0 for partition in snapshot.topics.get(dead_topic, ())),
+        dead_letter_reader=reader_name("source" if connector.type == "source" else "sink", name),
+        dead_letters=await _open_dead_letters(request, dead_topic) if dead_topic else {},
     )
 
 
@@ -191,6 +198,28 @@ async def delete_connector(request: ConsoleRequest) -> Response:
     await request.audit("connector.delete", connector=name)
     await connect.call("DELETE", "connectors", name)
     return request.redirect(request.url("connectors"), Text("The connector {name} was deleted.", name=name))
+
+
+def _lag(request: ConsoleRequest, connector: Connector) -> int | None:
+    """Return a sink's lag. Only running tasks can measure it, so otherwise use the committed offsets."""
+    lags = [task.current_lag for task in connector.tasks]
+    if lags and None not in lags:
+        return sum(filter(None, lags))
+
+    snapshot = None if request.watcher.error else request.watcher.latest
+    group = snapshot.groups.get(group_of(reader_name("sink", connector.name))) if snapshot else None
+    return group.lag if group and connector.type == "sink" else None
+
+
+async def _open_dead_letters(request: ConsoleRequest, topic: str) -> dict[str, int] | None:
+    """Count a topic's open dead letters by reader, or return None if they can't be counted."""
+    try:
+        async with asyncio.timeout(COUNTING_S):
+            return (await request.watcher.dead_letters.open(topic)).open_counts()
+    except NotFound:
+        return None if request.has_limited_view else {}
+    except (KafkaError, TimeoutError):
+        return None
 
 
 async def _connect(request: ConsoleRequest, operation: Operation = Operation.ALTER) -> RestService:

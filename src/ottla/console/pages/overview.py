@@ -1,13 +1,16 @@
 """The home page, which shows problems, charts, nodes and disks."""
 
+import asyncio
 from heapq import nlargest
 from typing import Final
 
+from ottla.console.pages.connector_findings import connector_findings
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.cluster.findings import unchecked
 from ottla.overview.cluster.stopping import stop_blockers
 from ottla.overview.findings import Severity
 from ottla.overview.readers import wait_finding
+from ottla.overview.text import Text
 from ottla.web.messages import Response
 
 _TOP: Final = 6
@@ -19,8 +22,15 @@ async def show_overview(request: ConsoleRequest) -> Response:
     history = request.watcher.history
     bootstrap = snapshot.cluster.bootstrap
     findings = list(snapshot.findings)
+    skipped = unchecked(snapshot.cluster)
     if not request.watcher.error:
-        findings += await request.watcher.dead_letters.findings(_COUNTING_S)
+        connectors, letters = await asyncio.gather(
+            connector_findings(request, snapshot), request.watcher.dead_letters.findings(_COUNTING_S)
+        )
+        findings += [*(connectors or ()), *letters]
+        if connectors is None:
+            skipped.append(Text("the connectors"))
+
     waits = [wait_finding(report, bootstrap) for report in snapshot.waits]  # shown in a separate table
     severities = [finding.severity for finding in (*findings, *waits)]
 
@@ -30,7 +40,7 @@ async def show_overview(request: ConsoleRequest) -> Response:
         findings=sorted(findings, key=lambda finding: finding.severity),
         problems=[severity for severity in severities if severity is not Severity.INFO],
         hint_count=severities.count(Severity.INFO),
-        unchecked=unchecked(snapshot.cluster),
+        unchecked=skipped,
         history=history,
         blockers={node.id: stop_blockers(snapshot.cluster, node) for node in snapshot.cluster.nodes},
         busiest=nlargest(

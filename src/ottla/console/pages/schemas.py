@@ -56,12 +56,14 @@ async def list_subjects(request: ConsoleRequest) -> Response:
         error = refusal
 
     rows = listing(request.query, sorted(subjects), str)
-    latest = await asyncio.gather(*(_latest(_registry(request), subject) for subject in rows.rows))
+    results = await asyncio.gather(*(_latest(_registry(request), subject) for subject in rows.rows))
+    latest = dict(zip(rows.rows, results, strict=True))
     topics = request.watcher.latest.topics if request.watcher.latest else {}
     return request.render(
         "schemas.html",
         listing=rows,
-        latest=dict(zip(rows.rows, latest, strict=True)),
+        latest={subject: result for subject, result in latest.items() if isinstance(result, Version)},
+        failure=next((result for result in results if isinstance(result, HttpError)), None),
         topics=topics,
         error=error,
     )
@@ -111,10 +113,11 @@ def differences(old: list[str], new: list[str]) -> Iterator[tuple[str, str]]:
         yield from (("span" if step == "equal" else "ins", line) for line in new[new_start:new_end])
 
 
-async def _latest(registry: RestService, subject: str) -> Version | None:
-    with suppress(HttpError):  # the subject may have just been deleted
+async def _latest(registry: RestService, subject: str) -> Version | HttpError:
+    try:
         return await registry.get(Version, "subjects", subject, "versions", "latest")
-    return None
+    except HttpError as error:
+        return error
 
 
 def _registry(request: ConsoleRequest) -> RestService:

@@ -16,6 +16,8 @@ def page_of(command: Sequence[str], bootstrap: str) -> tuple[str, ...] | None:
             return (section,)
         case ["topics" | "groups" | "dead-letters" as section, name] if not name.startswith("--"):
             return section, name
+        case ["connect", "show", name]:
+            return "connectors", name
         case [_, "--describe", "--members", "--group", name]:
             return "groups", name, "members"
     return None

@@ -56,6 +56,11 @@ class TaskStatus(Struct):
         return _BADGES.get(self.overall_state, Badge(self.overall_state))
 
     @property
+    def current_lag(self) -> int | None:
+        """The lag, if the task is running. Otherwise it isn't fetching, so `lag` is out of date."""
+        return self.lag if self.overall_state == "RUNNING" else None
+
+    @property
     def has_further_error(self) -> bool:
         """Whether `last_error` adds anything to `trace`.
 

@@ -38,6 +38,7 @@ class RestService:
     def __init__(self, config: ConsoleConfig, prefix: str, user: Credentials | None) -> None:
         self.urls: list[str] = getattr(config, f"{prefix}url".replace(".", "_"))
         """The service's URLs, or an empty list if it isn't configured."""
+        self.has_responded = False
         self.keys = {key: text for key, text in config.properties.items() if key.startswith(prefix)}
         if not any(key.startswith(f"{prefix}ssl.") for key in self.keys):
             # The service has no TLS settings of its own, so use the Kafka clients' trust store.
@@ -99,7 +100,7 @@ class RestService:
         headers = {"Authorization": value} if (value := self.credentials.authorization) else {}
 
         try:
-            return await RestClient(self.urls, self._http, headers).call(
+            response = await RestClient(self.urls, self._http, headers).call(
                 method, path, body, timeout_s=timeout_s
             )
         except HttpError as error:
@@ -114,6 +115,9 @@ class RestService:
             ) from None
         except UnexpectedResponse:
             raise self._unexpected() from None
+
+        self.has_responded = True
+        return response
 
     async def aclose(self) -> None:
         await self._http.aclose()

@@ -1,7 +1,6 @@
 """Explains why `read_committed` consumers are stuck behind an open transaction."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
@@ -14,12 +13,13 @@ from ottla.client.core.admin.transactions import (
     list_transactions,
 )
 from ottla.client.core.call import Call, Node
-from ottla.overview.brokers import FAILURES, Brokers, call_each, call_once, call_or_none, fetch_leader_offsets
+from ottla.overview.brokers import Brokers, call_each, call_or_none, fetch_leader_offsets
 from ottla.overview.explanations.explanation import Explanation, command, option
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.phrases import format_duration, join_truncated
 from ottla.overview.text import Text
-from ottla.protocol.errors import ApiError, AuthorizationFailed
+from ottla.overview.transactions import may_hide_ids
+from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 
 _LONG_MS: Final = 10_000
@@ -83,7 +83,7 @@ async def fetch_blockers(
     )
     ids = [active.producer.id for active in oldest[:_TRANSACTIONS_MAX]]
     transactions, is_complete = await _transactions(cluster, brokers, ids)
-    hides_ids = len(transactions) < len(ids) and await _hides_ids(cluster, min(brokers.responding))
+    hides_ids = len(transactions) < len(ids) and await may_hide_ids(cluster, min(brokers.responding))
 
     # Check again, because a transaction that has just finished would look like one that no coordinator knows.
     again = await fetch_leader_offsets(
@@ -150,18 +150,6 @@ async def _transactions(
         elif described.state in _OPEN:
             transactions[listing.producer_id] = described
     return transactions, is_complete
-
-
-async def _hides_ids(cluster: Cluster, broker: int) -> bool:
-    """Return whether ACLs may hide transactional ids, because the user lacks `Describe` on `*`.
-
-    This needs a separate check, because listings silently omit the ids that the user can't see.
-    """
-    try:
-        await call_once(cluster, replace(describe_transaction("*"), to=Node(broker)))
-    except FAILURES as error:
-        return isinstance(error, AuthorizationFailed)
-    return False
 
 
 def explain_blocker(blocker: Blocker, now_ms: int, bootstrap: str) -> Explanation:
