@@ -183,7 +183,7 @@ chaos: $(VENV)/integration compiled $(KAFKA)/complete
 endurance: $(VENV)/test compiled
 	$(RUN) -m tests.system.endurance $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-## Press random hospital buttons, for an hour or for SECONDS
+## Press every pair of hospital buttons, then random ones for an hour or SECONDS
 buttons: $(VENV)/integration compiled
 	$(RUN) -m tests.system.hospital $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 

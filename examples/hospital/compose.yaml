@@ -27,7 +27,7 @@ services:
     command: [uvicorn, "hospital.services.admissions:app", --no-access-log]
     ports: ["127.0.0.1:8402:8000"]
     depends_on: {<<: *platform, postgres: *healthy}
-    healthcheck: {<<: *probe, test: [CMD, curl, -fs, --noproxy, "*", "http://localhost:8000/docs"]}
+    healthcheck: {<<: *probe, test: [CMD, curl, -fs, --noproxy, "*", "http://localhost:8000/openapi.json"]}
     environment:
       <<: *variables
       UVICORN_HOST: 0.0.0.0
@@ -58,6 +58,7 @@ services:
       <<: *variables
       UVICORN_HOST: 0.0.0.0
       UVICORN_PORT: 8000
+      ADMISSIONS_URL: http://localhost:8402
       CONSOLE_URL: http://localhost:8401
 
   # Infrastructure

@@ -38,6 +38,18 @@ class Discharged:
 
 
 @dataclass
+class MovedOut:
+    admission: str
+    bed: str
+
+
+@dataclass
+class MovedIn:
+    admission: str
+    bed: str
+
+
+@dataclass
 class Pulse:
     admission: str
     per_minute: PerMinute
@@ -74,20 +86,32 @@ class Dispensed:
 
 
 @dataclass
+class OutOfStock:
+    prescription: str
+    admission: str
+    drug: str
+
+
+@dataclass
 class Bill:
     admission: str
     cents: Cents
 
 
+BedEvent = Admitted | MovedOut | MovedIn | Discharged
+
 # Keyed by patient id. A null value erases the patient.
 patients = Topic("patients", key=str, value=nullable(JsonSchema(registry, Patient)))
 
-# Keyed by bed, so that consumers always see a bed being freed before it is taken again.
-admissions = Topic(
+# Keyed by bed, so that consumers always see a bed being freed before it is taken again. A move therefore
+# has one event for each bed.
+admissions: Topic[str, BedEvent] = Topic(
     "admissions",
     key=str,
     value=OneOf(
         JsonSchema(registry, Admitted, subject_strategy="topic_record"),
+        JsonSchema(registry, MovedOut, subject_strategy="topic_record"),
+        JsonSchema(registry, MovedIn, subject_strategy="topic_record"),
         JsonSchema(registry, Discharged, subject_strategy="topic_record"),
     ),
 )
@@ -97,5 +121,12 @@ alerts = Topic("alerts", key=str, value=JsonSchema(registry, Alert))
 # The remaining topics are keyed by admission id.
 lab_results = Topic("lab-results", key=str, value=JsonSchema(registry, LabResult))
 prescriptions = Topic("prescriptions", key=str, value=JsonSchema(registry, Prescribed))
-dispensed = Topic("dispensed", key=str, value=JsonSchema(registry, Dispensed))
+dispensed = Topic(
+    "dispensed",
+    key=str,
+    value=OneOf(
+        JsonSchema(registry, Dispensed, subject_strategy="topic_record"),
+        JsonSchema(registry, OutOfStock, subject_strategy="topic_record"),
+    ),
+)
 bills = Topic("bills", key=str, value=JsonSchema(registry, Bill))

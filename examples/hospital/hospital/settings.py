@@ -29,6 +29,11 @@ KAFKA = _client_properties()
 HOST_NAMES = ["localhost", "127.0.0.1", "admissions", "board"]
 """The host names that the web services accept. Rejecting all others prevents DNS rebinding attacks."""
 
+BOARD_ORIGINS = [
+    f"http://{host}:{os.environ.get('BOARD_PORT', '8400')}" for host in ("localhost", "127.0.0.1")
+]
+"""The addresses at which a browser opens the board."""
+
 _registry_url = KAFKA.get("schema.registry.url") or os.environ.get("SCHEMA_REGISTRY_URL")
 if not _registry_url and "sasl.password" in KAFKA:  # anyone could be listening on the default port
     raise SystemExit("Set SCHEMA_REGISTRY_URL, because a password is never sent to a default address.")

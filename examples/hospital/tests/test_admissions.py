@@ -10,7 +10,7 @@ from fastapi import HTTPException
 from pydantic import TypeAdapter, ValidationError
 
 from hospital import events, settings
-from hospital.events import Admitted, Discharged
+from hospital.events import Admitted, Discharged, MovedIn, MovedOut
 from hospital.services.admissions import (
     BEDS,
     SENT_KEPT_S,
@@ -20,6 +20,7 @@ from hospital.services.admissions import (
     database,
     discharge,
     erase,
+    move,
     outbox,
     prescribe,
     prune_outbox,
@@ -57,6 +58,51 @@ def test_repeated_requests_publish_each_event_only_once() -> None:
     assert published == [Admitted("A-1", "P-1", "A1"), Discharged("A-1", "A1")]
 
 
+def test_a_move_frees_one_bed_and_takes_another() -> None:
+    admit("A-1", ANA)
+    for _ in range(2):
+        move("A-1", "B2")
+    assert admit("A-2", replace(ANA, patient="P-2")) == "A1"
+    discharge("A-1")
+
+    _, moved_out, moved_in, _, discharged = map(events.admissions.value.deserialize, payloads("admissions"))
+    assert (moved_out, moved_in) == (MovedOut("A-1", "A1"), MovedIn("A-1", "B2"))
+    assert discharged == Discharged("A-1", "B2")
+
+
+@pytest.mark.parametrize("bed", ["A2", "Z9"])
+def test_a_patient_only_moves_to_a_free_bed(bed: str) -> None:
+    admit("A-1", ANA)
+    admit("A-2", replace(ANA, patient="P-2"))
+    with pytest.raises(HTTPException, match="isn't free"):
+        move("A-1", bed)
+
+
+def test_repeating_an_admission_corrects_the_name() -> None:
+    for name in ("Ana Gracia", "Ana García", "Ana García"):
+        admit("A-1", replace(ANA, name=name))
+    names = [events.patients.value.deserialize(payload).name for payload in payloads("patients")]
+    assert names == ["Ana Gracia", "Ana García"]
+
+
+def test_an_admission_that_has_ended_cannot_be_repeated() -> None:
+    admit("A-1", ANA)
+    discharge("A-1")
+    with pytest.raises(HTTPException, match="has ended"):
+        admit("A-1", ANA)
+
+
+def test_erasing_an_unknown_patient_fails() -> None:
+    with pytest.raises(HTTPException, match="404"):
+        erase("P-1")
+
+
+@pytest.mark.parametrize("born", ["2999-01-01", "0080-05-17"])
+def test_an_impossible_birth_date_is_rejected(born: str) -> None:
+    with pytest.raises(ValidationError):
+        TypeAdapter(Arrival).validate_python({**vars(ANA), "born": born})
+
+
 def test_a_rejected_admission_publishes_no_event() -> None:
     for bed in BEDS:
         admit(bed, replace(ANA, patient=bed))
@@ -86,7 +132,7 @@ def test_prescribing_for_an_unknown_admission_fails() -> None:
 
 
 @pytest.mark.parametrize("field", ["patient", "name"])
-@pytest.mark.parametrize("text", ["", "a\0", "a" * 201])
+@pytest.mark.parametrize("text", ["", "  ", "a\0", "a" * 201])
 def test_invalid_input_never_reaches_the_outbox(field: str, text: str) -> None:
     with pytest.raises(ValidationError):
         TypeAdapter(Arrival).validate_python({**vars(ANA), field: text})

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from hospital import events
-from hospital.events import Admitted, Bill, Discharged, LabResult, Patient, Pulse
+from hospital.events import Admitted, Bill, Discharged, LabResult, MovedIn, MovedOut, Patient, Pulse
 from hospital.services.board.app import follower
 from hospital.services.board.view import View
 from ottla.client import ConsumerRecord
@@ -39,6 +39,11 @@ def test_a_duplicate_event_appears_once_in_the_timeline() -> None:
 
 def test_a_discharge_frees_the_bed() -> None:
     assert beds_after(ADMITTED, Discharged("A-1", "A1"))[0]["admission"] is None
+
+
+def test_a_move_ends_in_the_new_bed_whichever_event_arrives_first() -> None:
+    for move in permutations([MovedOut("A-1", "A1"), MovedIn("A-1", "B2")]):
+        assert [bed["name"] for bed in beds_after(ANA, ADMITTED, *move)] == [None, "Ana"]
 
 
 def test_a_tombstone_erases_the_name() -> None:

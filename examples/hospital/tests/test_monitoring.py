@@ -3,7 +3,7 @@ from datetime import timedelta
 import pytest
 
 from hospital import events
-from hospital.events import Admitted, Alert, Discharged, Pulse
+from hospital.events import Admitted, Alert, Discharged, MovedIn, MovedOut, Pulse
 from hospital.services.monitoring import Vitals, app, vitals
 from ottla.streams import TopologyTestDriver
 
@@ -24,6 +24,14 @@ def test_a_pulse_reading_is_attributed_to_the_patient_in_that_bed(ward: Topology
     ward.send(vitals, Vitals(72), key="A1")
     ward.send(vitals, Vitals(80), key="A2")
     assert ward.read(events.pulses) == [("A1", Pulse("A-1", 72))]
+
+
+def test_a_moved_patient_is_monitored_in_the_new_bed(ward: TopologyTestDriver) -> None:
+    ward.send(events.admissions, MovedOut("A-1", "A1"), key="A1")
+    ward.send(events.admissions, MovedIn("A-1", "A2"), key="A2")
+    ward.send(vitals, Vitals(72), key="A1")
+    ward.send(vitals, Vitals(80), key="A2")
+    assert ward.read(events.pulses) == [("A2", Pulse("A-1", 80))]
 
 
 def test_only_a_full_window_of_fast_pulses_triggers_an_alert(ward: TopologyTestDriver) -> None:

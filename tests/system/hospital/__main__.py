@@ -1,5 +1,6 @@
-"""Press random buttons in the hospital demo for an hour. Its check must end green, and its memory must stay
-flat.
+"""Press every pair of buttons in a hospital demo that has grown, and then random buttons for an hour.
+
+The demo's check must end green, and its memory must stay flat.
 
 "Kill everything" restarts all programs, and would hide a leak. So it is pressed only in the first quarter of
 the time, and the memory at the end of that quarter is compared with the memory at the end.
@@ -20,6 +21,16 @@ from tempfile import mkdtemp
 from tests.system.hospital.running import Hospital, running_hospital
 
 _KILL_EVERYTHING = "kill-everything"
+_ADD_BROKER = "add-broker"
+FAULTS = (
+    "add-broker",
+    "kill-broker",
+    "stop-billing",
+    _KILL_EVERYTHING,
+    "lose-site",
+    "second-pharmacy",
+    "replay-board",
+)
 
 
 def resident_bytes(pid: int, *, with_descendants: bool = True) -> int:
@@ -64,12 +75,30 @@ class Buttons:
         return time.monotonic() - self._began_s
 
 
+def press_pairs(directory: Path, first: str) -> None:
+    """Press one button before and after each of the others.
+
+    Every round has its own hospital, because a hospital can only add three brokers.
+    """
+    directory.mkdir()
+    with running_hospital(directory) as hospital:
+        assert hospital.state()["faults"].keys() == set(FAULTS)
+        buttons = Buttons(hospital, seed=0)
+        for name in (_ADD_BROKER, *(name for second in FAULTS for name in (first, second)), first):
+            buttons.press(name)
+            hospital.wait_until_whole()
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=int, default=3600)
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--pairs", nargs="*", default=FAULTS, help="press only the pairs with these buttons")
     options, directory = parser.parse_args(), Path(mkdtemp(prefix="hospital-"))
     print(f"Data and logs stay in {directory}", flush=True)
+    for name in options.pairs:
+        press_pairs(directory / name, name)
+
     with running_hospital(directory) as hospital:
         hospital.wait_until_whole()
         buttons, names = Buttons(hospital, options.seed), set(hospital.state()["faults"])

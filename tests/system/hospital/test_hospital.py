@@ -9,9 +9,11 @@ import subprocess
 import sys
 from contextlib import closing, suppress
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 from paho.mqtt.publish import single
+from playwright.sync_api import expect
 
 from ottla.client.blocking import Admin
 from ottla.server.node.system.ports import is_free
@@ -20,7 +22,7 @@ from tests.support.http_calls import call
 from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
 from tests.system.backup.commands import committed
-from tests.system.console.browser import chromium, overflows
+from tests.system.console.browser import check_page, chromium, new_page, overflows
 from tests.system.hospital.running import ENVIRONMENT, EXAMPLE, Hospital, running_hospital
 
 
@@ -127,6 +129,18 @@ def test_admissions_after_the_restore_point_are_billed_once_after_each_site_loss
 
 
 @pytest.mark.slow
+def test_a_site_can_be_lost_each_time_the_cluster_has_grown(tmp_path: Path) -> None:
+    with running_hospital(tmp_path) as hospital:
+        for name in ("add-broker", "lose-site") * 2:
+            hospital.run(name)
+            if name == "lose-site":
+                with pytest.raises(subprocess.CalledProcessError):
+                    hospital.run("kill-broker")
+            hospital.wait_until_whole()
+        assert "Wait until" not in str(hospital.state()["faults"])
+
+
+@pytest.mark.slow
 def test_the_oldest_vital_signs_come_from_the_mirror_after_a_site_loss(tmp_path: Path) -> None:
     def first_segments(place: str) -> list[Path]:
         return list(hospital.directory.glob(f"{place}/{20 * '0'}*.log"))
@@ -193,8 +207,54 @@ def test_a_zero_pulse_reaches_the_board_in_the_browser_language(tmp_path: Path) 
         page.goto(hospital.board)
         page.frame_locator("#panel").get_by_text("Añadir un broker").wait_for()
         wait_until(lambda: overflows(page), equals=[], interval_s=0.5)
-        bed = call(f"{hospital.admissions}/admissions?current=true").body[-2]["bed"]
+        bed = call(f"{hospital.admissions}/admissions?current=true").body[-2]["taken_bed"]
         single(f"ward/{bed}/vitals", '{"pulse": 0}', qos=1, port=hospital.ports[6])
         page.locator("[data-state='no pulse']", has_text="Sin pulso").click()
         page.get_by_text("English").click()
         page.locator("[data-state='no pulse']", has_text="No pulse").wait_for()
+
+
+@pytest.mark.slow
+@pytest.mark.needs("chromium")
+def test_staff_can_admit_prescribe_move_and_discharge_on_the_board(tmp_path: Path) -> None:
+    with running_hospital(tmp_path) as hospital, chromium() as browser, new_page(browser) as page:
+        # The simulated staff would compete for the free beds.
+        wait_until(lambda: len(hospital.beds()), equals=12, timeout_s=200, interval_s=0.5)
+        os.kill(hospital.state()["processes"]["world"], signal.SIGSTOP)
+        for stay in call(f"{hospital.admissions}/admissions?current=true").body[:3]:
+            call(f"{hospital.admissions}/admissions/{stay['id']}/discharge", "PUT")
+
+        hosts = set()
+        page.on("request", lambda request: hosts.add(urlsplit(request.url).hostname))
+        page.goto(f"{hospital.board}?lang=es")
+        page.get_by_label("N.º de historia").fill("P-eva")
+        page.get_by_label("Nombre").fill("Eva <b>Sanz")
+        for born, result in (("2999-01-01", "entre 1900 y hoy"), ("1991-11-02", "Ingreso en la cama")):
+            page.get_by_label("Fecha de nacimiento").fill(born)
+            page.get_by_role("button", name="Ingresar").click()
+            expect(page.locator("#admit + output")).to_contain_text(result)
+
+        patient = page.locator("#patient")
+        expect(patient.locator("h2")).to_contain_text("Eva <b>Sanz (P-eva)")
+        for drug, result in (
+            ("Heparin", "Dispensado: heparin"),
+            ("warfarin", "no hay existencias de warfarin"),
+        ):
+            page.get_by_label("Medicamento").fill(drug)
+            page.get_by_role("button", name="Recetar").click()
+            expect(patient.locator("ol")).to_contain_text(result)
+
+        [bed] = page.get_by_label("Cama libre").select_option(index=1)
+        page.get_by_role("button", name="Trasladar").click()
+        expect(patient.locator("h2")).to_contain_text(f"cama {bed}")
+        check_page(page, "board-es")
+
+        page.get_by_text("English").click()
+        page.locator(".bed", has_text="Eva").click()
+        check_page(page, "board-en")
+        page.get_by_role("button", name="Discharge").click()
+        expect(patient.locator("h2")).to_have_text("Choose a patient's bed")
+        expect(page.get_by_label("Drug")).to_be_hidden()
+
+        assert hosts == {"localhost"}
+        wait_until(lambda: hospital.state()["check"]["state"], equals="green", interval_s=0.5)

@@ -69,10 +69,12 @@ class Deployment:
 
         Add new services here, and their ACLs to cluster/users.yaml.
         """
-        links = {"CONSOLE_URL": self.ports.url("console"), "PANEL_URL": self.ports.url("panel")}
+        links = {f"{name.upper()}_URL": self.ports.url(name) for name in ("admissions", "console", "panel")}
         return {
             "admissions": self.service(
-                "admissions", *self._web("admissions", "hospital.services.admissions")
+                "admissions",
+                *self._web("admissions", "hospital.services.admissions"),
+                BOARD_PORT=str(self.ports["board"]),
             ),
             "monitoring": self.service(
                 "monitoring", "hospital.services.monitoring", "run", OTTLA_STATE_DIR="state"
@@ -192,7 +194,11 @@ class Deployment:
             connection.append(f"--controller-config={file}")
         await self.backups.follow(self.cluster_id, self._node_config(1), connection)
         await self.wait_for("backup", partial(self.backups.exists, self.cluster_id))
+        await self.start_standbys()
 
+    async def start_standbys(self) -> None:
+        """Start or restart the standbys. Each must know all the brokers, which determine its partitions."""
+        await self.processes.stop(*(f"standby-{node}" for node in self.nodes))
         store = f"--override=ottla.remote.log.storage.url={self.backups.mirror}"
         for node in self.nodes:
             standby = self.backups.standby("run", self.cluster_id, self._node_config(node), self.nodes, store)

@@ -19,6 +19,10 @@ class Impossible(Exception):
     """The fault can't be injected into this deployment."""
 
 
+class Busy(Impossible):
+    """The fault can't be injected while another one is under way."""
+
+
 async def kill_broker(hospital: Deployment) -> None:
     """Kill a broker.
 
@@ -92,6 +96,7 @@ async def add_broker(hospital: Deployment) -> None:
     hospital.nodes.append(new)
     await hospital.start_node(new)
     await hospital.wait_for("rebalance", hospital.rebalance)
+    await hospital.start_standbys()
 
 
 async def replay_board(hospital: Deployment) -> None:
@@ -126,9 +131,9 @@ FAULTS: Final[dict[str, Fault]] = {
 
 
 def check_together(names: Collection[str]) -> None:
-    """Raise Impossible if running these faults together could start a node during a restore."""
+    """Raise Busy if running these faults together could start a node during a restore."""
     if "lose-site" in names and len(names) > 1:
-        raise Impossible("Wait until the other fault has ended.")
+        raise Busy("Wait until the other fault has ended.")
 
 
 def describe(name: str) -> tuple[str, str]:

@@ -12,14 +12,14 @@ from fastapi.staticfiles import StaticFiles
 
 from hospital.demo.check import Check
 from hospital.demo.deployment import Deployment, StartFailed
-from hospital.demo.faults import FAULTS, Impossible, check_together, describe
+from hospital.demo.faults import FAULTS, Busy, Impossible, check_together, describe
 from ottla.client import KafkaError
 
 
 def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[None]]) -> FastAPI:
     """Create the panel's web application, which tracks the faults in progress in `running`."""
     app = FastAPI()
-    errors = dict[str, str]()
+    errors = dict[str, Exception]()
     app.add_middleware(TrustedHostMiddleware, allowed_hosts=["localhost", "127.0.0.1"])
 
     async def cause(name: str) -> None:
@@ -27,7 +27,7 @@ def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[No
             check_together(running)
             await FAULTS[name](hospital)
         except (Impossible, StartFailed, KafkaError, OSError) as error:
-            errors[name] = str(error)
+            errors[name] = error
         finally:
             del running[name]
 
@@ -41,10 +41,11 @@ def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[No
 
     @app.get("/state")
     async def state() -> dict[str, Any]:
+        current = {name: error for name, error in errors.items() if running or not isinstance(error, Busy)}
         faults = {
             name: {
                 "title": describe(name)[0],
-                "text": errors.get(name, describe(name)[1]),
+                "text": str(current.get(name, describe(name)[1])),
                 "is_running": name in running,
             }
             for name in FAULTS
@@ -66,7 +67,7 @@ def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[No
 
         await asyncio.wait([running[name]], timeout=0.1)
         if name in errors:
-            raise HTTPException(409, errors[name])
+            raise HTTPException(409, str(errors[name]))
         return describe(name)[1]
 
     app.mount("/", StaticFiles(directory=Path(__file__).parent / "page", html=True))

@@ -18,13 +18,14 @@ from typing import Annotated, Any, Final, TypeVar
 import sqlalchemy as sql
 from fastapi import FastAPI, HTTPException, Request
 from fastapi.exceptions import RequestValidationError
+from fastapi.middleware.cors import CORSMiddleware
 from fastapi.middleware.trustedhost import TrustedHostMiddleware
 from fastapi.responses import JSONResponse
-from pydantic import StringConstraints
+from pydantic import AfterValidator, StringConstraints
 
 from hospital import events
-from hospital.events import Admitted, Discharged, Patient, Prescribed
-from hospital.settings import HOST_NAMES, KAFKA
+from hospital.events import Admitted, Discharged, MovedIn, MovedOut, Patient, Prescribed
+from hospital.settings import BOARD_ORIGINS, HOST_NAMES, KAFKA
 from ottla.client import Consumer, ConsumerRecord, Supervisor, Topic
 
 Event = TypeVar("Event")
@@ -35,7 +36,7 @@ SENT_KEPT_S: Final = 86_400
 # Validate all input up front, because a single event that is too large for Kafka would block the whole
 # outbox.
 Id = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9 ._-]*$", max_length=64)]
-Name = Annotated[str, StringConstraints(pattern=r"^\P{Cc}+$", max_length=200)]
+Name = Annotated[str, StringConstraints(strip_whitespace=True, pattern=r"^\P{Cc}+$", max_length=200)]
 
 tables = sql.MetaData()
 patients = sql.Table(
@@ -50,7 +51,7 @@ stays = sql.Table(
     tables,
     sql.Column("id", sql.Text, primary_key=True),
     sql.Column("patient", sql.Text),
-    sql.Column("bed", sql.Text),
+    sql.Column("bed", sql.Text),  # the first one
     sql.Column("taken_bed", sql.Text, unique=True),  # null once the patient is discharged
     sql.Column("admitted_s", sql.Float),
 )
@@ -90,11 +91,17 @@ def transaction() -> Iterator[sql.Connection]:
         yield connection
 
 
+def check_birth_date(born: date) -> date:
+    if not date(1900, 1, 1) <= born <= date.today():  # noqa: DTZ011  # the ward's own date
+        raise ValueError("It must be between 1900 and today.")
+    return born
+
+
 @dataclass
 class Arrival:
     patient: Id
     name: Name
-    born: date
+    born: Annotated[date, AfterValidator(check_birth_date)]
 
 
 @asynccontextmanager
@@ -114,8 +121,10 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, Supervisor]]:
     database.dispose()
 
 
-app = FastAPI(title="Admissions", lifespan=lifespan)
+app = FastAPI(title="Admissions", lifespan=lifespan, docs_url=None, redoc_url=None)
 app.add_middleware(TrustedHostMiddleware, allowed_hosts=HOST_NAMES)
+# The board's forms call this service from the browser. No other site may.
+app.add_middleware(CORSMiddleware, allow_origins=BOARD_ORIGINS, allow_methods=["PUT"])
 
 
 @app.exception_handler(RequestValidationError)
@@ -127,14 +136,20 @@ def refuse(_: Request, error: RequestValidationError) -> JSONResponse:
 
 @app.put("/admissions/{admission}")
 def admit(admission: Id, arrival: Arrival) -> str:
-    """Assign a bed to a patient and return the bed. The caller chooses the id, so retrying is safe."""
+    """Assign a bed to a patient and return the bed. The caller chooses the id, so retrying is safe.
+
+    Repeating the request with another name or birth date corrects them.
+    """
     with transaction() as connection:
         if existing := find_stay(connection, admission):
             if existing.patient != arrival.patient:
                 raise HTTPException(409, "This id belongs to the admission of another patient.")
-            return str(existing.bed)
+            if not existing.taken_bed:
+                raise HTTPException(409, "This admission has ended. Choose a new id.")
+            save_patient(connection, arrival)
+            return str(existing.taken_bed)
 
-        taken = {stay.bed: stay.patient for stay in connection.execute(stays.select().where(IS_CURRENT))}
+        taken = taken_beds(connection)
         if arrival.patient in taken.values():
             raise HTTPException(409, "This patient has a bed already.")
         if not (bed := next((bed for bed in BEDS if bed not in taken), None)):
@@ -148,35 +163,44 @@ def admit(admission: Id, arrival: Arrival) -> str:
             "admitted_s": time.time(),
         }
         connection.execute(stays.insert().values(stay))
-        connection.execute(patients.delete().where(patients.c.id == arrival.patient))
-        connection.execute(patients.insert().values(id=arrival.patient, name=arrival.name, born=arrival.born))
-
-        publish(connection, events.patients, arrival.patient, Patient(arrival.name, arrival.born))
+        save_patient(connection, arrival)
         publish(connection, events.admissions, bed, Admitted(admission, arrival.patient, bed))
     return bed
+
+
+@app.put("/admissions/{admission}/beds/{bed}")
+def move(admission: Id, bed: Id) -> None:
+    with transaction() as connection:
+        if (old_bed := require_bed(connection, admission)) == bed:
+            return
+        if bed not in BEDS or bed in taken_beds(connection):
+            raise HTTPException(409, "This bed isn't free.")
+
+        connection.execute(stays.update().where(stays.c.id == admission).values(taken_bed=bed))
+        publish(connection, events.admissions, old_bed, MovedOut(admission, old_bed))
+        publish(connection, events.admissions, bed, MovedIn(admission, bed))
 
 
 @app.put("/admissions/{admission}/discharge")
 def discharge(admission: Id) -> None:
     with transaction() as connection:
-        require_stay(connection, admission)
-        freeing = stays.update().where(stays.c.id == admission, IS_CURRENT).values(taken_bed=None)
-        if bed := connection.scalar(freeing.returning(stays.c.bed)):
+        if bed := require_stay(connection, admission).taken_bed:
+            connection.execute(stays.update().where(stays.c.id == admission).values(taken_bed=None))
             publish(connection, events.admissions, bed, Discharged(admission, bed))
 
 
 @app.put("/admissions/{admission}/prescriptions/{drug}")
-def prescribe(admission: Id, drug: Id) -> None:
-    """Prescribe a drug. Retrying is safe, because a repeated request finds the existing row."""
+def prescribe(admission: Id, drug: Id) -> bool:
+    """Prescribe a drug, and return whether that is new. Retrying is safe."""
     event = Prescribed(f"{admission}/{drug}", admission, drug)
     with transaction() as connection:
         if connection.scalar(prescriptions.select().where(prescriptions.c.id == event.prescription)):
-            return
+            return False
 
-        if not require_stay(connection, admission).taken_bed:
-            raise HTTPException(409, "This patient was discharged.")
+        require_bed(connection, admission)
         connection.execute(prescriptions.insert().values(id=event.prescription))
         publish(connection, events.prescriptions, admission, event)
+    return True
 
 
 @app.get("/admissions")
@@ -190,6 +214,8 @@ def list_admissions(current: bool = False) -> list[dict[str, Any]]:
 def erase(patient: Id) -> None:
     """Delete a patient's name here, and tell all services to do the same."""
     with transaction() as connection:
+        if not connection.scalar(stays.select().where(stays.c.patient == patient)):
+            raise HTTPException(404, "There is no such patient.")
         connection.execute(patients.delete().where(patients.c.id == patient))
         connection.execute(
             outbox.delete().where(outbox.c.topic == events.patients.name, outbox.c.key == patient)
@@ -217,6 +243,25 @@ def require_stay(connection: sql.Connection, admission: str) -> sql.Row[Any]:
     if not (stay := find_stay(connection, admission)):
         raise HTTPException(404, "There is no such admission.")
     return stay
+
+
+def require_bed(connection: sql.Connection, admission: str) -> str:
+    if not (bed := require_stay(connection, admission).taken_bed):
+        raise HTTPException(409, "This patient was discharged.")
+    return str(bed)
+
+
+def taken_beds(connection: sql.Connection) -> dict[str, str]:
+    """Return the patient in each occupied bed."""
+    return {stay.taken_bed: stay.patient for stay in connection.execute(stays.select().where(IS_CURRENT))}
+
+
+def save_patient(connection: sql.Connection, arrival: Arrival) -> None:
+    row = (arrival.patient, arrival.name, arrival.born)
+    if connection.execute(patients.select().where(patients.c.id == arrival.patient)).first() != row:
+        connection.execute(patients.delete().where(patients.c.id == arrival.patient))
+        connection.execute(patients.insert().values(row))
+        publish(connection, events.patients, arrival.patient, Patient(arrival.name, arrival.born))
 
 
 def publish(connection: sql.Connection, topic: Topic[str, Event], key: str, event: Event) -> None:

@@ -8,7 +8,7 @@ import asyncio
 from typing import Final
 
 from hospital import events
-from hospital.events import Admitted, Bill, Discharged
+from hospital.events import Admitted, BedEvent, Bill
 from hospital.settings import KAFKA
 from ottla.client import Consumer, ConsumerRecord, Producer
 
@@ -26,7 +26,7 @@ async def main() -> None:
         ) as consumer,
     ):
 
-        async def bill(record: ConsumerRecord[str, Admitted | Discharged]) -> None:
+        async def bill(record: ConsumerRecord[str, BedEvent]) -> None:
             if isinstance(event := record.value, Admitted):
                 await producer.enqueue(
                     events.bills, Bill(event.admission, CENTS_BY_WARD[event.bed[0]]), key=event.admission

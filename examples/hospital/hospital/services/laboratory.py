@@ -10,7 +10,7 @@ from itertools import zip_longest
 from typing import Any, Final
 
 from hospital import events
-from hospital.events import Admitted, Discharged, LabResult
+from hospital.events import Admitted, BedEvent, LabResult
 from hospital.settings import KAFKA
 from ottla.client import Consumer, ConsumerRecord, Producer, Supervisor, Topic
 
@@ -96,7 +96,7 @@ def consumer_of(topic: Topic[Any, Any]) -> Consumer[Any, Any]:
 async def main() -> None:
     async with Producer(properties=KAFKA) as producer:
 
-        async def order(record: ConsumerRecord[str, Admitted | Discharged]) -> None:
+        async def order(record: ConsumerRecord[str, BedEvent]) -> None:
             if isinstance(record.value, Admitted):
                 await producer.send(hl7_orders, order_for(record.value), key=record.value.admission)
 

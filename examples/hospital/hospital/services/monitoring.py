@@ -9,7 +9,7 @@ from datetime import timedelta
 from typing import Final
 
 from hospital import events
-from hospital.events import Admitted, Alert, Discharged, PerMinute, Pulse
+from hospital.events import Admitted, Alert, BedEvent, MovedIn, PerMinute, Pulse
 from hospital.settings import KAFKA
 from ottla.streams import App, Context, StateStore, TimeWindows, Topic
 
@@ -99,8 +99,8 @@ class Silence:
                 del self.last_signs[bed]
 
 
-def occupant(event: Admitted | Discharged) -> str | None:
-    return event.admission if isinstance(event, Admitted) else None
+def occupant(event: BedEvent) -> str | None:
+    return event.admission if isinstance(event, Admitted | MovedIn) else None
 
 
 def with_admission(vitals: Vitals, admission: str) -> Pulse:

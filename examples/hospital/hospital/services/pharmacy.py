@@ -11,7 +11,7 @@ import sys
 from typing import Final
 
 from hospital import events
-from hospital.events import Dispensed, Prescribed
+from hospital.events import Dispensed, OutOfStock, Prescribed
 from hospital.settings import KAFKA
 from ottla.client import ConsumerRecord, Producer, ShareConsumer
 
@@ -26,9 +26,7 @@ class NotInStock(Exception):
     """A permanent failure. The prescription is dead-lettered for a pharmacist to review."""
 
 
-async def take_from_cabinet(drug: str) -> None:
-    if drug not in STOCK:
-        raise NotInStock
+async def open_cabinet() -> None:
     await asyncio.sleep(1)
     if random.random() < 0.1:
         raise CabinetJammed
@@ -50,7 +48,12 @@ async def main(name: str) -> None:
 
         async def dispense(record: ConsumerRecord[str, Prescribed]) -> None:
             event = record.value
-            await take_from_cabinet(event.drug)
+            if event.drug.casefold() not in STOCK:
+                refusal = OutOfStock(event.prescription, event.admission, event.drug)
+                await producer.send(events.dispensed, refusal, key=event.admission)
+                raise NotInStock
+
+            await open_cabinet()
             await producer.send(
                 events.dispensed,
                 Dispensed(event.prescription, event.admission, event.drug, name),

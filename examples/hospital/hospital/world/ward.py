@@ -49,7 +49,7 @@ class Ward:
             for stay in self._stays:
                 pulse = invent(self._seed, stay["id"]).pulse(time.time() - stay["admitted_s"], noise)
                 if pulse is not None:
-                    client.publish(f"ward/{stay['bed']}/vitals", json.dumps({"pulse": pulse}), qos=1)
+                    client.publish(f"ward/{stay['taken_bed']}/vitals", json.dumps({"pulse": pulse}), qos=1)
             await asyncio.sleep(1)
 
     async def _admit_next(self) -> None:

@@ -61,7 +61,7 @@ app.add_middleware(TrustedHostMiddleware, allowed_hosts=HOST_NAMES)
 
 @app.get("/state")
 async def state(request: Request) -> dict[str, Any]:
-    links = {name: os.environ.get(f"{name.upper()}_URL") for name in ("console", "panel")}
+    links = {name: os.environ.get(f"{name.upper()}_URL") for name in ("admissions", "console", "panel")}
     return {
         "now_ms": int(time.time() * 1000),
         "beds": request.state.view.beds(),

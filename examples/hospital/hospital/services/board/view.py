@@ -11,6 +11,9 @@ from hospital.events import (
     Discharged,
     Dispensed,
     LabResult,
+    MovedIn,
+    MovedOut,
+    OutOfStock,
     Patient,
     Prescribed,
     Pulse,
@@ -68,7 +71,7 @@ class View:
     def beds(self) -> list[dict[str, Any]]:
         """Return every bed that has ever been used, with its patient's name, pulses and timeline."""
         beds = self._run(
-            "SELECT beds.*, name, born FROM beds LEFT JOIN stays USING (admission) "
+            "SELECT beds.*, patient, name, born FROM beds LEFT JOIN stays USING (admission) "
             "LEFT JOIN names USING (patient) ORDER BY beds.bed"
         )
 
@@ -83,7 +86,7 @@ class View:
         return beds
 
     def stays(self) -> dict[str, str]:
-        """Return the bed for every admission, including past ones."""
+        """Return the first bed of every admission, including past ones."""
         return {row["admission"]: row["bed"] for row in self._run("SELECT * FROM stays")}
 
     def close(self) -> None:
@@ -98,7 +101,9 @@ class View:
             case Admitted(admission, patient, bed):
                 self._run("REPLACE INTO stays VALUES (?, ?, ?)", admission, patient, bed)
                 self._run("REPLACE INTO beds VALUES (?, ?)", bed, admission)
-            case Discharged(bed=bed):
+            case MovedIn(admission, bed):
+                self._run("REPLACE INTO beds VALUES (?, ?)", bed, admission)
+            case Discharged(bed=bed) | MovedOut(bed=bed):
                 self._run("REPLACE INTO beds VALUES (?, NULL)", bed)
             case Pulse(admission, per_minute):
                 self._run("INSERT INTO pulses VALUES (?, ?, ?)", admission, at_ms, per_minute)
@@ -118,6 +123,8 @@ def _timeline_entry(event: object, at_ms: int) -> tuple[str, str, str, str] | No
     match event:
         case Admitted(admission, _, bed):
             return admission, "admitted", "admissions", f"Admitted to bed {bed}"
+        case MovedIn(admission, bed):
+            return admission, f"moved {at_ms}", "admissions", f"Moved to bed {bed}"
         case Alert(admission, kind, text):
             return admission, f"{kind} {at_ms}", kind, text
         case LabResult(admission, test, value, is_abnormal):
@@ -126,6 +133,8 @@ def _timeline_entry(event: object, at_ms: int) -> tuple[str, str, str, str] | No
             return admission, prescription, "admissions", f"Prescribed {drug}"
         case Dispensed(prescription, admission, drug, pharmacy):
             return admission, f"{prescription} dispensed", "pharmacy", f"Dispensed {drug}, by {pharmacy}"
+        case OutOfStock(prescription, admission, drug):
+            return admission, f"{prescription} refused", "pharmacy", f"Not dispensed: {drug} is out of stock"
         case Bill(admission, cents):
             return admission, "bill", "billing", f"Billed {cents / 100:.2f} €"
     return None

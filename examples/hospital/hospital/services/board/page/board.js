@@ -1,10 +1,14 @@
 // Polls the board's state every second and draws it. Values are always inserted as text, never as HTML.
 
+import { onSubmit, put } from "./forms.js";
 import { language, translate } from "./language.js";
 
 const $ = (selector, root = document) => root.querySelector(selector);
 const cards = new Map();
-let state, chosen;
+const ALERTS = ["no pulse", "slow pulse", "fast pulse", "no signal"];
+const attempts = new Map(); // The admission id for each patient until it succeeds, which makes a retry safe.
+let state;
+let chosen; // An admission, not a bed, so that a form can never reach the bed's next patient.
 
 function fill(element, texts) {
   for (const [selector, text] of Object.entries(texts)) $(selector, element).textContent = text;
@@ -35,42 +39,57 @@ function curveOf(pulses) {
     `${at_ms - pulses[at - 1]?.at_ms < 5000 ? "L" : "M"}${60 - (state.now_ms - at_ms) / 1000},${Math.max(0, 180 - per_minute)}`).join("");
 }
 
-function choose(bed) {
-  chosen = bed;
+function choose(admission) {
+  if (!admission) return $("#admit input").focus();
+  chosen = admission;
+  $("#prescribe").reset();
+  $("#patient output").value = "";
   draw();
   $("#patient").scrollIntoView({ block: "nearest" });
 }
 
 function drawBed(bed) {
   if (!cards.has(bed.bed)) {
-    cards.set(bed.bed, Object.assign(copyOf("#bed"), { onclick: () => choose(bed.bed) }));
+    cards.set(bed.bed, copyOf("#bed"));
     $("#beds").replaceChildren(...[...cards.keys()].sort().map((name) => cards.get(name)));
   }
   const alert = alertOf(bed), last = bed.pulses.at(-1);
+  const news = alert ?? bed.timeline.findLast(({ kind }) => !ALERTS.includes(kind));
   const card = fill(cards.get(bed.bed), {
     ".label": bed.bed,
     ".name": bed.admission ? (bed.name ?? translate("(no name)")) : translate("Free"),
     ".pulse": last && state.now_ms - last.at_ms < 5000 ? last.per_minute : bed.admission ? "–" : "",
-    ".news": translate((alert ?? bed.timeline.at(-1))?.text ?? ""),
+    ".news": translate(news?.text ?? ""),
   });
   $("path", card).setAttribute("d", curveOf(bed.pulses));
   card.dataset.state = alert?.kind ?? (bed.admission ? "taken" : "free");
-  card.ariaPressed = bed.bed === chosen;
+  card.ariaPressed = bed.admission === chosen;
+  card.onclick = () => choose(bed.admission);
 }
 
-function drawTimeline(bed) {
-  $("#patient h2").textContent = bed.admission
-    ? `${bed.name ?? translate("(no name)")}, ${translate(`bed ${bed.bed}`)}`
-    : translate(`Bed ${bed.bed} is free`);
-  const entries = bed.timeline.map(({ at_ms, kind, text }) =>
+function drawPatient(bed) {
+  $("#patient h2").textContent = bed
+    ? `${bed.name ?? translate("(no name)")} (${bed.patient}), ${translate(`bed ${bed.bed}`)}`
+    : translate("Choose a patient's bed");
+  $("#actions").hidden = !bed;
+  const entries = (bed?.timeline ?? []).map(({ at_ms, kind, text }) =>
     fill(copyOf("#entry"), { time: new Date(at_ms).toLocaleTimeString("sv"), ".text": translate(text), ".kind": translate(kind) }));
   $("#patient ol").replaceChildren(...entries);
 }
 
+/** List the free beds. The first option is empty, so that a bed that gets taken isn't replaced by another. */
+function drawFreeBeds(select) {
+  const names = ["", ...state.beds.filter(({ admission }) => !admission).map(({ bed }) => bed)], selected = select.value;
+  if (`${names}` !== `${[...select].map(({ value }) => value)}`) {
+    select.replaceChildren(...names.map((name) => new Option(name, name, false, name === selected)));
+  }
+}
+
 function draw() {
-  chosen ??= state.beds[0]?.bed;
+  chosen ??= state.beds.findLast(({ admission }) => admission)?.admission;
   state.beds.forEach(drawBed);
-  state.beds.filter(({ bed }) => bed === chosen).forEach(drawTimeline);
+  drawPatient(state.beds.find(({ admission }) => admission === chosen));
+  drawFreeBeds($("#move select"));
   const taken = state.beds.filter(({ admission }) => admission).length, alerts = state.beds.filter(alertOf).length;
   $("#status").textContent = translate(
     state.is_live ? `${taken} beds taken, ${alerts} with an alert` : "Kafka is unavailable. Pulses and alerts are not up to date.");
@@ -89,6 +108,21 @@ async function update() {
   }
   setTimeout(update, 1000);
 }
+
+const urlOf = (...parts) => `${state.admissions}/admissions/${parts.map(encodeURIComponent).join("/")}`;
+
+onSubmit("admit", async (arrival) => {
+  const admission = attempts.get(arrival.patient) ?? `S-${crypto.randomUUID().slice(0, 8)}`;
+  attempts.set(arrival.patient, admission);
+  const bed = await put(urlOf(admission), arrival);
+  attempts.delete(arrival.patient);
+  choose(admission);
+  return `Admitted to bed ${bed}`;
+});
+onSubmit("move", ({ bed }) => put(urlOf(chosen, "beds", bed)).then(() => `Moved to bed ${bed}`));
+onSubmit("discharge", () => put(urlOf(chosen, "discharge")).then(() => "Discharged"));
+onSubmit("prescribe", async ({ drug }) =>
+  (await put(urlOf(chosen, "prescriptions", drug.toLowerCase()))) ? `Prescribed ${drug}` : `${drug} was already prescribed`);
 
 // The panel is on another origin, so it has to report its own height. Add 2 px for its border.
 addEventListener("message", ({ source, data }) => {

@@ -15,7 +15,7 @@ export function translate(text) {
 }
 
 document.documentElement.lang = language;
-for (const element of document.querySelectorAll("title, h1, a")) element.textContent = translate(element.textContent);
+for (const element of document.querySelectorAll("title, h1, h2, a, form span, form button")) element.textContent = translate(element.textContent);
 for (const name of ["title", "aria-label"]) {
   for (const element of document.querySelectorAll(`[${name}]`)) element.setAttribute(name, translate(element.getAttribute(name)));
 }
