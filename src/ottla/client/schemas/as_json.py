@@ -1,6 +1,7 @@
 """Converts data in any registered schema to and from JSON, for user-facing tools."""
 
 import json
+import re
 from contextlib import suppress
 from decimal import Decimal
 from typing import Any, Final
@@ -43,7 +44,8 @@ class BrokenRule(InvalidData):
         field: The path to the offending field, such as `beds[0].room`. It is empty for the whole value.
             It only contains names that the schema declares, because other names could be private data.
         rule: The JSON Schema keyword for the rule, even if the schema is Avro. None for the schema `false`.
-        limit: The keyword's argument. For `type`, this is always a list.
+        limit: The keyword's argument. For `type`, this is always a list. For `additionalProperties`, it
+            lists the value's undeclared fields, which could be private data.
     """
 
     def __init__(self, message: str, field: str = "", rule: str | None = None, limit: Any = None) -> None:
@@ -157,6 +159,10 @@ def _json_rule(error: Any) -> tuple[str, str | None, Any]:
         case "required":
             missing = next(name for name in limit if name not in error.instance)
             return f"{field}.{missing}".removeprefix("."), "required", None
+        case "additionalProperties":
+            patterns = error.schema.get("patternProperties", ())
+            names = [name for name in error.instance if name not in error.schema.get("properties", ())]
+            limit = [name for name in names if not any(re.search(pattern, name) for pattern in patterns)]
         case "anyOf" | "oneOf" if error.context:
             # An optional field is a choice between types. Explain the alternative that has the value's type.
             first_errors = {
@@ -240,7 +246,7 @@ def _avro_rule(tree: Any, types: list[Type]) -> tuple[str, Any]:
             case "enum", str():
                 return "enum", type_.attributes["symbols"]
             case "record", dict():
-                return "additionalProperties", False
+                return "additionalProperties", [name for name in tree if name not in type_.fields]
             case "int" | "long", int() if not isinstance(tree, bool):
                 bound = 2 ** (31 if type_.kind == "int" else 63)
                 return ("minimum", -bound) if tree < 0 else ("maximum", bound - 1)

@@ -5,11 +5,16 @@ from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
+from msgspec import Struct
+
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER
 from ottla.console.pages.messages import audit_and_read_record, check_not_masked, mask_of, shown
 from ottla.console.request import ConsoleRequest, Page
+from ottla.overview.phrases import join_truncated
 from ottla.overview.records.drafts import (
     Draft,
+    SchemaMismatch,
+    check_key,
     draft_of,
     encode,
     example_draft,
@@ -26,9 +31,12 @@ from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
-_REGISTRY_WAIT_S: Final = 0.7
-_EXAMPLE_WAIT_S: Final = 5
-"""Longer than the wait for the registry, because a Protobuf schema has to be compiled."""
+_REGISTRY_WAIT_S: Final = 5
+
+
+class _SchemaVersion(Struct):
+    subject: str
+    version: int
 
 
 async def new_message(request: ConsoleRequest) -> Response:
@@ -66,17 +74,14 @@ async def edit_message(request: ConsoleRequest) -> Response:
 async def produce(request: ConsoleRequest) -> Response:
     topic = request.parts["topic"]
     form = request.form
-    schemas = request.watcher.services.record_schemas
     _check_target(request, topic)
     if request.config.masks and any(MASK in value for value in form.values()):
         text = Text("Replace each {mask}. Masked values are never copied.", mask=MASK)
         raise HttpError(HTTPStatus.BAD_REQUEST, text)
 
-    drafts = [
-        Draft(form[f"{part}_format"], form.get(part, ""), form.get(f"{part}_schema", ""))
-        for part in ("key", "value")
-    ]
-    key, value = [await run_in_thread(encode, draft, schemas) for draft in drafts]
+    drafts = [_submitted_draft(request, part) for part in ("key", "value")]
+    check_key(drafts[0])
+    key, value = [await _encode(request, draft) for draft in drafts]
     headers = parse_headers(form.get("headers", ""))
     number = request.int_parameter("partition", -1)
     ids = zip((KEY_HEADER, VALUE_HEADER), drafts, strict=True)
@@ -113,6 +118,47 @@ async def copy_message(request: ConsoleRequest) -> Response:
     return await _confirm_write(request, target, *position)
 
 
+def _submitted_draft(request: ConsoleRequest, part: str) -> Draft:
+    form = request.form
+    details = {name: form.get(f"{part}_{name}", "") for name in ("schema", "stored", "unedited")}
+    return Draft(form[f"{part}_format"], form.get(part, ""), **details)
+
+
+async def _encode(request: ConsoleRequest, draft: Draft) -> bytes | None:
+    """Encode a draft. If it doesn't match its schema, say which fields and which version are involved."""
+    try:
+        return await run_in_thread(encode, draft, request.watcher.services.record_schemas)
+    except SchemaMismatch as mismatch:
+        text = mismatch.text
+        if mismatch.unknown_fields:
+            names = join_truncated(mismatch.unknown_fields)
+            text = Text("{error} Not in the schema: {names}.", error=text, names=names)
+
+    if pinned := await _pinned_version(request, draft.schema.strip()):
+        text = Text(
+            "{error} Schema {id} is version {version} of {subject}. To use the latest version, enter "
+            "{subject} as the schema.",
+            error=text,
+            id=draft.schema.strip(),
+            version=pinned.version,
+            subject=pinned.subject,
+        )
+    raise HttpError(HTTPStatus.BAD_REQUEST, text)
+
+
+async def _pinned_version(request: ConsoleRequest, schema: str) -> _SchemaVersion | None:
+    """Return the version that a schema id stands for, preferring the topic's own subjects."""
+    if not schema.isdecimal():
+        return None
+
+    versions = []
+    with suppress(HttpError):
+        registry = request.watcher.services.schemas
+        versions = await registry.get(list[_SchemaVersion], "schemas", "ids", schema, "versions")
+    own = [each for each in versions if each.subject.rpartition("-")[0] == request.parts["topic"]]
+    return next(iter(own or versions), None)
+
+
 def _check_target(request: ConsoleRequest, topic: str) -> None:
     """Reject topics that would let a user bypass the console's protections.
 
@@ -140,19 +186,26 @@ async def _confirm_write(request: ConsoleRequest, topic: str, partition: int, of
 
 
 async def _first_draft(request: ConsoleRequest, part: str) -> Draft:
-    """Return an example from the topic's schema if the registry responds in time, or else an empty draft."""
-    subject = f"{request.parts['topic']}-{part}"
-    service = request.watcher.services.schemas
-    draft = Draft()
+    """Return an example from the topic's schema, or an empty draft if it has none.
 
-    with suppress(HttpError, TimeoutError):
+    If the registry doesn't say which, the draft has no format, so that the user has to choose one.
+    """
+    subject = f"{request.parts['topic']}-{part}"
+    services = request.watcher.services
+    if not services.schemas.urls:
+        return Draft()
+
+    try:
         async with asyncio.timeout(_REGISTRY_WAIT_S):
-            has_schema = service.urls and await service.call("GET", "subjects", subject, "versions")
-        if has_schema:
-            draft = Draft("schema")
-            async with asyncio.timeout(_EXAMPLE_WAIT_S):
-                draft = await run_in_thread(example_draft, subject, request.watcher.services.record_schemas)
-    return draft
+            await services.schemas.call("GET", "subjects", subject, "versions")
+    except (HttpError, TimeoutError) as error:
+        has_no_schema = isinstance(error, HttpError) and error.status == HTTPStatus.NOT_FOUND
+        return Draft() if has_no_schema else Draft(format="")
+
+    with suppress(TimeoutError):
+        async with asyncio.timeout(_REGISTRY_WAIT_S):
+            return await run_in_thread(example_draft, subject, services.record_schemas)
+    return Draft("schema")
 
 
 def _form(

@@ -3,8 +3,10 @@
 import json as standard_json
 import re
 from base64 import b64decode, b64encode
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple
+from hashlib import sha256
+from typing import Final, NamedTuple
 from urllib.parse import quote, unquote
 
 from msgspec import MsgspecError, Raw, json
@@ -17,16 +19,16 @@ from ottla.overview.records.decoding.registered import NoSchema, Schemas, decode
 from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.protocol.records.records import Header
+from ottla.schemas.hl7.charsets import declared_encoding, decode
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message
 from ottla.schemas.json_text import depth_of
 
-if TYPE_CHECKING:
-    pass
-
 _EDITED_MAX: Final = 2**20
 _BASE64: Final = ":base64"
 _ESCAPED_IN_NAMES: Final = re.compile(r'[%=\0-\x1f]|^[\s{["]|\s$|:(?=base64$|\s)').sub
+_OTHER_SEPARATOR: Final = re.compile(r"[:\s]")
+"""In a line without `=`, these characters suggest that a value was intended, as in `ward:ICU`."""
 _OTHER_HEADER_SYNTAX: Final = re.compile(r'\s*[{["]|[^=]*:\s')
 """Matches JSON and HTTP's `name: text`, which would otherwise become a header's name."""
 
@@ -35,10 +37,27 @@ class Draft(NamedTuple):
     """An editable key or value."""
 
     format: str = "text"
-    """One of `text`, `json`, `schema`, `hl7`, `base64` or `null`."""
+    """One of `text`, `json`, `schema`, `hl7`, `base64` or `null`. Empty if the user has to choose."""
     text: str = ""
     schema: str = ""
     """Either a schema id, or a subject whose latest version should be used."""
+    stored: str = ""
+    """The original bytes in Base64, for formats whose text doesn't determine them."""
+    unedited: str = ""
+    """The `digest` of the draft that was made from `stored`."""
+
+    @property
+    def digest(self) -> str:
+        """A hash of the format and the text, which ignores the line endings that browsers change."""
+        return sha256(f"{self.format} {self.text}".replace("\r\n", "\n").encode()).hexdigest()
+
+
+class SchemaMismatch(ReadRefused):
+    """A draft doesn't match its schema. Only the draft's author may be shown its `unknown_fields`."""
+
+    def __init__(self, reason: str, unknown_fields: Sequence[str] = ()) -> None:
+        super().__init__(Text("This does not match the schema: {reason}", reason=reason))
+        self.unknown_fields = unknown_fields
 
 
 def draft_of(content: Content | None) -> Draft:
@@ -81,7 +100,7 @@ def key_draft(key: Content | None) -> Draft:
     draft = draft_of(key)
     if key is None or draft.format not in ("json", "hl7", "text"):
         return draft
-    if key.text and _is_typable(key):
+    if key.text and _is_typable(key) and not _has_outer_line_break(key.text):
         return Draft("text", key.text)
     return Draft("base64", b64encode(key.data or key.text.encode()).decode())
 
@@ -102,8 +121,12 @@ def lossless_draft(
 
     May block while waiting for the registry. Raises ReadRefused.
     """
-    if content is None or content.schema_id is None:
+    if content is None:
         return draft
+    if content.schema_id is None:
+        if content.data is None or draft.format not in ("json", "hl7"):
+            return draft
+        return draft._replace(stored=b64encode(content.data).decode(), unedited=draft.digest)
 
     try:
         schema = schemas.find(content.schema_id)
@@ -143,7 +166,7 @@ def format_headers(record: DisplayRecord) -> str:
     for name, content in record.headers:
         name = _ESCAPED_IN_NAMES(lambda match: quote(match[0]), name)  # noqa: PLW2901
         if content is None:
-            lines.append(name)
+            lines.append(_OTHER_SEPARATOR.sub(lambda match: quote(match[0]), name))
         elif _is_typable(content) and "\n" not in content.text:
             lines.append(f"{name}={content.text}")
         else:
@@ -158,17 +181,28 @@ def parse_headers(text: str) -> list[Header]:
     """
     headers: list[Header] = []
     for line in filter(str.strip, text.replace("\r\n", "\n").split("\n")):
-        if _OTHER_HEADER_SYNTAX.match(line):
+        name, equals, value = line.partition("=")
+        if _OTHER_HEADER_SYNTAX.match(line) or (not equals and _OTHER_SEPARATOR.search(name.strip())):
             raise ReadRefused(Text("Write each header on its own line as name=text, such as ward=ICU."))
 
-        name, equals, value = line.partition("=")
         data = _from_base64(value) if name.endswith(_BASE64) else value.encode()
         headers.append((unquote(name.removesuffix(_BASE64).strip()), data if equals else None))
     return headers
 
 
+def check_key(key: Draft) -> None:
+    """Reject a key with a stray line break, which would make it a different key. Raises ReadRefused."""
+    if key.format == "text" and _has_outer_line_break(key.text):
+        raise ReadRefused(
+            Text("The key starts or ends with a line break. Remove it, or enter the key as Base64.")
+        )
+
+
 def encode(draft: Draft, schemas: Schemas) -> bytes | None:
     """Encode a draft as bytes. May block while waiting for the registry. Raises ReadRefused."""
+    if draft.unedited == draft.digest:
+        return _from_base64(draft.stored)
+
     text = draft.text.replace("\r\n", "\n")
     try:
         match draft.format:
@@ -179,7 +213,7 @@ def encode(draft: Draft, schemas: Schemas) -> bytes | None:
             case "base64":
                 return _from_base64(text)
             case "hl7":
-                return Message.from_text(text.strip().replace("\n", "\r") + "\r").to_bytes()
+                return _hl7(text.strip().replace("\n", "\r") + "\r", _from_base64(draft.stored))
             case "json":
                 return _compact(text)
             case "schema":
@@ -187,6 +221,25 @@ def encode(draft: Draft, schemas: Schemas) -> bytes | None:
     except Hl7Error as error:
         raise ReadRefused(Text("This is not HL7: {reason}", reason=str(error))) from None
     raise ReadRefused(Text("Choose a format."))
+
+
+def _hl7(text: str, original: bytes) -> bytes:
+    """Encode HL7 in the character set that it declares, or else in that of the original. Raises Hl7Error."""
+    message = Message.from_text(text)
+    _, encoding = decode(original, None, "utf-8")
+    if encoding == "utf-8" or declared_encoding(text.partition("\r")[0]):
+        return message.to_bytes()
+
+    try:
+        return text.encode(encoding)
+    except UnicodeError:
+        raise ReadRefused(
+            Text("The message is in Latin-1. To use other characters, set MSH-18 to UNICODE UTF-8.")
+        ) from None
+
+
+def _has_outer_line_break(text: str) -> bool:
+    return text != text.strip("\r\n")
 
 
 def _has_controls(content: Content) -> bool:
@@ -235,9 +288,11 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
 
     try:
         return id_prefix(id_) + from_json(schema, text, is_readable=True)
+    except BrokenRule as error:
+        unknown_fields = error.limit if error.rule == "additionalProperties" else ()
+        raise SchemaMismatch(describe_broken_rule(error), unknown_fields) from None
     except (RegistryError, ValueError) as error:
-        reason = describe_broken_rule(error) if isinstance(error, BrokenRule) else str(error)
-        raise ReadRefused(Text("This does not match the schema: {reason}", reason=reason)) from None
+        raise SchemaMismatch(str(error)) from None
     except re.error:
         raise ReadRefused(Text("The schema has a pattern that the console can't check.")) from None
 
