@@ -17,7 +17,9 @@ pytestmark = pytest.mark.needs("chromium")
 SCHEMA = json.dumps({"type": "record", "name": "Pulse", "fields": [{"name": "pulse", "type": "int"}]})
 
 
-def test_the_first_form_of_a_new_console_has_the_topics_schema(page: Page, kafka: Kafka, registry: str) -> None:
+def test_the_first_form_of_a_new_console_has_the_topics_schema(
+    page: Page, kafka: Kafka, registry: str
+) -> None:
     topic = kafka.topic()
     SchemaRegistry(registry).register_blocking(f"{topic}-value", ResolvedSchema("AVRO", SCHEMA))
     with console(kafka.bootstrap, {"schema.registry.url": registry}) as visitor:
