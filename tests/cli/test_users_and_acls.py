@@ -146,7 +146,12 @@ def test_the_suggested_commands_can_delete_a_user_that_was_mistaken_for_a_broker
         ("acls deny ana read --topic a,b --yes", "", 2, "repeat the option"),
         ("acls deny user:ana read --topic t --yes", "", 2, "Invalid principal"),
         ("acls deny 'an*' read --topic t --yes", "", 2, "Invalid principal"),
+        ("acls deny ana read --group a,b --yes", "", 2, "repeat the option"),
+        ("acls deny ana,bob read --topic t --yes", "", 2, "Invalid principal"),
         ("users create User:bob", "new", 2, "plain name"),
+        ("users create josé --yes", "new", 2, "could never log in"),
+        ("users create admin", "new", 1, "--yes"),
+        ("users create node", "new", 1, "--yes"),
         ("acls delete --yes", "", 2, "Name the ACLs"),
         ("acls delete ana --yes", "", 1, "No ACL matches"),
     ],
@@ -157,6 +162,33 @@ def test_an_invalid_command_changes_nothing(
     assert message in shell.run(line, stdin, code)
     shell.listed("acls", 0)
     shell.listed("users", 2)
+
+
+def test_the_preview_warns_about_a_super_user(shell: Shell) -> None:
+    assert "super user" in shell.run("users create admin --dry-run")
+    assert "super user" not in shell.run("users create administrator --dry-run")
+
+
+def test_a_certificates_name_may_have_commas(shell: Shell) -> None:
+    shell.run("acls allow CN=ana,O=Hospital read --topic t")
+    shell.listed("acls", 1)
+
+
+@pytest.mark.parametrize(
+    ("declared", "code", "message"),
+    [
+        ("users: {admin: {password: !env PASSWORD}}", 0, "probably a super user"),
+        ("users: {josé: {password: !env PASSWORD}}", 1, "could never log in"),
+        ("acls: {ana: [{deny: read, topic: 'a, b'}]}", 1, "its own ACL"),
+        ("acls: {ana: [{deny: read, group: 'a, b', literal: true}]}", 0, "group a, b"),
+    ],
+)
+def test_apply_has_the_same_checks(
+    shell: Shell, tmp_path: Path, declared: str, code: int, message: str
+) -> None:
+    shell.monkeypatch.setenv("PASSWORD", "secret")
+    (file := tmp_path / "cluster.yaml").write_text(declared, "utf-8")
+    assert message in shell.run(f"apply {file} --dry-run", code=code)
 
 
 def test_every_acl_field_has_an_option(shell: Shell) -> None:

@@ -285,7 +285,13 @@ _DENIAL = {
         {"principal": " "},
         {"principal": "user:ana"},
         {"host": "ward.example"},
+        {"principal": "ana, bob"},
+        {"principal": "an*"},
         {"resource_name": "lab-*"},
+        {"resource_name": "a, b"},
+        {"resource_name": "lab results"},
+        {"resource_name": "lab*", "resource_type": "GROUP"},
+        {"resource_type": "GROUP", "operation": "WRITE"},
         {"resource_name": "*", "pattern_type": "PREFIXED"},
     ],
 )

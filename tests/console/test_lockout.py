@@ -42,6 +42,20 @@ def test_adding_a_user_never_replaces_a_password(root: Visitor) -> None:
     assert root.post("/access/password", name="User:eva", is_new="true", **PASSWORD).status == 400
 
 
+@pytest.mark.parametrize("name", ["admin", "node"])
+def test_adding_a_likely_super_user_needs_confirmation(root: Visitor, name: str) -> None:
+    assert "probably a super user" in root.post("/access/password", name=name, **PASSWORD).text
+    assert root.post("/access/password", name=name, is_new="true", confirmed="on", **PASSWORD).status == 303
+
+
+def test_admin_is_an_ordinary_name_if_there_is_no_authorizer(visitor: Visitor) -> None:
+    assert visitor.post("/access/password", name="admin", **PASSWORD).status == 303
+
+
+def test_a_user_who_could_never_log_in_is_rejected(root: Visitor) -> None:
+    assert "could never log in" in root.post("/access/password", name="josé", **PASSWORD).text
+
+
 def test_a_password_that_brokers_may_use_cannot_be_changed_or_deleted(root: Visitor) -> None:
     for path in ("/access/password", "/access/delete"):
         assert "use kafka-configs.sh" in root.post(path, name="ana", confirmed="on", **PASSWORD).text

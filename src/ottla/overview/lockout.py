@@ -20,6 +20,8 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 
 _EVERYONE: Final = "User:*"
+_USUAL_SUPER_USERS: Final = ("admin", "node")
+"""The super users of `ottla start --secure`. The production set-ups use `admin` too."""
 
 
 def acl_lockout_reason(
@@ -75,6 +77,19 @@ async def password_lockout_reason(cluster: Cluster, user: str, mechanisms: Itera
     if used.intersection(mechanisms):
         return Text("The brokers may log in as {name}, so this change could stop replication.", name=user)
     return None
+
+
+async def super_user_warning(cluster: Cluster, user: str) -> Text | None:
+    """Return a warning if a new user may get a super user's principal, and with it full access."""
+    if user not in (*_USUAL_SUPER_USERS, user_of(cluster.settings)):
+        return None
+    if await _described_acls(cluster, AclFilter(principal=f"User:{user}")) is None:
+        return None
+    return Text(
+        "User:{name} is probably a super user. If so, anyone with this password can do everything, whatever "
+        "the ACLs say.",
+        name=user,
+    )
 
 
 def own_password_warning(user: str, settings: ClientSettings) -> Text | None:
@@ -133,11 +148,16 @@ async def broker_mechanisms(cluster: Cluster) -> set[str | None]:
 
 async def existing_acls(cluster: Cluster, wanted: AclFilter) -> list[Acl]:
     """Return the ACLs that match a filter, or an empty list if the cluster has no authorizer."""
+    return await _described_acls(cluster, wanted) or []
+
+
+async def _described_acls(cluster: Cluster, wanted: AclFilter) -> list[Acl] | None:
+    """Return the ACLs that match a filter, or None if the cluster has no authorizer."""
     try:
         return await cluster.call(describe_acls(wanted))
     except ApiError as error:
         if error.code is ErrorCode.SECURITY_DISABLED:
-            return []
+            return None
         raise
 
 

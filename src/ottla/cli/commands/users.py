@@ -21,11 +21,13 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.config.text_files import InvalidFile, decode_text
 from ottla.operations.apply.users import export_users
+from ottla.overview.access_mistakes import user_name_mistake
 from ottla.overview.lockout import (
     existing_acls,
     own_deletion_error,
     own_password_warning,
     password_lockout_reason,
+    super_user_warning,
 )
 from ottla.protocol.acls import Acl, AclFilter
 from ottla.protocol.authorization import Operation
@@ -67,8 +69,8 @@ def list_users(target: TargetCluster, *, as_json: bool) -> None:
 @change_options
 def create(target: TargetCluster, name: str, *, mechanisms: Iterable[ScramMechanism], **flags: bool) -> None:
     """Create a user. The password is read from a prompt or from standard input."""
-    if name == "*" or name.startswith("User:"):
-        raise click.UsageError("USER must be a plain name such as ana, not a principal such as User:ana.")
+    if mistake := user_name_mistake(name):
+        raise click.UsageError(mistake)
 
     async def change(cluster: Cluster) -> None:
         await require_cluster_permission(cluster, Operation.ALTER)
@@ -82,12 +84,14 @@ def create(target: TargetCluster, name: str, *, mechanisms: Iterable[ScramMechan
         effect: Screen = [f"Creates user {name} with {' and '.join(iterations)}."]
         if acls := await _user_acls(cluster, name):
             effect += ["These existing ACLs will apply to the new user:", acls_table(acls)]
+        if warning := await super_user_warning(cluster, name):
+            effect.append(warning)
         await Confirmation(target, **flags).carry_out(
             lambda: _store_password(cluster, name, _read_password(), iterations),
             effect=effect,
             fields={"name": name, "mechanisms": list(iterations), "acls": acls_json(acls)},
             done=f"Created user {name}.",
-            is_risky=bool(acls),
+            is_risky=bool(acls or warning),
         )
 
     run_connected(target, change)

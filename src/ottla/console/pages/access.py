@@ -12,6 +12,7 @@ from ottla.client.core.call import Call
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.overview import lockout
+from ottla.overview.access_mistakes import name_mistake, operation_mistake, user_name_mistake
 from ottla.overview.text import Text
 from ottla.protocol import acls
 from ottla.protocol.acls import Acl, AclFilter, PermissionType
@@ -144,10 +145,10 @@ async def delete_acl(request: ConsoleRequest) -> Response:
 
 
 async def _check_new_user(request: ConsoleRequest, name: str) -> None:
-    if name == "*" or name.startswith("User:"):
-        text = Text("Enter a plain name such as ana, not a principal such as User:ana.")
-        raise HttpError(HTTPStatus.BAD_REQUEST, text)
+    if mistake := user_name_mistake(name):
+        raise HttpError(HTTPStatus.BAD_REQUEST, mistake)
 
+    _require_confirmation(request, await lockout.super_user_warning(request.cluster, name))
     if inherited := await lockout.existing_acls(request.cluster, AclFilter(principal=f"User:{name}")):
         warning = Text(
             "{n} existing ACL will apply to the new user.|{n} existing ACLs will apply to the new user.",
@@ -202,22 +203,9 @@ async def _call_or_default(
 
 
 def _find_mistake(acl: Acl) -> Text | None:
-    """Explain why an ACL can never match a request, or return None if it can.
-
-    Brokers accept such ACLs, so without this check a user could end up relying on a DENY that protects
-    nothing.
-    """
-    kind, _, user = acl.principal.partition(":")
-    if not user or (kind != "User" and kind.lower() == "user"):
-        return Text("Write the user as ana or User:ana.")
-
-    named = _acl_to_fields(acl)
-    is_all = (acl.resource_name, named["pattern_type"]) == ("*", "LITERAL")
-    if named["resource_type"] == "TOPIC" and "*" in acl.resource_name and not is_all:
-        return Text(
-            "An asterisk only works on its own. To match the start of a name, choose prefix and omit the "
-            "asterisk."
-        )
+    """Explain why an ACL can never match a request, or return None if it can."""
+    if mistake := name_mistake(acl) or operation_mistake(acl):
+        return mistake
 
     try:
         if acl.host != "*":

@@ -21,12 +21,11 @@ from ottla.operations.apply.change import (
     resource_error_context,
 )
 from ottla.operations.apply.declarations import AclRule
+from ottla.overview.access_mistakes import name_mistake, operation_mistake
 from ottla.overview.lockout import possible_own_principals
 from ottla.protocol.acls import (
-    ALL_OPERATIONS,
     ANY,
     OPERATION_NAMES,
-    SUPPORTED_OPERATIONS,
     WILDCARD,
     Acl,
     AclFilter,
@@ -59,7 +58,7 @@ async def export_acls(cluster: Cluster) -> dict[str, list[AclRule]] | None:
             PermissionType(acl.permission_type).name.lower(): operations,
             kind.name.lower(): kind is ResourceType.CLUSTER or _pattern(acl),
         }
-        is_literal = acl.pattern_type == PatternType.LITERAL and _is_prefix(acl.resource_name)
+        is_literal = acl.pattern_type == PatternType.LITERAL and name_mistake(acl) is not None
         rules[acl.principal].append(AclRule(**fields, literal=is_literal, host=acl.host))
     return dict(rules)
 
@@ -76,10 +75,12 @@ async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) ->
     wanted: set[Acl] = set()
     for name, own_rules in rules.items():
         with resource_error_context(f"ACLs of {name}", ValueError):
-            own = {acl for rule in own_rules for acl in acls_of(principal_of(name), rule)}
-            for acl in own - existing:
+            own = {acl: rule for rule in own_rules for acl in acls_of(principal_of(name), rule)}
+            for acl in own.keys() - existing:
                 check_acl(acl)
-            wanted |= own
+                if not own[acl].literal and (mistake := name_mistake(acl)):
+                    raise ApplyRefused(f"{mistake} If you mean exactly this name, add `literal: true`.")
+            wanted.update(own)
 
     forbidden = await alter_permission_error(cluster)
     if added := sorted(wanted - existing):
@@ -142,11 +143,8 @@ def operation_code(name: str) -> int:
 
 def check_acl(acl: Acl) -> None:
     """Reject an ACL that could never match."""
-    kind = ResourceType(acl.resource_type)
-    if acl.operation not in (supported := {ALL_OPERATIONS, *SUPPORTED_OPERATIONS[kind]}):
-        raise ApplyRefused(
-            f"A {kind.name.lower()} only supports the operations {_operation_names(supported)}."
-        )
+    if mistake := operation_mistake(acl):
+        raise ApplyRefused(mistake)
     if acl.host != WILDCARD:
         ip_network(acl.host)
 

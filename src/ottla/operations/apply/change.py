@@ -27,7 +27,7 @@ class PlannedChange:
     details: Sequence[str] = ()
     """Diff lines, each starting with a symbol such as `+`, `-` or `?`. They never contain secrets."""
     warnings: Sequence[str] = ()
-    """Warnings that the change would lose data or move keys to other partitions."""
+    """Warnings that the change would lose data, move keys to other partitions or create a super user."""
     refusal: str | None = None
     """The reason why this change must not be applied, if there is one."""
 

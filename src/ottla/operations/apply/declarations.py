@@ -54,7 +54,7 @@ class AclRule(Declaration):
     user: Names = field(default_factory=list)
     cluster: bool = False
     literal: bool = False
-    """Whether a trailing `*` in a name is treated as an ordinary character."""
+    """Whether names are taken as they are, even if they look like prefixes or lists."""
     host: Text = "*"
 
 

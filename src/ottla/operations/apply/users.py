@@ -11,7 +11,8 @@ from ottla.client.core.admin.scram import describe_credentials
 from ottla.client.core.call import ANYONE
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, alter_permission_error
 from ottla.operations.apply.declarations import UserDeclaration
-from ottla.overview.lockout import application_principals, broker_mechanisms
+from ottla.overview.access_mistakes import user_name_mistake
+from ottla.overview.lockout import application_principals, broker_mechanisms, super_user_warning
 from ottla.protocol.errors import KafkaError
 
 _MAY_BE_BROKER: Final = (
@@ -43,12 +44,20 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
     for (name, mechanism), password in passwords.items():
         write = partial(set_password, cluster, name, password or "", mechanism=mechanism)
         if (name, mechanism) not in existing:
+            if mistake := user_name_mistake(name):
+                raise ApplyRefused(f"user {name}: {mistake}")
             if not password:
                 raise ApplyRefused(
                     f"user {name}: A new user needs a password, such as `password: !env VARIABLE`."
                 )
+            warning = await super_user_warning(cluster, name)
             yield PlannedChange(
-                "create", f"user {name}", write, details=[f"+ {mechanism}"], refusal=forbidden
+                "create",
+                f"user {name}",
+                write,
+                details=[f"+ {mechanism}"],
+                warnings=[warning] if warning else [],
+                refusal=forbidden,
             )
         elif password and not await _can_log_in(cluster, name, password, mechanism):
             detail = (

@@ -12,15 +12,19 @@ from ottla.cli.toolkit.options import combined, filter_option
 from ottla.operations.apply.acls import acls_of, check_acl, operation_code, patterns_of, principal_of
 from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.declarations import AclRule
-from ottla.protocol.acls import ANY, OPERATION_NAMES, WILDCARD, Acl, AclFilter, PermissionType
-from ottla.protocol.authorization import Operation, ResourceType
-from ottla.protocol.topics import topic_name_error
+from ottla.overview.access_mistakes import name_mistake
+from ottla.protocol.acls import ANY, OPERATION_NAMES, Acl, AclFilter, PermissionType
+from ottla.protocol.authorization import Operation
 
 OPERATIONS = [name.lower() for code, name in OPERATION_NAMES.items() if code != ANY]
 EPILOG = (
     "PRINCIPAL is a user name, User:NAME, or '*' for everyone. OPERATIONS is a comma-separated list of: "
     f"{', '.join(OPERATIONS)}.\n\n"
     "Resource options are repeatable. A NAME that ends with * is a prefix, and '*' alone is the wildcard."
+)
+_NAME_HINT = (
+    "For a prefix, put * only at the end. For several resources, repeat the option. If you mean exactly this "
+    "name, add --literal."
 )
 
 rule_options = combined(
@@ -30,7 +34,7 @@ rule_options = combined(
     click.option("--delegation-token", multiple=True, metavar="NAME", help="A delegation token's id."),
     click.option("--user", multiple=True, metavar="NAME", help="A token owner, such as User:ana."),
     click.option("--cluster", is_flag=True, help="The cluster itself."),
-    click.option("--literal", is_flag=True, help="Treat a * in a name as an ordinary character."),
+    click.option("--literal", is_flag=True, help="Treat a * or a comma in a name as an ordinary character."),
     filter_option("--host", metavar="ADDRESS", help="The client's IP address or range. Default: any."),
 )
 filter_options = combined(
@@ -59,8 +63,8 @@ def parse_acls(principal: str, permission: str, operations: str, options: Mappin
         acls = sorted(set(acls_of(_parse_principal(principal), rule)))
         for acl in acls:
             _check_operation(acl)
-            if not rule.literal:
-                _check_names(acl)
+            if not rule.literal and (mistake := name_mistake(acl)):
+                raise click.UsageError(f"{mistake}\n{_NAME_HINT}")
     return acls
 
 
@@ -106,21 +110,6 @@ def _check_operation(acl: Acl) -> None:
         if acl.operation in (Operation.READ, Operation.WRITE):
             raise UnsupportedOperation(str(error)) from None
         raise
-
-
-def _check_names(acl: Acl) -> None:
-    """Reject names that look like patterns or lists. Kafka takes them literally, so they'd never match."""
-    name = acl.resource_name
-    is_invalid_topic = acl.resource_type == ResourceType.TOPIC and topic_name_error(name)
-    if name != WILDCARD and (WILDCARD in name or is_invalid_topic):
-        raise click.UsageError(
-            f"Invalid resource name {name!r}. A * works only at the end of a name. "
-            "For several names, repeat the option."
-        )
-
-    kind, _, user = acl.principal.partition(":")
-    if (kind != "User" and kind.lower() == "user") or (user != WILDCARD and user.endswith(WILDCARD)):
-        raise click.UsageError(f"Invalid principal {acl.principal!r}. Use a full name, User:NAME, or '*'.")
 
 
 def _parse_rule(options: Mapping[str, Any]) -> AclRule:
