@@ -100,3 +100,10 @@ def test_a_topic_without_a_schema_starts_as_text(kafka: Kafka, registry: str) ->
     with console(kafka.bootstrap, {"schema.registry.url": registry}) as visitor:
         form = fields_of(visitor.get(f"/topics/{kafka.topic()}/messages/new"))
     assert (form["key_format"], form["value_format"]) == ("text", "text")
+
+
+def test_the_list_and_the_message_show_a_line_break_in_a_key(visitor: Visitor, kafka: Kafka) -> None:
+    path = f"/topics/{kafka.topic()}/messages"
+    visitor.post(f"{path}/new", key_format="base64", key="UC00Mgo=", value_format="null")
+    assert "P-42⏎" in visitor.search(path).text
+    assert "P-42⏎" in visitor.get(f"{path}/0/0").text

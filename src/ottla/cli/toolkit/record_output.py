@@ -9,7 +9,7 @@ import click
 
 from ottla.cli.toolkit.output import format_local_time
 from ottla.overview.records.decoding.decoding import Content, DisplayRecord
-from ottla.overview.records.decoding.display import format_full, format_preview, tokens, visible
+from ottla.overview.records.decoding.display import format_full, format_preview, revealed_key, tokens, visible
 from ottla.overview.records.decoding.registered import REGISTRY_PROBLEMS
 from ottla.overview.records.export import format_json_line
 from ottla.overview.records.matching.fields import Fields
@@ -98,7 +98,7 @@ class FieldTable:
             *[record.topic] * self._shows_topic,
             str(record.partition),
             str(record.offset),
-            format_preview(record.key, _LINE_MAX) if record.key else "-",
+            format_preview(revealed_key(record.key), _LINE_MAX) if record.key else "-",
             *(format_preview(Content("text", text), _LINE_MAX) or "-" for text in columns),
         ]
 
@@ -126,7 +126,7 @@ def _block(
         title += f"  {click.style(record.topic, 'magenta')}"
     title += click.style(f"  partition {record.partition}  offset {record.offset}", dim=True)
     if record.key is not None:
-        key = click.style(format_preview(record.key, _LINE_MAX), bold=True)
+        key = click.style(format_preview(revealed_key(record.key), _LINE_MAX), bold=True)
         title += f"  {click.style('key', dim=True)} {key}"
     if segments := as_segments(record.value):
         title += click.style("  (stored as JSON)", dim=True)

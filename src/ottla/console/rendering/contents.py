@@ -4,7 +4,7 @@ import re
 from typing import Final
 
 from ottla.overview.records.decoding.decoding import Content, DisplayRecord
-from ottla.overview.records.decoding.display import format_full, format_preview, tokens, visible
+from ottla.overview.records.decoding.display import format_full, format_preview, revealed_key, tokens, visible
 from ottla.overview.records.matching.parsed_values import as_segments
 from ottla.overview.records.matching.words import Word
 
@@ -23,6 +23,11 @@ Pieces = list[tuple[str, str]]
 def readable(content: Content | None) -> Content | None:
     """Return HL7's JSON form as segments, and any other content unchanged."""
     return as_segments(content) or content
+
+
+def key(record: DisplayRecord) -> Content | None:
+    """Return a record's key, with its invisible characters spelled out."""
+    return record.key and revealed_key(record.key)
 
 
 def line(content: Content, *needles: str | None, word: Word | None = None) -> Pieces:

@@ -15,8 +15,8 @@ from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.schema_ids import VALUE_HEADER, id_prefix
-from ottla.overview.records.decoding.decoding import Decoder
-from ottla.overview.records.decoding.display import format_full, format_preview
+from ottla.overview.records.decoding.decoding import Content, Decoder
+from ottla.overview.records.decoding.display import format_full, format_preview, revealed_key
 from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, draft_of, encode, lossless_draft
 from ottla.overview.records.export import format_json_line
@@ -72,6 +72,21 @@ def test_data_with_a_schema_is_shown_and_searched_as_json(schema: ResolvedSchema
         }
         for text in ('"birth_date": "may 1980"', "1980", "MAY", "patient"):
             assert finds(decoder, record, value=text)
+
+
+@pytest.mark.parametrize(
+    ("key", "shown"),
+    [
+        ("P-42\n", "P-42⏎"),
+        ("P-42\r\n", "P-42\\u000d⏎"),
+        (" P-42  ", "␣P-42␣␣"),
+        ("P\t42", "P⇥42"),
+        ("P-\u200b42\xa0", "P-\\u200b42\\u00a0"),
+        ("José Muñoz", "José Muñoz"),
+    ],
+)
+def test_invisible_characters_in_a_key_are_spelled_out(key: str, shown: str) -> None:
+    assert format_preview(revealed_key(Content("text", key)), 50) == shown
 
 
 def test_indentation_does_not_inflate_deeply_nested_json() -> None:

@@ -16,6 +16,8 @@ _TOKEN: Final = re.compile(
 )
 _ESCAPE: Final = re.compile(r"\\\\|(?:\\u(?!00[01]|0022|005[cC])[0-9a-fA-F]{4})++|\\/")
 _INVISIBLE: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+_OUTER_SPACES: Final = re.compile(r"\A +|(?<! ) ++\Z")
+_SYMBOLS: Final = {"\n": "⏎", "\t": "⇥"}
 _STRING: Final = r'"(?:[^"\\]|\\.)*+"'
 _INDENTED_MAX = 2**18
 _DEPTH_MAX = 24
@@ -37,6 +39,19 @@ def unescape_json(json_text: str) -> str:
 def visible(text: str) -> str:
     """Escape terminal control characters, and characters that change the text direction."""
     return _INVISIBLE.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
+
+
+def revealed_key(key: Content) -> Content:
+    """Spell out the invisible characters in a text key, so that different keys look different."""
+    if key.format != "text":
+        return key
+
+    text = _OUTER_SPACES.sub(lambda spaces: "␣" * len(spaces[0]), key.text)
+    if not text.isprintable():
+        text = "".join(
+            char if char.isprintable() else _SYMBOLS.get(char, f"\\u{ord(char):04x}") for char in text
+        )
+    return key._replace(text=text)
 
 
 def format_preview(content: Content, length_max: int) -> str:
