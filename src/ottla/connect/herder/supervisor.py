@@ -185,6 +185,7 @@ class SupervisedTask:
             await asyncio.wait([run])
             self.is_running = False
             self.traffic = {}
+            self.progress.lag = None  # nothing measures it until the task runs again
             changes.notify()
 
     async def _stop(self, run: "asyncio.Task[None]", stop: asyncio.Event) -> None:
