@@ -69,6 +69,11 @@ def test_the_lag_of_a_paused_sink_counts_the_messages_that_wait(kafka: Kafka) ->
         admin.delete_group("connect-lab")
 
 
+def test_a_connector_whose_topics_are_unknown_is_not_called_unused(kafka: Kafka) -> None:
+    with console_with_sink(kafka, "RUNNING", {}) as visitor:
+        assert "The worker did not report the topics." in visitor.get("/connectors/lab").text
+
+
 def test_a_connector_counts_only_its_own_open_dead_letters(kafka: Kafka) -> None:
     topic = kafka.topic()
     write_letters(kafka.bootstrap, topic, None, None, None)

@@ -128,8 +128,8 @@ async def _connectors(request: ConsoleRequest) -> list[ClientNode]:
                     connector.badge.label,
                     request.url("connectors", connector.name),
                 ),
-                reads=used if connector.type == "sink" else (),
-                writes=() if connector.type == "sink" else used,
+                reads=(used or ()) if connector.type == "sink" else (),
+                writes=() if connector.type == "sink" else (used or ()),
                 is_running=connector.overall_state == "RUNNING",
             )
             for connector, used in zip(connectors, topics, strict=True)

@@ -164,8 +164,8 @@ async def is_ottla_worker(connect: RestService) -> bool:
     return is_ottla(str(versions.get("commit")))
 
 
-async def fetch_topics(connect: RestService, name: str) -> list[str]:
-    """Return the topics that a connector has used (KIP-558), or an empty list if they aren't tracked."""
+async def fetch_topics(connect: RestService, name: str) -> list[str] | None:
+    """Return the topics that a connector has used (KIP-558), or None if the worker doesn't report them."""
     try:
         return [
             topic
@@ -173,4 +173,4 @@ async def fetch_topics(connect: RestService, name: str) -> list[str]:
             for topic in used.topics
         ]
     except HttpError:
-        return []
+        return None

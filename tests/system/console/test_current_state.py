@@ -1,0 +1,141 @@
+"""Browser tests that pages stay current, and say so when a service fails."""
+
+from pathlib import Path
+from threading import Event
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from ottla.client.blocking import Producer
+from ottla.testing import Kafka
+from tests.console.test_access import logged_in
+from tests.console.test_limited_users import allow_reading
+from tests.overview.letters import write_letters
+from tests.support.canned_service import canned_service
+from tests.support.console import console
+from tests.support.guarded import guarded_broker
+from tests.support.http_calls import call
+from tests.support.waiting import wait_until
+from tests.system.connect.worker_process import WorkerProcess, distributed
+from tests.system.console.browser import check_page
+
+pytestmark = pytest.mark.needs("chromium")
+
+
+def check_both_languages(page: Page, name: str) -> None:
+    for language, other in (("en", "es"), ("es", "en")):
+        expect(page.locator("html")).to_have_attribute("lang", language)
+        check_page(page, f"{name}-{language}")
+        with page.expect_navigation():
+            page.locator(f"button[value={other}]").click()
+
+
+def test_a_failed_connector_leads_from_the_overview_to_its_own_dead_letters(page: Page, kafka: Kafka) -> None:
+    dead = kafka.topic()
+    write_letters(kafka.bootstrap, dead, None, None)
+    write_letters(kafka.bootstrap, dead, None, reader="sink:lab")
+    responses = {
+        "/": {},
+        "/ottla/overview": {"connectors": [{"name": "lab", "type": "sink", "tasks": [{"state": "FAILED"}]}]},
+        "/connectors/lab/config": {"errors.deadletterqueue.topic.name": dead},
+    }
+    with canned_service(responses) as worker, console(kafka.bootstrap, {"connect.url": worker}) as visitor:
+        page.goto(visitor.url)
+        expect(page.get_by_text("The connector lab has failed.")).to_be_visible()
+        check_both_languages(page, "overview-failed-connector")
+
+        page.get_by_role("link", name="lab", exact=True).click()
+        check_both_languages(page, "connector-dead-letters")
+        page.get_by_role("link", name=f"1 open dead letter in {dead}").click()
+        page.get_by_role("button", name="Discard all").click()
+        expect(page.get_by_role("dialog")).to_contain_text("This applies to 1 dead letter.")
+
+
+def test_the_schemas_page_says_that_the_registry_failed(page: Page, kafka: Kafka) -> None:
+    responses: dict[str, object] = {}
+    with canned_service(responses) as url, console(kafka.bootstrap, {"schema.registry.url": url}) as visitor:
+        page.goto(f"{visitor.url}/schemas")
+        expect(page.get_by_text("The schema registry failed")).to_be_visible()
+
+        responses["/subjects"] = ["beds-value", "stays-value"]
+        responses["/subjects/beds-value/versions/latest"] = {"id": 7, "version": 2, "schema": '"int"'}
+        page.reload()
+        expect(page.get_by_text("Some subjects could not be loaded: The store is down.")).to_be_visible()
+        expect(page.get_by_role("row", name="stays-value")).to_contain_text("Unknown")
+        expect(page.get_by_role("row", name="beds-value")).to_contain_text("AVRO")
+        check_both_languages(page, "schemas-failing")
+
+
+def test_the_schemas_page_lists_a_subject_that_is_slow_to_load(page: Page, kafka: Kafka) -> None:
+    is_done = Event()
+    responses = {"/subjects": ["stays-value"], "/subjects/stays-value/versions/latest": is_done.wait}
+    with canned_service(responses) as url, console(kafka.bootstrap, {"schema.registry.url": url}) as visitor:
+        try:
+            page.goto(f"{visitor.url}/schemas")
+            expect(page.get_by_text("Some subjects could not be loaded")).to_be_visible()
+            expect(page.get_by_role("link", name="stays-value")).to_be_visible()
+        finally:
+            is_done.set()
+
+
+def test_a_retention_preview_says_when_the_records_go(page: Page, kafka: Kafka, url: str) -> None:
+    topic = kafka.topic()
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for timestamp_ms in (1, None):
+            producer.send(topic, b"1", timestamp_ms=timestamp_ms)
+    page.goto(f"{url}/topics/{topic}/settings/preview?key=retention.ms&value=1h")
+    expect(page.get_by_text("go within 7 d")).to_be_visible()
+    check_both_languages(page, "retention-preview")
+
+
+def test_a_paused_sink_shows_the_messages_that_wait(page: Page, kafka: Kafka, tmp_path: Path) -> None:
+    topic = kafka.topic()
+    kafka.produce(topic, b"first")
+    config = {
+        "connector.class": "FileStreamSink",
+        "topics": topic,
+        "file": str(tmp_path / "archive"),
+        "value.converter": "org.apache.kafka.connect.storage.StringConverter",
+    }
+    with (
+        WorkerProcess(tmp_path, kafka.bootstrap, distributed(topic)).start() as worker,
+        console(kafka.bootstrap, {"connect.url": worker.url}) as visitor,
+    ):
+
+        def progress() -> list[tuple[int, int | None]]:
+            connectors = call(f"{worker.url}/ottla/overview").body["connectors"]
+            return [(task["records"], task["lag"]) for sink in connectors for task in sink["tasks"]]
+
+        call(f"{worker.url}/connectors/paused/config", "PUT", config)
+        wait_until(progress, equals=[(1, 0)])
+        call(f"{worker.url}/connectors/paused/pause", "PUT")
+        wait_until(progress, equals=[(1, None)])
+
+        kafka.produce(topic, *[b"later"] * 50)
+        page.goto(f"{visitor.url}/connectors")
+        expect(page.get_by_role("cell").last).to_have_text("50")
+        check_both_languages(page, "connectors-paused")
+
+
+def test_a_limited_user_is_told_what_is_hidden(page: Page) -> None:
+    with guarded_broker() as (kafka, keys), console("", keys) as anonymous:
+        topic = kafka.topic()
+        allow_reading(logged_in(anonymous, "root"), "ana", topic)
+
+        def open_as(name: str, path: str) -> None:
+            page.request.post(f"{anonymous.url}/login", form={"name": name, "password": "secret"})
+            page.goto(anonymous.url + path)
+
+        open_as("root", "/access?q=ana")
+        page.get_by_role("link", name="Permissions").click()
+        expect(page.get_by_text("These ACLs apply to User:ana")).to_be_visible()
+        check_both_languages(page, "permissions")
+
+        producer = Producer(
+            bootstrap_servers=kafka.bootstrap, transactional_id="pay", transaction_timeout_ms=600_000
+        )
+        with producer, producer.transaction():
+            producer.send(topic, b"1")
+            open_as("ana", "/transactions")
+            expect(page.get_by_role("cell", name="Unknown")).to_be_visible()
+            check_both_languages(page, "transactions-hidden")
