@@ -40,9 +40,8 @@ def test_a_get_with_a_filter_reads_no_records(
 ) -> None:
     kafka.produce(topic := kafka.topic(), b"first", b"second")
     cursor = Cursor(b"", False, True, {0: Range(0, 2)}, 2)
-    resumed = (TimelineCursor(0, {topic: cursor}) if page == "/search" else cursor).to_text()
-    filters = dict.fromkeys(("word", "q", "key", "value", "header", "fields"), "first")
-    filters |= {"where": "a=1", "since": "1h", "until": "1m", "partition": "0", "offset": "1"}
+    resumed = (TimelineCursor(T0, {topic: cursor}) if page == "/search" else cursor).to_text()
+    filters = {"fields": "first", "since": "1h", "until": "1m", "partition": "0", "offset": "1"}
 
     for name, value in filters.items():
         for position in ("", "start", resumed):
@@ -50,6 +49,59 @@ def test_a_get_with_a_filter_reads_no_records(
             assert (shown.status, shown.row_count) == (200, 0)
             assert f'data-cursor="{position or "start"}" data-remaining="1"' in shown.html
     assert audit() == []
+
+
+@pytest.mark.parametrize("page", ["/search", "/topics/{}/messages"])
+@pytest.mark.parametrize("name", ["word", "q", "key", "value", "header", "where", "patient"])
+def test_a_term_or_unknown_parameter_in_a_url_shows_a_notice_and_no_records(
+    visitor: Visitor, kafka: Kafka, audit: Audit, page: str, name: str
+) -> None:
+    kafka.produce(topic := kafka.topic(), b"first")
+    path = page.format(topic)
+    export = path.removesuffix("/messages") + "/export"
+    refused = [visitor.get(f"{path}?{name}=a=1"), visitor.search(path, patient="1")]
+    refused += [visitor.post(f"{each}?{name}=a=1", cursor="start") for each in (path, export)]
+    assert all(each.status == 400 and "nothing was searched" in each.text for each in refused)
+    assert visitor.get(path, filtered="yes").row_count == 0
+    assert audit() == []
+
+
+def test_until_ends_the_period_and_must_follow_from(visitor: Visitor, kafka: Kafka) -> None:
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        topic = kafka.topic()
+        for minutes in (61, 59, 1, 0):
+            producer.send(topic, "a", timestamp_ms=T0 - minutes * 60_000)
+    assert visitor.search("/search", topics=topic, until=T0).row_count == 2
+    assert "Until must be later than From." in visitor.search("/search", since=T0, until=T0 - 1).text
+
+
+def test_a_list_with_until_does_not_count_later_messages_as_its_total(visitor: Visitor, kafka: Kafka) -> None:
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        topic = kafka.topic()
+        for number in range(200):
+            producer.send(topic, "a", timestamp_ms=T0 + number)
+    listed = visitor.search(f"/topics/{topic}/messages", until=T0 + 120, order="oldest")
+    assert listed.row_count == 120
+    assert "in total" not in listed.text
+
+
+def test_an_export_has_the_rows_of_the_timeline_with_masks_and_is_audited(
+    kafka: Kafka, tmp_path: Path, audit: Audit
+) -> None:
+    topics = sorted([kafka.topic(), kafka.topic()])
+    for topic in topics:
+        kafka.produce(topic, b'{"id": "P-42", "name": "Quixote"}', b'{"id": "P-420"}')
+    filters = {"topics": ",".join(topics), "word": "P-42"}
+    with console(kafka.bootstrap, {"show.*": "id", "audit.file": str(tmp_path / "audit")}) as visitor:
+        [first] = re.findall('data-first="([^"]+)"', visitor.search("/search", **filters).html)
+        kafka.produce(topics[0], b'{"id": "P-42"}')
+        exported = visitor.post("/search/export", cursor=first, **filters).html
+    state, *lines = map(json.loads, exported.splitlines())
+    assert not state["cursor"]
+    assert [(line["topic"], line["offset"]) for line in lines] == [(topic, 0) for topic in topics]
+    assert "Quixote" not in exported
+    exports = [(each["topic"], each["count"]) for each in audit() if each["action"] == "messages.export"]
+    assert exports == [(topic, 1) for topic in topics]
 
 
 def test_a_search_without_parameters_reads_nothing_but_one_without_a_term_does(
@@ -75,9 +127,9 @@ def test_an_hl7_row_shows_a_summary_or_the_chosen_columns(visitor: Visitor, kafk
     path = f"/topics/{topic}/messages"
     assert visitor.get(path).text.count("MSH-9 ORU^R01 MSH-10 c7 PID-3.1 P-42") == 2
     assert visitor.search(path, fields="OBX-3.2", where="PID-3.1=77").text.count("Potassium , Sodium") == 2
-    assert visitor.search(f"{path}?where=PID-3.1=7&where=PID-3.1=77").row_count == 0
+    assert visitor.search(f"{path}#where=PID-3.1=7&where=PID-3.1=77").row_count == 0
     assert "No scanned message contains the field ward." in visitor.search(path, where="ward=A").text
-    assert visitor.get("/search", where="a[0]=1").status == 400
+    assert visitor.search("/search", where="a[0]=1").status == 400
 
 
 def test_the_main_search_box_highlights_a_word_wherever_it_appears(visitor: Visitor, kafka: Kafka) -> None:
@@ -111,22 +163,22 @@ def test_topics_are_counted_for_the_period_and_can_be_excluded(visitor: Visitor,
 @pytest.mark.parametrize(
     ("address", "name", "error"),
     [
-        ("/search?where=a=1&where=a[0]=1", "where", "Invalid field path"),
-        ("/search?until=noon", "until", "Invalid time"),
-        ("/search?topics=a,", "topics", "Invalid topic list"),
-        ("/search?topics=a&exclude=*", "exclude", "All selected topics are excluded"),
-        ("/search?fields=*" + ",*" * 20, "fields", "Choose at most 20 columns"),
-        ("/search?" + "where=a=1&" * 21, "where", "Use at most 20 conditions"),
-        ("/search?exclude=a*" + ",a*" * 20, "exclude", "List at most"),
-        ("/search?topics=a" + ",a" * 500, "topics", "List at most"),
-        ("/topics/t/messages?fields=*" + ",*" * 20, "fields", "Choose at most 20 columns"),
+        ("/search#where=a=1&where=a[0]=1", "where", "Invalid field path"),
+        ("/search#until=noon", "until", "Invalid time"),
+        ("/search#topics=a,", "topics", "Invalid topic list"),
+        ("/search#topics=a&exclude=*", "exclude", "All selected topics are excluded"),
+        ("/search#fields=*" + ",*" * 20, "fields", "Choose at most 20 columns"),
+        ("/search#" + "where=a=1&" * 21, "where", "Use at most 20 conditions"),
+        ("/search#exclude=a*" + ",a*" * 20, "exclude", "List at most"),
+        ("/search#topics=a" + ",a" * 500, "topics", "List at most"),
+        ("/topics/t/messages#fields=*" + ",*" * 20, "fields", "Choose at most 20 columns"),
     ],
     ids=lambda text: text[:30],
 )
 def test_a_filter_error_is_shown_next_to_its_field(
     visitor: Visitor, address: str, name: str, error: str
 ) -> None:
-    page = visitor.get(address)
+    page = visitor.search(address)
     assert page.status == 400
     assert re.search(f'<input name="{name}"[^>]*aria-invalid="true"><small[^>]*>{error}', page.html)
 
@@ -144,7 +196,7 @@ def test_a_hidden_key_is_neither_listed_nor_found(kafka: Kafka) -> None:
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
         producer.send(failed := kafka.topic(), HL7, key="Quixote", headers={"__connect.errors.topic": "lab"})
     with console(kafka.bootstrap, {f"show.{failed}": "*,key", "show.lab": "MSH-9"}) as visitor:
-        for path in (f"/dead-letters/{failed}", f"/search?topics={failed}"):
+        for path in (f"/dead-letters/{failed}", f"/search#topics={failed}"):
             page = visitor.search(path)
             assert "•••" in page.text
             assert not re.search("Quixote|>P-42", page.html)
@@ -168,7 +220,7 @@ def test_a_search_runs_with_user_permissions_and_audits_each_topic(tmp_path: Pat
         allow(root, "READ", "unmatched")
         allow(root, "DESCRIBE", "described")
         ana = logged_in(anonymous, "ana")
-        text = ana.search("/search?word=Quixote").text + ana.search("/search?word=Quixote&exclude=con*").text
+        text = ana.search("/search#word=Quixote").text + ana.search("/search#word=Quixote&exclude=con*").text
         forged = {f"forged-{at}": Cursor(b"", False, True, {0: Range(0, 1)}, 0) for at in range(200)}
         ana.post("/search", cursor=TimelineCursor(0, forged).to_text())
     assert "readable Quixote" in text

@@ -41,11 +41,16 @@ class Visitor:
         return self._request("GET", path + (f"?{urlencode(query)}" if query else ""), None, headers or {})
 
     def search(self, path: str, /, **query: object) -> Shown:
-        """Open a message list and request every step, as its script does. Return all their HTML."""
-        address = path + (f"?{urlencode(query)}" if query else "")
-        pages = [self.get(address)]
+        """Open a message list and request every step, as its script does. Return all their HTML.
+
+        The filters are the keyword arguments, and the fragment of `path`.
+        """
+        path, _, fragment = path.partition("#")
+        filters = "&".join(filter(None, [fragment, urlencode(query)]))
+        path = path.removesuffix("?filtered=yes")
+        pages = [self._request("POST", path, filters, {}) if filters else self.get(path)]
         while cursor := re.search('data-cursor="([^"]*)" data-remaining="1"', pages[-1].html):
-            pages.append(self.post(address, cursor=cursor[1]))
+            pages.append(self._request("POST", path, f"{filters}&{urlencode({'cursor': cursor[1]})}", {}))
         return pages[-1]._replace(html="".join(page.html for page in pages))
 
     def post(self, path: str, headers: Mapping[str, str] | None = None, /, **form: object) -> Shown:

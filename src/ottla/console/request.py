@@ -97,6 +97,7 @@ class ConsoleRequest:
         self.http = http
         self.config = console.config
         self.parts = {key: decode_path_segment(part) for key, part in http.parts.items()}
+        self.parameters = list(http.parameters)
         self.query = dict(http.parameters)
         self.credentials = http.credentials
         """The user's verified credentials. The login and logout pages are public, so their handlers set this
@@ -142,9 +143,14 @@ class ConsoleRequest:
         """The submitted form fields. Looking up a missing field raises HttpError."""
         return _Form(parse_qsl(self.http.body.decode(errors="replace"), keep_blank_values=True))
 
+    def add_form_to_query(self) -> None:
+        """Treat the form's fields as query parameters, except that `here` never puts them in a URL."""
+        self.parameters += parse_qsl(self.http.body.decode(errors="replace"))
+        self.query = dict(self.parameters)
+
     def query_values(self, name: str) -> list[str]:
         """Return all non-empty values of a repeatable query parameter."""
-        return [value for key, value in self.http.parameters if key == name and value]
+        return [value for key, value in self.parameters if key == name and value]
 
     def int_parameter(self, name: str, default: int | None = None) -> int:
         """Return a form field or query parameter as a non-negative integer. Raises HttpError if invalid."""

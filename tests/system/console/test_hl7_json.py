@@ -14,7 +14,7 @@ def test_a_field_is_found_and_its_message_is_shown_as_segments_with_the_json_one
     page: Page, url: str, kafka: Kafka
 ) -> None:
     kafka.produce(topic := kafka.topic(), ADMISSION_JSON.encode())
-    page.goto(f"{url}/search?topics={topic}&word=P-8%5E%5E%5EHOSPITAL")
+    page.goto(f"{url}/search#topics={topic}&word=P-8%5E%5E%5EHOSPITAL")
     expect(page.locator("mark")).to_have_text("P-8^^^HOSPITAL")
     expect(page.locator("td.value")).to_contain_text("PID|1||P-8^^^HOSPITAL||")
     check_page(page, "search-hl7-json")

@@ -72,8 +72,11 @@ def test_reading_starts_at_an_offset_or_a_local_time(page: Page, url: str, topic
 @pytest.mark.slow
 def test_a_long_search_shows_its_progress_and_can_be_stopped(page: Page, url: str, topic: str) -> None:
     """The first step gets no response."""
-    page.route("**/messages?*", lambda route: None if route.request.method == "POST" else route.fallback())
-    page.goto(f"{url}/topics/{topic}/messages?q=pulse")
+    page.route(
+        "**/messages",
+        lambda route: None if "cursor=" in (route.request.post_data or "") else route.fallback(),
+    )
+    page.goto(f"{url}/topics/{topic}/messages#q=pulse")
     expect(page.get_by_role("progressbar")).to_be_visible()
     check_page(page, "messages-searching")
     page.get_by_role("button", name="Stop").click()
@@ -105,7 +108,7 @@ def test_a_topic_page_with_many_partitions_loads_its_rows_lazily(page: Page, url
 
 @pytest.mark.slow
 def test_an_export_contains_all_matches(page: Page, url: str, topic: str) -> None:
-    page.goto(f"{url}/topics/{topic}/messages?q=pulse&order=oldest")
+    page.goto(f"{url}/topics/{topic}/messages#q=pulse&order=oldest")
     with page.expect_download() as download:
         page.get_by_role("button", name="Export").click()
     lines = Path(download.value.path()).read_text().splitlines()
@@ -114,7 +117,7 @@ def test_an_export_contains_all_matches(page: Page, url: str, topic: str) -> Non
 
 
 def test_a_message_can_be_downloaded_from_its_row(page: Page, url: str, topic: str) -> None:
-    page.goto(f"{url}/topics/{topic}/messages?partition=1&value=monitor")
+    page.goto(f"{url}/topics/{topic}/messages#partition=1&value=monitor")
     page.locator(".toggle").click()
     with page.expect_download() as download:
         page.get_by_role("button", name="Download the value's bytes").click()
@@ -190,6 +193,36 @@ def test_a_large_export_is_truncated_with_a_notice(page: Page, url: str, kafka: 
         page.get_by_role("button", name="Export").click()
     assert 0 < len(Path(download.value.path()).read_text().splitlines()) <= 5_000
     expect(page.locator("#export-notices")).to_contain_text("the file is incomplete")
+
+
+@pytest.mark.slow
+def test_a_stopped_export_says_that_it_is_incomplete(page: Page, url: str, topic: str) -> None:
+    page.route("**/export", lambda route: None)
+    page.goto(f"{url}/topics/{topic}/messages")
+    page.get_by_role("button", name="Export").click()
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Stop and save").click()
+    assert download.value.suggested_filename == f"{topic}-incomplete.jsonl"
+    expect(page.get_by_role("dialog")).to_contain_text("only some of the matching messages")
+    check_page(page, "messages-export-stopped")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("address", ["topics/{}/messages", "search#topics={}&word=ICU"])
+@pytest.mark.parametrize("link", [".when a", ".key a"])
+def test_back_returns_to_the_loaded_rows(page: Page, url: str, topic: str, address: str, link: str) -> None:
+    page.goto(f"{url}/{address.format(topic)}")
+    rows = page.locator(".row")
+    expect(rows).to_have_count(50)
+    page.locator("#more").click()
+    expect(rows).to_have_count(100)
+    texts = rows.all_text_contents()
+
+    with page.expect_event("load"):
+        rows.last.locator(link).click()
+    page.evaluate("history.back()")
+    expect(rows).to_have_text(texts)
+    expect(rows.last).to_be_in_viewport()
 
 
 @pytest.mark.parametrize("button", [".toggle", "#export"])

@@ -57,9 +57,9 @@ def test_no_navigation_from_another_site_filters_or_exports_a_record(
     messages = f"/topics/{topic}/messages"
     cursor = Cursor(b"", False, True, {0: Range(0, 1)}, 1)
     paths = [
-        "/search?word=P-10&limit=1",
-        f"/search?word=P-10&cursor={TimelineCursor(0, {topic: cursor}).to_text()}",
-        f"{messages}?key=P-10&cursor=start",
+        "/search?period=1h&limit=1",
+        f"/search?cursor={TimelineCursor(0, {topic: cursor}).to_text()}",
+        f"{messages}?since=1h&cursor=start",
         f"/dead-letters/{topic}?consumer=ward",
         f"{messages}/0/0/download",
     ]
@@ -79,19 +79,22 @@ def test_no_navigation_from_another_site_filters_or_exports_a_record(
 
 
 def test_another_site_loses_its_handle_on_a_console_window(page: Page, url: str, topic: str) -> None:
-    victim = open_from_other_site(page, pop_up(f"{url}/search?word=P-10&topics={topic}"))
+    victim = open_from_other_site(page, pop_up(f"{url}/search#word=P-10&topics={topic}"))
     expect(victim.locator(".row")).to_have_count(1)
     page.wait_for_function("window.victim.closed")
 
 
-def test_a_shared_link_shows_its_results_after_a_login(page: Page) -> None:
+@pytest.mark.parametrize("path", ["search", "shared/search", "topics/stays/messages"])
+def test_a_shared_link_shows_its_results_after_a_login(page: Page, path: str) -> None:
     with guarded_broker() as (_, settings), console("", settings) as anonymous:
         root = logged_in(anonymous, "root")
         root.post("/topics", name="stays", partitions=1, replicas=1)
         for key in ("Zoë 1", "Zoë 2"):
             root.post("/topics/stays/messages/new", key_format="text", key=key, value_format="null")
 
-        link = f'<a id=bait target=_blank href="{anonymous.url}/search?key=Zoë+2">Look at this</a>'
+        link = (
+            f'<a id=bait target=_blank href="{anonymous.url}/{path}?filtered=yes#key=Zoë+2">Look at this</a>'
+        )
         shared = open_from_other_site(page, link)
         shared.get_by_label("Name").fill("root")
         shared.get_by_label("Password").press_sequentially("secret\n")

@@ -181,7 +181,7 @@ def test_a_user_stays_logged_in_past_token_expiry_and_can_log_out(hospital: Hosp
     with deployed(hospital):
         log_in(page, f"{hospital.url}/topics", "ana")
         expect_topics(page, ["vitals"])
-        page.goto(f"{hospital.url}/topics/vitals/messages?q=patient-4711")
+        page.goto(f"{hospital.url}/topics/vitals/messages#q=patient-4711")
         page.goto(hospital.url)
 
         # A chart gains a point at most every 4 s, so this many points span more than one token's lifespan.
@@ -204,7 +204,7 @@ def test_a_user_stays_logged_in_past_token_expiry_and_can_log_out(hospital: Hosp
 
 def test_a_shared_search_runs_after_the_login_at_keycloak(hospital: Hospital, page: Page) -> None:
     with deployed(hospital):
-        log_in(page, f"{hospital.url}/search?word=P-42&period=24h", "ana")
+        log_in(page, f"{hospital.url}/shared/search#word=P-42&period=24h", "ana")
         expect(page.get_by_role("searchbox")).to_have_value("P-42")
         expect(page.get_by_text("Searched to the end.")).to_be_visible()
 

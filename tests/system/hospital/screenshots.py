@@ -22,7 +22,7 @@ _PAGES = {
     "map": "/map",
     "topics": "/topics",
     "messages": "/topics/admissions/messages",
-    "search": "/search?word=eva&exclude=vitals,pulses",
+    "search": "/search#word=eva&exclude=vitals,pulses",
     "topic": "/topics/vitals",
     "groups": "/groups",
     "group": "/groups/billing",

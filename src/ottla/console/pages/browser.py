@@ -1,4 +1,4 @@
-"""Routes that don't show cluster data: login, language, theme and static files."""
+"""Routes that don't show cluster data: login, language, theme, shared links and static files."""
 
 from contextlib import suppress
 from http import HTTPStatus
@@ -74,6 +74,13 @@ async def set_preference(request: ConsoleRequest) -> Response:
     )
 
 
+async def open_shared_link(request: ConsoleRequest) -> Response:
+    """Let the browser save a shared search before single sign-on, whose login would drop the fragment."""
+    topic = request.parts.get("topic")
+    target = request.url("topics", topic, "messages") if topic else request.url("search")
+    return request.render("shared_link.html", target=target)
+
+
 async def get_static(request: ConsoleRequest) -> Response:
     name = request.parts["name"]
     if name not in static_files():
@@ -105,5 +112,7 @@ PAGES: Final = [
     Page("POST", "/login", log_in, is_public=True),
     Page("POST", "/logout", log_out, is_public=True),
     Page("POST", "/preferences", set_preference, is_public=True),
+    Page("GET", "/shared/search", open_shared_link, is_public=True),
+    Page("GET", "/shared/topics/{topic}/messages", open_shared_link, is_public=True),
     Page("GET", "/static/{name}", get_static, is_public=True),
 ]

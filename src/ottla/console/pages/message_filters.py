@@ -3,16 +3,25 @@
 A GET with a filter must never read records. Any site can open such a URL in the user's browser and time the
 response, which would reveal whether a patient is in a topic. Instead, the page loads without results, and its
 script requests them with a POST, which the `Origin` check protects.
+
+Search terms are often patient names or ids, so they are only accepted in the body of a POST, never in a URL.
+A POST without a cursor returns the page for its filters, and a POST with one returns the next rows.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import UTC
 from functools import partial
+from http import HTTPStatus
 from typing import Final, NamedTuple, TypeVar
+from urllib.parse import urlencode
 
+from msgspec import json
+
+from ottla.client.runtime.ports import wall_ms
 from ottla.console.rendering import contents, message_rows
 from ottla.console.request import ConsoleRequest, InvalidFields
 from ottla.overview.records.decoding.decoding import DisplayRecord
+from ottla.overview.records.export import format_json_line
 from ottla.overview.records.matching.fields import parse_paths
 from ottla.overview.records.matching.search import Search, parse_condition
 from ottla.overview.records.matching.words import Word
@@ -25,9 +34,16 @@ from ottla.overview.text import Text
 from ottla.web.messages import Response
 
 ROWS = 50
+EXPORTED_PER_STEP: Final = 5_000
 START: Final = "start"
 SEARCHES: Final = ("word", "q", "key", "where", "value", "header")
-_FILTERS: Final = (*SEARCHES, "fields", "since", "until", "partition", "offset", "uncommitted", "exclude")
+_SHARED_FILTERS: Final = (*SEARCHES, "fields", "since", "until", "partition", "offset", "uncommitted")
+_FILTERS: Final = (*_SHARED_FILTERS, "exclude")
+_PAGING: Final = ("cursor", "limit", "filtered")
+"""The parameters that aren't part of the search. `filtered` says that the browser has the filters."""
+_UNKNOWN_PARAMETERS: Final = Text(
+    "This link has parameters that this page doesn't accept, so nothing was searched. Enter the search again."
+)
 _LIST_MAX: Final = 20
 """The maximum number of columns, conditions or wildcards, since each one adds work per record or topic."""
 _TOPIC_NAMES_MAX: Final = 500
@@ -52,6 +68,8 @@ class Reading(NamedTuple):
     cursor: Cursor | TimelineCursor | None
     """Where to resume, or None if reading hasn't started."""
     search: Search
+    first_cursor: str = ""
+    """In the first step, the cursor before anything was read. It lets an export cover the same offsets."""
 
     @property
     def has_more(self) -> bool:
@@ -79,21 +97,45 @@ class Reading(NamedTuple):
         return notice is LEFT_OUT
 
 
+def accept_filters(request: ConsoleRequest, own_names: Collection[str] = ()) -> None:
+    """Add the filters from a POST's body to the request's query.
+
+    Raises InvalidFields for an unknown parameter or a term in the URL, because ignoring either would show
+    records that the user meant to filter out.
+    """
+    has_terms_in_url = any(map(request.query_values, SEARCHES))
+    request.add_form_to_query()
+    if has_terms_in_url or request.query.keys() - {*_SHARED_FILTERS, *_PAGING, "order", *own_names}:
+        raise InvalidFields(_UNKNOWN_PARAMETERS, {"link": _UNKNOWN_PARAMETERS})
+
+
+def is_step(request: ConsoleRequest) -> bool:
+    """Return whether the page's script is asking for the next rows, as opposed to the whole page."""
+    return request.http.method == "POST" and "cursor" in request.form
+
+
+def awaits_filters(request: ConsoleRequest) -> bool:
+    return "filtered" in request.query
+
+
 def used_filters(request: ConsoleRequest) -> list[str]:
     """Return the names of the active filters. Their values must never appear in the audit trail."""
     return [name for name in _FILTERS if request.query_values(name)]
 
 
 def cursor_parameter(request: ConsoleRequest) -> str:
-    return (request.form if request.http.method == "POST" else request.query).get("cursor", "")
+    return request.query.get("cursor", "")
 
 
 def row_limit(request: ConsoleRequest) -> int:
     return max(1, min(ROWS, request.int_parameter("limit", ROWS)))
 
 
-def parse_filters(request: ConsoleRequest, now_ms: int, default_since_ms: int | None = None) -> Filters:
-    """Parse the query parameters. Raises InvalidFields, with an error for each invalid parameter."""
+def parse_filters(request: ConsoleRequest, now_ms: int, period_ms: int | None = None) -> Filters:
+    """Parse the filters. Raises InvalidFields, with an error for each invalid parameter.
+
+    Without `since`, the search covers the `period_ms` before `until`, or before now.
+    """
     query = {name: value.strip() for name, value in request.query.items()}
     errors: dict[str, str] = {}
 
@@ -106,7 +148,13 @@ def parse_filters(request: ConsoleRequest, now_ms: int, default_since_ms: int | 
             return None
 
     time = partial(parse_time, now_ms=now_ms, zone=UTC)
-    since_ms = parsed("since", time) if query.get("since") else default_since_ms
+    since_ms = parsed("since", time)
+    until_ms = parsed("until", time)
+    if since_ms is None and period_ms is not None:
+        since_ms = max(0, (now_ms if until_ms is None else until_ms) - period_ms)
+    if since_ms is not None and until_ms is not None and until_ms <= since_ms:
+        errors["until"] = Text("Until must be later than From.")
+
     selection = Selection(
         is_backwards=query.get("order") not in ("oldest", "live"),
         partition=parsed("partition", partial(_whole_number, "partition")),
@@ -129,7 +177,7 @@ def parse_filters(request: ConsoleRequest, now_ms: int, default_since_ms: int | 
         value=query.get("value", ""),
         header=query.get("header", ""),
         since_ms=since_ms,
-        until_ms=parsed("until", time),
+        until_ms=until_ms,
         where=tuple(filter(None, conditions)),
         columns=parsed("fields", _columns) or (),
     )
@@ -191,11 +239,13 @@ async def render_results(
         )
 
     return request.render(
-        "message_rows.html" if request.http.method == "POST" else page,
+        "message_rows.html" if is_step(request) else page,
         reading=reading,
         rows=await run_in_thread(render_rows),  # rendering large values would block other users
         filters=used_filters(request),
         errors={},
+        shared_filters=_shared_filters(request, reading, is_live=is_live),
+        earlier_filters="" if is_live else _earlier_filters(request, reading.search),
         conditions_max=_LIST_MAX,
         page_rows=ROWS,
         topic=topic,
@@ -204,9 +254,50 @@ async def render_results(
     )
 
 
+def _shared_filters(request: ConsoleRequest, reading: Reading, *, is_live: bool) -> str:
+    """Return the filters with fixed times, so that a shared link shows the same period later on."""
+    until_ms = reading.search.until_ms
+    since_ms = reading.search.since_ms
+    if until_ms is None and since_ms is not None and not is_live:
+        until_ms = max(since_ms + 1, reading.cursor.opened_ms if reading.cursor else wall_ms())
+    return _filters_with(request, since=_time_text(since_ms), until=_time_text(until_ms), period="")
+
+
+def _earlier_filters(request: ConsoleRequest, search: Search) -> str:
+    """Return the filters for the messages before the time or offset that the user jumped to, if any."""
+    if offset := int(request.query.get("offset", "").strip() or 0):
+        return _filters_with(request, offset=str(max(0, offset - ROWS)), since="", order="oldest")
+    if search.since_ms and (request.query.get("since") or request.query.get("until")):
+        return _filters_with(request, since="", until=_time_text(search.since_ms), order="newest")
+    return ""
+
+
+def _filters_with(request: ConsoleRequest, **changes: str) -> str:
+    kept = [(name, value) for name, value in request.parameters if name not in (*changes, *_PAGING)]
+    return urlencode([(name, value) for name, value in (*kept, *changes.items()) if value], errors="replace")
+
+
+def _time_text(time_ms: int | None) -> str:
+    return "" if time_ms is None else f"{time_ms:013d}"
+
+
+async def render_export(request: ConsoleRequest, reading: Reading) -> Response:
+    """Return the next chunk of an export: a status line, followed by one line per record."""
+    state = {
+        "cursor": reading.cursor_text if reading.has_more else "",
+        "progress": reading.progress,
+        "count": len(reading.records),
+        "notices": [request.templates.language.translated(notice) for notice in reading.notices],
+    }
+    lines = await run_in_thread(
+        lambda: [format_json_line(record.topic, record) for record in reading.records]
+    )
+    return Response(HTTPStatus.OK, b"".join([json.encode(state), b"\n", *lines]), "application/x-ndjson")
+
+
 def render_errors(request: ConsoleRequest, page: str, error: InvalidFields, **values: object) -> Response:
-    """Render the page with each error next to its filter, or re-raise the error for script requests."""
-    if request.http.method == "POST":
+    """Render the page with each error next to its filter, or re-raise the error for a step."""
+    if is_step(request):
         raise error
 
     return render_form(request, page, errors=error.field_errors, **values)._replace(status=error.status)

@@ -6,19 +6,23 @@ Each request performs one read step and returns a cursor, which `messages.js` us
 from http import HTTPStatus
 from typing import Final
 
-from msgspec import json
-
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.runtime.ports import wall_ms
 from ottla.console.pages.message_filters import (
+    EXPORTED_PER_STEP,
     ROWS,
     SEARCHES,
     START,
     Reading,
+    accept_filters,
+    awaits_filters,
     cursor_parameter,
+    is_step,
     offset_ranges,
     parse_filters,
     render_errors,
+    render_export,
+    render_form,
     render_results,
     row_limit,
     used_filters,
@@ -39,20 +43,22 @@ from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
-_EXPORTED_PER_STEP = 5_000
+_EXPORT: Final = "messages.export"
 _PARTITIONS_AT_ONCE: Final = 200
 """If a topic has more partitions than this, the page loads empty and its script requests the first step."""
-_JSON_LINES: Final = "application/x-ndjson"
 
 
 async def list_messages(request: ConsoleRequest) -> Response:
     """Return the page, or just the next rows for a request from its script."""
-    is_live = request.query.get("order") == "live"
     topic = request.parts["topic"]
-    is_search = any(map(request.query_values, SEARCHES))
-    action = "messages.search" if is_search else "messages.read"
-
     try:
+        accept_filters(request)
+        if awaits_filters(request):
+            return render_form(request, "messages.html", errors={}, topic=topic)
+
+        is_live = request.query.get("order") == "live"
+        is_search = any(map(request.query_values, SEARCHES))
+        action = "messages.search" if is_search else "messages.read"
         reading = await _read(request, action, row_limit(request), is_live=is_live)
     except InvalidFields as error:
         return render_errors(request, "messages.html", error, topic=topic)
@@ -63,27 +69,14 @@ async def list_messages(request: ConsoleRequest) -> Response:
         reading,
         topic=topic,
         is_live=is_live,
-        is_search=is_search,
+        is_search=is_search or reading.search.until_ms is not None,  # only a scan can count these matches
         mask=request.config.masks.of(topic),
     )
 
 
 async def export_messages(request: ConsoleRequest) -> Response:
-    """Return the next chunk of an export: a status line, followed by one line per record."""
-    reading = await _read(request, "messages.export", _EXPORTED_PER_STEP, is_live=False)
-    records = reading.records
-
-    language = request.templates.language
-    state = {
-        "cursor": reading.cursor_text if reading.has_more else "",
-        "progress": reading.progress,
-        "count": len(records),
-        "notices": [language.translated(notice) for notice in reading.notices],
-    }
-    lines = await run_in_thread(
-        lambda: [format_json_line(request.parts["topic"], record) for record in records]
-    )
-    return Response(HTTPStatus.OK, b"".join([json.encode(state), b"\n", *lines]), _JSON_LINES)
+    accept_filters(request)
+    return await render_export(request, await _read(request, _EXPORT, EXPORTED_PER_STEP, is_live=False))
 
 
 async def show_message(request: ConsoleRequest) -> Response:
@@ -105,7 +98,7 @@ async def show_message(request: ConsoleRequest) -> Response:
 
 async def download_message(request: ConsoleRequest) -> Response:
     """Download a record as JSON, or as its raw value if the `bytes` query parameter is present."""
-    stored = (await audit_and_read_record(request, "messages.export")).record
+    stored = (await audit_and_read_record(request, _EXPORT)).record
     record = await shown(request, stored)
     name = f"{request.parts['topic']}-{record.partition}-{record.offset}"
     topic = request.parts["topic"]
@@ -163,9 +156,14 @@ async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bo
     leaders = await Leaders.of(request.cluster, topic)
     partition_count = len(leaders.topic.partitions)
     cursor = None if cursor_text in ("", START) else Cursor.from_text(cursor_text, partition_count)
-    if request.http.method == "GET" and (used_filters(request) or partition_count > _PARTITIONS_AT_ONCE):
+    if cursor is not None:  # every step must count a duration such as 1h from the same moment
+        selection, search, *_ = parse_filters(request, cursor.opened_ms)
+
+    is_page = not (is_step(request) or action == _EXPORT)
+    if is_page and (used_filters(request) or partition_count > _PARTITIONS_AT_ONCE):
         return Reading([], [], cursor, search)  # the page's script continues with a POST
 
+    first_cursor = ""
     if cursor is not None:
         backlog_max = None if search.has_filters else ROWS
         notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
@@ -174,11 +172,12 @@ async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bo
     else:
         cursor, notices = await open_cursor(leaders, selection)
         cursor = cursor_at_end(cursor) if is_live else cursor
+        first_cursor = cursor.to_text()
 
     async with request.watcher.readers:
         step = await read_step(leaders, cursor, _decoder(request), search, limit=limit)
     await request.audit(action, **details, count=len(step.records), offsets=offset_ranges(step.records))
-    return Reading(step.records, notices + step.notices, cursor, search)
+    return Reading(step.records, notices + step.notices, cursor, search, first_cursor)
 
 
 def _file(name: str, data: bytes) -> Response:

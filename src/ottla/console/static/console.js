@@ -85,6 +85,7 @@ async function post(form, button) {
   const { response, page, error } = await load(form.getAttribute("action"), { method: "POST", body }).catch(() => ({
     error: document.body.dataset.offline,
   }));
+  if (!error && form.elements.back) return location.reload(); // a navigation would lose a search's `history.state`
   if (!error) return location.assign(response.headers.get("Location"));
   form.ariaBusy = null;
   const refusal = Object.assign(note(error), { id: "refusal" });

@@ -3,14 +3,21 @@
 
 // Use exactly the same URL as the page does, or the browser would run console.js twice.
 const { load, note, request } = await import(`./console.js${new URL(import.meta.url).search}`);
+const { currentFilters, openSearch, sharedLink } = await import(`./filters.js${new URL(import.meta.url).search}`);
 
 const POLL_MS = 1000;
 const LIVE_ROWS_MAX = 300;
 const byId = (id) => document.getElementById(id);
 const offline = () => ({ error: document.body.dataset.offline });
-const isLive = Boolean(document.querySelector("[data-follows]"));
+let isLive;
 let reading;
 let count = 0;
+/** The position before the first row. An export starts here, so that it covers the same messages as the list. */
+let firstCursor;
+
+function withFilters(fields) {
+  return new URLSearchParams([...new URLSearchParams(currentFilters()), ...Object.entries(fields)]);
+}
 
 function counted(number) {
   const [one, many] = byId("count").dataset.texts.split("|");
@@ -31,8 +38,8 @@ async function read(wanted) {
   while (!signal.aborted && (isLive || (wanted > 0 && remaining()))) {
     if (isLive && !remaining()) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     if (isLive && document.hidden && !remaining()) continue;
-    const body = new URLSearchParams({ cursor: byId("state").dataset.cursor, limit: isLive ? "" : wanted });
-    const { page, error } = await load(location.href, { method: "POST", body, signal }).catch(offline);
+    const body = withFilters({ cursor: byId("state").dataset.cursor, limit: isLive ? "" : wanted });
+    const { page, error } = await load(location.pathname, { method: "POST", body, signal }).catch(offline);
     if (signal.aborted) return;
     byId("failure")?.remove();
     if (!error) wanted -= addStep(page);
@@ -58,6 +65,7 @@ function addStep(page) {
   addNotices(byId("notices"), [...page.getElementById("notices").children]);
   if (page.getElementById("topic-choices")) byId("topic-choices").replaceWith(page.getElementById("topic-choices"));
   byId("state").replaceWith(page.getElementById("state"));
+  firstCursor ||= byId("state").dataset.first;
   byId("progress").value = byId("state").dataset.progress;
   if (rows.length) byId("count").textContent = counted((count += rows.length));
   byId("list").hidden = !count;
@@ -97,20 +105,29 @@ async function toggle(row) {
 /** Export messages by collecting each step in a blob. Browsers limit blob storage, so large exports are cut short. */
 async function exportAll({ url, name }) {
   const [dialog, save, parts, exporting] = [byId("exporting"), byId("save"), [], new AbortController()];
-  let [cursor, total, size] = ["", 0, 0];
+  const [outcome, notices] = [byId("export-outcome"), byId("export-notices")];
+  let [cursor, total, size] = [firstCursor || "start", 0, 0];
+
+  function finish() {
+    exporting.abort();
+    outcome.textContent = outcome.dataset[cursor ? "stopped" : notices.children.length ? "warned" : "complete"];
+    save.textContent = save.dataset.done;
+  }
+
+  outcome.textContent = outcome.dataset.running;
   save.textContent = save.dataset.running;
-  save.onclick = () => (exporting.abort(), (save.textContent = save.dataset.done), download(parts, name));
+  save.onclick = () => (finish(), download(parts, `${name}${cursor ? "-incomplete" : ""}.jsonl`));
   dialog.onclose = () => exporting.abort();
   dialog.querySelector("progress").value = 0;
-  byId("export-notices").replaceChildren();
+  // The first step's notices, such as an unavailable partition, apply to everything that starts from its cursor.
+  notices.replaceChildren(...[...byId("notices").querySelectorAll(".warn")].map((notice) => notice.cloneNode(true)));
   byId("exported").textContent = counted(0);
   dialog.showModal();
   try {
     do {
-      const body = new URLSearchParams({ cursor });
-      const headers = { "X-Ottla-Script": "1" };
-      const response = await request(url + location.search, { method: "POST", headers, body, signal: exporting.signal });
-      if (!response.ok) return byId("export-notices").append(note((await response.json()).message));
+      const options = { method: "POST", headers: { "X-Ottla-Script": "1" }, signal: exporting.signal };
+      const response = await request(url, { ...options, body: withFilters({ cursor }) });
+      if (!response.ok) return notices.append(note((await response.json()).message)), finish();
       const bytes = new Uint8Array(await response.arrayBuffer());
       const start = bytes.indexOf(10) + 1;
       const state = JSON.parse(new TextDecoder().decode(bytes.subarray(0, start)));
@@ -119,12 +136,26 @@ async function exportAll({ url, name }) {
       cursor = state.cursor;
       dialog.querySelector("progress").value = state.progress;
       byId("exported").textContent = counted((total += state.count));
-      addNotices(byId("export-notices"), state.notices.map(note));
+      addNotices(notices, state.notices.map(note));
     } while (cursor && size < Number(dialog.dataset.bytesMax));
-    if (cursor) byId("export-notices").append(note(dialog.dataset.tooLarge));
+    if (cursor) notices.append(note(dialog.dataset.tooLarge));
     save.click();
   } catch {
-    if (!exporting.signal.aborted) byId("export-notices").append(note(offline().error));
+    if (!exporting.signal.aborted) notices.append(note(offline().error)), finish();
+  }
+}
+
+/** Copy a link to this search. Browsers only offer the clipboard over HTTPS, so otherwise show the link. */
+async function share({ target: button }) {
+  const link = sharedLink(button.dataset.path, byId("state").dataset.shared);
+  try {
+    await navigator.clipboard.writeText(link);
+    button.textContent = document.body.dataset.copied;
+  } catch {
+    const box = Object.assign(document.createElement("input"), { value: link, readOnly: true, ariaLabel: button.dataset.prompt });
+    button.replaceWith(box);
+    box.focus();
+    box.select();
   }
 }
 
@@ -158,14 +189,16 @@ function chooseTopic(exclude, box) {
 }
 
 function prepareSearch(form) {
-  form.addEventListener("formdata", ({ formData }) => {
-    for (const [name] of [...formData]) if (!formData.getAll(name).some(Boolean)) formData.delete(name);
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    const filled = [...new FormData(form)].filter(([, value]) => value);
+    openSearch(form.getAttribute("action"), String(new URLSearchParams(filled)));
   });
   form.addEventListener("input", ({ target }) => {
     const { since, until, exclude, order } = form.elements;
     const isTopic = Boolean(target.closest("#topic-choices"));
     if (isTopic) chooseTopic(exclude, target);
-    if (target.name === "period") since.value = until.value = "";
+    if (target.name === "period" && since.value) since.value = until.value = "";
     if (target === since) for (const preset of form.querySelectorAll("[name=period]")) preset.checked = false;
 
     if (isTopic || target.name === "order" || target.name === "period") form.requestSubmit();
@@ -173,17 +206,56 @@ function prepareSearch(form) {
   });
 }
 
-document.addEventListener("click", ({ target }) => target.dataset.download && downloadMessage(target));
-if (byId("search")) prepareSearch(byId("search"));
-if (byId("messages")) {
+/** Replace the page with the one for the filters in `history.state`, which only the browser knows. */
+async function loadFiltered() {
+  const main = byId("main");
+  byId("messages")?.remove();
+  main.inert = true; // anything typed now would be lost
+  const { page, error } = await load(location.pathname, { method: "POST", body: withFilters({}) }).catch(offline);
+  main.inert = false;
+  if (page?.getElementById("search")) main.replaceChildren(...page.getElementById("main").childNodes);
+  else main.append(note(error));
+}
+
+/** Remember how far the list goes, so that Back can read the same rows again. The rows themselves are never stored. */
+function rememberPlace() {
+  if (isLive || !firstCursor) return;
+  const parts = Object.fromEntries(["notices", "topic-choices"].filter(byId).map((id) => [id, byId(id).outerHTML]));
+  history.replaceState({ ...history.state, place: { firstCursor, count, scrollY, parts } }, "");
+}
+
+async function returnTo(place) {
+  history.replaceState({ ...history.state, place: null }, ""); // a reload should show the newest messages
+  for (const [id, html] of Object.entries(place.parts)) byId(id).outerHTML = html;
+  byId("failure")?.remove();
+  byId("rows").replaceChildren();
+  count = 0;
+  firstCursor = place.firstCursor;
+  Object.assign(byId("state").dataset, { cursor: firstCursor, remaining: 1 });
+  await read(place.count);
+  scrollTo(0, place.scrollY);
+}
+
+function prepareList() {
   const pageRows = Number(byId("messages").dataset.rows);
+  isLive = "follows" in byId("messages").dataset;
   count = byId("rows").children.length;
+  firstCursor = byId("state").dataset.first;
   byId("stop").onclick = stop;
   byId("more").onclick = (event) => (event.preventDefault(), read(pageRows));
+  byId("share").onclick = share;
   byId("export")?.addEventListener("click", ({ target }) => exportAll(target.dataset));
   byId("rows").addEventListener("click", ({ target }) => {
     const row = target.closest(".row");
-    if (row && !target.closest("a") && (target.matches(".toggle") || getSelection().isCollapsed)) toggle(row);
+    if (target.closest("a")) rememberPlace();
+    else if (row && (target.matches(".toggle") || getSelection().isCollapsed)) toggle(row);
   });
-  read(pageRows - count);
+  if (history.state?.place) returnTo(history.state.place);
+  else read(pageRows - count);
 }
+
+document.addEventListener("click", ({ target }) => target.dataset.download && downloadMessage(target));
+if (byId("search") && history.state?.filters) await loadFiltered();
+else byId("no-filters")?.removeAttribute("hidden");
+if (byId("search")) prepareSearch(byId("search"));
+if (byId("messages")) prepareList();
