@@ -3,13 +3,18 @@
 import html
 import json
 import re
+import struct
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from ottla.client.blocking import Producer
+from ottla.client.schemas import SchemaRegistry
+from ottla.client.schemas.schema import ResolvedSchema
+from ottla.client.serdes.schema_ids import id_prefix
 from ottla.overview.records.scanning.cursor import Cursor, Range, TimelineCursor
-from ottla.testing import Kafka
+from ottla.testing import Kafka, schema_registry
 from tests.console.conftest import Audit
 from tests.console.test_access import allow, logged_in
 from tests.overview.records.matching.test_exact_matches import HL7, HL7_JSON
@@ -102,6 +107,57 @@ def test_an_export_has_the_rows_of_the_timeline_with_masks_and_is_audited(
     assert "Quixote" not in exported
     exports = [(each["topic"], each["count"]) for each in audit() if each["action"] == "messages.export"]
     assert exports == [(topic, 1) for topic in topics]
+
+
+@pytest.mark.parametrize("page", ["/search#topics={}", "/topics/{}/messages#order=oldest"])
+def test_aborted_and_open_messages_are_marked(visitor: Visitor, kafka: Kafka, page: str) -> None:
+    kafka.produce(topic := kafka.topic(), b"m0")
+    with Producer(bootstrap_servers=kafka.bootstrap, transactional_id=topic) as producer:
+        with suppress(LookupError), producer.transaction():
+            producer.send(topic, "m1")
+            producer.flush()
+            raise LookupError
+        with producer.transaction():
+            producer.send(topic, "m2")
+        with producer.transaction():
+            producer.send(topic, "m3")
+            producer.flush()
+            text = visitor.search(page.format(topic), uncommitted="yes").text
+            exported = visitor.post(f"/topics/{topic}/export", uncommitted="yes", order="oldest").html
+
+    states = re.findall(r"no key (.*?) ?m\d", text)
+    assert states == ["", "Aborted", "", "Waiting on a transaction"]
+    lines = map(json.loads, exported.splitlines()[1:])
+    assert [line.get("transaction") for line in lines] == [None, "aborted", None, "open"]
+
+
+def test_avro_floats_and_decimals_are_found_as_people_write_them(kafka: Kafka) -> None:
+    decimal = {"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2}
+    types = {"temp": ["null", "float"], "dose": ["null", decimal], "code": "string"}
+    fields = [{"name": name, "type": type_} for name, type_ in types.items()]
+    schema = ResolvedSchema("AVRO", json.dumps({"type": "record", "name": "V", "fields": fields}))
+    data = b"\2" + struct.pack("<f", 36.6) + b"\2\4" + (1250).to_bytes(2) + b"\x0c250.00"
+    with schema_registry(kafka, kafka.topic() + "-schemas") as url:
+        id_ = SchemaRegistry(url).register_blocking("vitals", schema).number
+        kafka.produce(topic := kafka.topic(), id_prefix(id_) + data)
+        with console(kafka.bootstrap, {"schema.registry.url": url}) as visitor:
+            path = f"/topics/{topic}/messages"
+            assert "36.599" not in visitor.get(path).text
+            for found in ("temp=36.6", "temp=36.60", "dose=12.5", "dose=12.50", "dose=12.500", "code=250.00"):
+                assert visitor.search(path, where=found).row_count == 1, found
+            for other in ("temp=36.5", "dose=12", "code=250.0"):
+                assert visitor.search(path, where=other).row_count == 0, other
+
+
+def test_the_fields_table_lists_every_name_and_its_links_find_the_message(
+    visitor: Visitor, kafka: Kafka
+) -> None:
+    names = ["icd-10", "blood type", "header:a", "año", "a.b", "c[0]", "d=e"]
+    kafka.produce(topic := kafka.topic(), json.dumps(dict.fromkeys(names, "x")).encode())
+    page = visitor.get(f"/topics/{topic}/messages/0/0").html
+    assert re.findall(r'<th scope="row"><code>\.?(.*?)</code>', page) == names
+    links = re.findall(r'href="(/search\?.*?)"', page)
+    assert [visitor.search(html.unescape(link), topics=topic).row_count for link in links] == [1] * 4
 
 
 def test_a_search_without_parameters_reads_nothing_but_one_without_a_term_does(

@@ -5,6 +5,7 @@ bytes.
 """
 
 import re
+from array import array
 from collections.abc import Callable
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Context, Decimal, DecimalException, Inexact, InvalidOperation
@@ -80,7 +81,7 @@ def with_logical_types(datum: Any, type_: Type, convert: Converter, *, has_label
                 for name, item in datum.items()
             }
     try:
-        return convert(datum, type_) if _logical_name(type_) else datum
+        return convert(datum, type_) if _logical_name(type_) or type_.kind == "float" else datum
     except (ArithmeticError, ValueError, EOFError, IndexError):
         return datum
 
@@ -106,6 +107,9 @@ def as_object(datum: Any, type_: Type) -> Any:
 
 def as_text(datum: Any, type_: Type) -> Any:
     """Like `as_object`, but return strings for use in JSON. Dates and times are in ISO 8601 format."""
+    if type_.kind == "float":
+        return _shortest_float(datum)
+
     value = datum if isinstance(datum, str) else as_object(datum, type_)
     if isinstance(value, datetime | time):
         digits = _FRACTION_DIGITS[_logical_name(type_).rpartition("-")[2]]
@@ -114,6 +118,15 @@ def as_text(datum: Any, type_: Type) -> Any:
     if isinstance(value, Decimal) and is_decimal(type_):
         return format(value, "f")
     return str(value) if isinstance(value, Decimal | date | UUID) else value
+
+
+def _shortest_float(number: float) -> float:
+    """Return the shortest number that has the same 32 bits, such as 36.6 for 36.599998474121094."""
+    for digits in range(1, 10):
+        rounded = float(f"{number:.{digits}g}")
+        if array("f", [rounded])[0] == number:
+            return rounded
+    return number  # NaN
 
 
 def _time_of(number: int, name: str) -> date | time | int:

@@ -39,6 +39,7 @@ from ottla.overview.records.scanning.leaders import Leaders
 from ottla.overview.records.scanning.opening import cursor_at_end, extend, open_cursor
 from ottla.overview.records.scanning.threads import run_in_thread
 from ottla.overview.records.single_record import Found, read_record
+from ottla.overview.records.uncommitted import mark_uncommitted
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
@@ -176,6 +177,8 @@ async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bo
 
     async with request.watcher.readers:
         step = await read_step(leaders, cursor, _decoder(request), search, limit=limit)
+        if not cursor.is_committed_only:
+            step = step._replace(records=await mark_uncommitted(request.cluster, step.records))
     await request.audit(action, **details, count=len(step.records), offsets=offset_ranges(step.records))
     return Reading(step.records, notices + step.notices, cursor, search, first_cursor)
 

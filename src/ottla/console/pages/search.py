@@ -32,6 +32,7 @@ from ottla.overview.records.scanning.threads import run_in_thread
 from ottla.overview.records.scanning.times import parse_duration
 from ottla.overview.records.timeline import Timeline
 from ottla.overview.records.topic_patterns import ALL_EXCLUDED, ResolvedTopics, resolve_topics
+from ottla.overview.records.uncommitted import mark_uncommitted
 from ottla.overview.text import Text
 from ottla.web.messages import Response
 
@@ -146,6 +147,8 @@ async def _read(
         await timeline.open(new_topics.names if new_topics else [], filters.selection)
         first_cursor = cursor.to_text() if new_topics else ""
         records = await timeline.step(limit)
+        if not filters.selection.is_committed_only:
+            records = await mark_uncommitted(request.cluster, records)
     cursor.found_paths.update(*timeline.found_paths.values())
 
     await _audit(request, action, timeline, records)

@@ -1,5 +1,6 @@
 """Derives columns, summaries and search links from a message that has already been masked."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from itertools import islice
@@ -9,6 +10,7 @@ from ottla.overview.records.decoding.decoding import Content, DisplayRecord
 from ottla.overview.records.decoding.display import format_preview
 from ottla.overview.records.masking.rules import MASK
 from ottla.overview.records.matching.fields import Fields, parse_path
+from ottla.overview.records.matching.json_values import format_value
 from ottla.overview.records.matching.keys import key_text
 from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.schemas.hl7.message import Message
@@ -52,23 +54,31 @@ def rows_of(records: Iterable[DisplayRecord], columns: Sequence[str]) -> list[Ro
     for record in records:
         fields = Fields(record)
         paths = columns or [path for path in _HL7_SUMMARY if fields.at(path)]
-        rows.append(Row(record, [_field(fields, path) for path in paths]))
+        rows.append(Row(record, [_field(path, fields.texts(path)) for path in paths]))
     return rows
 
 
 def all_fields(record: DisplayRecord) -> list[Field]:
-    """Return a message's fields that have both a value and a valid path, up to the display limit."""
+    """Return a message's fields that have a value, up to the display limit."""
     fields = Fields(record)
     if fields.hl7:
         names = dict(islice(_hl7_paths(fields.hl7), _FIELDS_MAX))
-    else:
-        names = {path: "" for path, _ in islice(fields.scalars(), _FIELDS_MAX)}
+        found = [_field(path, fields.texts(path))._replace(name=name) for path, name in names.items()]
+        return [field for field in found if field.values]
 
-    parsed = []
-    for path, name in names.items():
+    scalars = defaultdict[str, list[str]](list)
+    for path, value in islice(fields.scalars(), _FIELDS_MAX):
+        scalars[path].append(format_value(value))
+    return [_json_field(fields, path, texts) for path, texts in scalars.items() if any(texts)]
+
+
+def _json_field(fields: Fields, path: str, texts: list[str]) -> Field:
+    """Return a field under a path that finds it. If there is none, as for the name `a.b`, omit the links."""
+    for spelling in (path, f".{path}"):
         with suppress(ReadRefused):
-            parsed.append(_field(fields, parse_path(path))._replace(name=name))
-    return [field for field in parsed if field.values]
+            if "=" not in path and parse_path(spelling) == spelling and (found := fields.texts(spelling)):
+                return _field(spelling, found)
+    return Field(path, [value._replace(condition="") for value in _field(path, texts).values])
 
 
 def key_term(record: DisplayRecord) -> str:
@@ -94,8 +104,7 @@ def _hl7_paths(message: Message) -> Iterable[tuple[str, str]]:
                 yield f"{name}-{number}", names[number].key.replace("_", " ") if number in names else ""
 
 
-def _field(fields: Fields, path: str) -> Field:
-    texts = fields.texts(path)
+def _field(path: str, texts: list[str]) -> Field:
     values = [
         FieldValue(
             format_preview(Content("text", text), _TEXT_MAX), f"{path}={text}" if _fits_link(text) else ""

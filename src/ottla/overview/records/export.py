@@ -57,6 +57,7 @@ def format_json_line(topic: str, record: DisplayRecord) -> bytes:
         "partition": record.partition,
         "offset": record.offset,
         "timestamp": record.timestamp_ms,
+        **({"transaction": record.transaction} if record.transaction else {}),
         **_fields("key", record.key),
         **_exact_key(record.key),
         **_fields("value", record.value),

@@ -51,7 +51,7 @@ async def read_record(leaders: Leaders, partition: int, offset: int) -> Found:
     """Read the record at an offset. Raises NotFound (with the reason), ReadRefused or ApiError."""
     check_partition(leaders, partition)
     name = TopicPartition(leaders.topic.name, partition)
-    data = await _fetch(leaders, partition, offset, is_committed_only=False)
+    data = await fetch_partition(leaders, partition, offset, is_committed_only=False)
     header = next((first for _, first in batches(data.records or b"")), None)
 
     if header is None:
@@ -68,7 +68,7 @@ async def read_record(leaders: Leaders, partition: int, offset: int) -> Found:
     if not header.is_transactional:
         return Found(record, None)
 
-    data = await _fetch(leaders, partition, offset, is_committed_only=True)
+    data = await fetch_partition(leaders, partition, offset, is_committed_only=True)
     if offset >= data.last_stable_offset:
         return Found(record, "open")
     is_committed = await asyncio.to_thread(_record_at, name, data, offset, is_committed_only=True)
@@ -127,7 +127,10 @@ def _choose_partition(leaders: Leaders, key: bytes | None, now_ms: int) -> int:
     return available[now_ms % len(available)]
 
 
-async def _fetch(leaders: Leaders, partition: int, offset: int, *, is_committed_only: bool) -> PartitionData:
+async def fetch_partition(
+    leaders: Leaders, partition: int, offset: int, *, is_committed_only: bool
+) -> PartitionData:
+    """Fetch from one partition, retrying if its leader fails. Raises ReadRefused or ApiError."""
     for attempt in range(1, _ATTEMPTS + 1):
         fetched = await leaders.fetch({partition: offset}, is_committed_only=is_committed_only)
         if (data := fetched.get(partition)) is not None:

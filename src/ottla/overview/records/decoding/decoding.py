@@ -8,20 +8,23 @@ import json as standard_json
 import re
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from functools import lru_cache
-from typing import Any, Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from msgspec import MsgspecError, Raw, json
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, schema_id_of
 from ottla.client.serdes.serde import RegistryError
-from ottla.overview.records.decoding.registered import NoSchema, Schemas, decode_tree, type_name
+from ottla.overview.records.decoding.registered import NoSchema, Schemas, avro_type, decode_tree, type_name
 from ottla.overview.records.masking.masking import ORIGIN_HEADERS, DisplayMasks, can_quote_record
 from ottla.overview.records.masking.rules import MASK, Unmaskable, parsed
 from ottla.overview.records.masking.shown_fields import DisplayMask
 from ottla.overview.text import Text
 from ottla.schemas.hl7.charsets import declared_encoding, decode
 from ottla.schemas.hl7.errors import Hl7Error
+
+if TYPE_CHECKING:
+    from ottla.schemas.avro.types import Type
 
 Format = Literal["JSON", "Avro", "Protobuf", "JSON Schema", "HL7", "text", "binary", "masked"]
 _FORMATS: Final[dict[str, Format]] = {"AVRO": "Avro", "PROTOBUF": "Protobuf", "JSON": "JSON Schema"}
@@ -50,6 +53,8 @@ class Content(NamedTuple):
     """Why the data couldn't be decoded."""
     type_name: str = ""
     """The name of the type in the registered schema, such as `Admitted`."""
+    avro_type: "Type | None" = None
+    """The Avro type, which tells decimals from strings, since the text has quotes around both."""
 
     @property
     def is_json(self) -> bool:
@@ -75,6 +80,8 @@ class DisplayRecord(NamedTuple):
     size: int | None
     """The combined size of the key and value in bytes, or None in a masked topic."""
     is_dead_letter: bool
+    transaction: Literal["aborted", "open"] | None = None
+    """Why a `read_committed` consumer doesn't receive the record. Only `mark_uncommitted` sets this."""
 
 
 _MASKED: Final = Content("masked", MASK)
@@ -202,7 +209,14 @@ class Decoder:
             text = content.decode()
 
         stored = None if self.mask else data
-        return Content(_FORMATS[schema.kind], text, stored, id_, type_name=type_name(schema, content))
+        return Content(
+            _FORMATS[schema.kind],
+            text,
+            stored,
+            id_,
+            type_name=type_name(schema, content),
+            avro_type=avro_type(schema),
+        )
 
     def _plain(self, data: bytes, mask: DisplayMask | None) -> Content:
         if mask is None:

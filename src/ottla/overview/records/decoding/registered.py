@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ottla.client.schemas import SchemaRegistry
     from ottla.client.schemas.avro_plain import PlainAvro
     from ottla.client.schemas.schema import ResolvedSchema
+    from ottla.schemas.avro.types import Type
 
 _RETRY_S: Final = 5
 _FAILURES_MAX: Final = 10_000
@@ -124,7 +125,7 @@ def decode_tree(schema: "ResolvedSchema", content: bytes) -> Any:
     """
     if schema.kind == "PROTOBUF":
         return _protobuf_tree(schema, content)
-    if _has_logical_types(schema):
+    if _needs_conversion(schema):
         return decode_avro_tree(schema, content, has_labels=False)
     return _avro(schema).decode(content)
 
@@ -188,10 +189,27 @@ def decode_avro_tree(schema: "ResolvedSchema", content: bytes, *, has_labels: bo
 
 
 @lru_cache(1_000)
-def _has_logical_types(schema: "ResolvedSchema") -> bool:
-    return any(
-        '"logicalType"' in source for source in [schema.text, *(text for _, text in schema.dependencies())]
-    )
+def _needs_conversion(schema: "ResolvedSchema") -> bool:
+    sources = [schema.text, *(text for _, text in schema.dependencies())]
+    return any('"logicalType"' in source or '"float"' in source for source in sources)
+
+
+@lru_cache(1_000)
+def avro_type(schema: "ResolvedSchema") -> "Type | None":
+    from ottla.client.schemas.schema import parsed
+
+    return parsed(schema).model if schema.kind == "AVRO" else None
+
+
+def is_decimal_at(root: "Type", names: list[str]) -> bool:
+    """Return whether a field path can lead to a decimal in an Avro type."""
+    if root.kind in ("union", "array"):
+        return any(is_decimal_at(inner, names) for inner in root.inner)
+    if not names:
+        return root.attributes.get("logicalType") in ("decimal", "big-decimal")
+    if root.kind == "map":
+        return is_decimal_at(root.inner[0], names[1:])
+    return names[0] in root.fields and is_decimal_at(root.fields[names[0]].type, names[1:])
 
 
 def type_name(schema: "ResolvedSchema", content: bytes) -> str:

@@ -8,9 +8,10 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from ottla.overview.records.decoding.decoding import DisplayRecord
+from ottla.overview.records.decoding.registered import is_decimal_at
 from ottla.overview.records.masking.rules import HEADER, HL7_RULE
 from ottla.overview.records.masking.shown_fields import canonical_rule, covers
-from ottla.overview.records.matching.json_values import NOT_JSON, format_value
+from ottla.overview.records.matching.json_values import NOT_JSON, format_value, parse_json
 from ottla.overview.records.matching.keys import key_text
 from ottla.overview.records.matching.parsed_values import ParsedValue, payload_of
 from ottla.overview.records.scanning.cursor import ReadRefused
@@ -70,7 +71,14 @@ class Fields:
         """Return the values that a condition can match, including an HL7 field's first component.
 
         For example, users will search for the patient `P-42`, but PID-3 contains `P-42^^^NORTH^MR`.
+        Avro decimals are also returned as numbers, so that 12.5 matches "12.50".
         """
+        avro_type = self._record.value and self._record.value.avro_type
+        if avro_type and is_decimal_at(avro_type, path.removeprefix(".").split(".")):
+            values = self.at(path)
+            numbers = (parse_json(value) for value in values if isinstance(value, str))
+            return values + [number for number in numbers if number is not NOT_JSON]
+
         place = HL7_RULE.fullmatch(path)
         is_hl7_field = place and place[2] and not place[3] and self.hl7
         return self.at(path) + (self.at(f"{path}.1") if is_hl7_field else [])
