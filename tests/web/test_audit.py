@@ -53,6 +53,7 @@ NO_CHANGES = {
     "POST /logout",
     "POST /preferences",
     "POST /search",
+    "POST /search/export",
     "POST /topics/{topic}/messages",
     "POST /topics/{topic}/messages/{partition}/{offset}/download",
     "POST /topics/{topic}/export",
