@@ -74,7 +74,7 @@ def test_no_search_term_reaches_a_url_that_a_server_sees(page: Page, url: str, k
     expect(page.get_by_role("heading", level=1)).to_have_text("Search")
     expect_one_row("Key equals", "Quixote")
     page.locator(".toggle").click()
-    page.get_by_role("table", name="Fields").get_by_role("link").click()
+    page.locator(".opened table").get_by_role("link").click()
     expect_one_row("Field equals", "name=Quixote")
     page.evaluate("history.back()")
     expect_one_row("Key equals", "Quixote")
