@@ -92,9 +92,8 @@ def test_a_shared_link_shows_its_results_after_a_login(page: Page, path: str) ->
         for key in ("Zoë 1", "Zoë 2"):
             root.post("/topics/stays/messages/new", key_format="text", key=key, value_format="null")
 
-        link = (
-            f'<a id=bait target=_blank href="{anonymous.url}/{path}?filtered=yes#key=Zo%C3%AB+2">Look at this</a>'
-        )
+        address = f"{anonymous.url}/{path}?filtered=yes#key=Zo%C3%AB+2"
+        link = f'<a id=bait target=_blank href="{address}">Look at this</a>'
         shared = open_from_other_site(page, link)
         shared.get_by_label("Name").fill("root")
         shared.get_by_label("Password").press_sequentially("secret\n")
