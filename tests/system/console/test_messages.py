@@ -2,11 +2,13 @@
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 from playwright.sync_api import Page, Route, expect
 
+from ottla.client.blocking import Producer
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.testing import Kafka
@@ -223,6 +225,23 @@ def test_back_returns_to_the_loaded_rows(page: Page, url: str, topic: str, addre
     page.evaluate("history.back()")
     expect(rows).to_have_text(texts)
     expect(rows.last).to_be_in_viewport()
+
+
+@pytest.mark.slow
+def test_uncommitted_messages_are_labelled_in_spanish_too(page: Page, url: str, kafka: Kafka) -> None:
+    page.context.add_cookies([{"name": "ottla-language", "value": "es", "url": url}])
+    topic = kafka.topic()
+    with Producer(bootstrap_servers=kafka.bootstrap, transactional_id=topic) as producer:
+        with suppress(LookupError), producer.transaction():
+            producer.send(topic, "first")
+            producer.flush()
+            raise LookupError
+        with producer.transaction():
+            producer.send(topic, "second")
+            producer.flush()
+            page.goto(f"{url}/topics/{topic}/messages#uncommitted=yes")
+            expect(page.locator(".row .badge")).to_have_text(["A la espera de una transacción", "Abortado"])
+    check_page(page, "messages-uncommitted-spanish")
 
 
 @pytest.mark.parametrize("button", [".toggle", "#export"])

@@ -98,3 +98,28 @@ def test_a_shared_link_shows_its_results_after_a_login(page: Page, path: str) ->
         shared.get_by_label("Name").fill("root")
         shared.get_by_label("Password").press_sequentially("secret\n")
         expect(shared.locator(".row > .key")).to_have_text(["Zoë 2"])
+
+
+def test_a_shared_link_survives_a_proxy_login_that_drops_the_fragment(
+    page: Page, url: str, topic: str
+) -> None:
+    target = f"{url}/topics/{topic}/messages?filtered=yes"
+    login = "<h1>The provider's login</h1>"
+    page.route(target, lambda route: route.fulfill(content_type="text/html", body=login), times=1)
+    page.goto(f"{url}/shared/topics/{topic}/messages#key=P-10")
+    expect(page.get_by_role("heading")).to_have_text("The provider's login")
+    page.goto(f"{url}/topics")
+
+    page.goto(target)
+    expect(page.get_by_label("Key equals")).to_have_value("P-10")
+    expect(page.locator(".row")).to_have_count(1)
+
+
+def test_a_link_is_shown_for_copying_if_there_is_no_clipboard(
+    page: Page, audited_url: str, topic: str
+) -> None:
+    address = f"{audited_url.replace('127.0.0.1', PLAIN_HOST)}/topics/{topic}/messages"
+    page.goto(f"{address}#key=P-10")
+    expect(page.get_by_label("Key equals")).to_have_value("P-10")
+    page.get_by_role("button", name="Copy link").click()
+    expect(page.get_by_label("Copy this link")).to_have_value(f"{address}?filtered=yes#key=P-10")

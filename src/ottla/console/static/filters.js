@@ -31,6 +31,9 @@ function takeFragment() {
 }
 
 takeFragment();
+// If a link lacks the marker, the server has listed unfiltered messages. Remove them before the first paint.
+if (history.state?.filters) document.getElementById("messages")?.remove();
+
 const target = document.getElementById("shared");
 if (target) {
   sessionStorage.setItem(target.pathname, history.state?.filters ?? "");

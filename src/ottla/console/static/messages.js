@@ -209,7 +209,6 @@ function prepareSearch(form) {
 /** Replace the page with the one for the filters in `history.state`, which only the browser knows. */
 async function loadFiltered() {
   const main = byId("main");
-  byId("messages")?.remove();
   main.inert = true; // anything typed now would be lost
   const { page, error } = await load(location.pathname, { method: "POST", body: withFilters({}) }).catch(offline);
   main.inert = false;
