@@ -4,13 +4,16 @@ import json
 from threading import Event
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 
+from ottla.client import TopicPartition
+from ottla.client.blocking import Admin
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.testing import Kafka
 from tests.support.canned_service import canned_service
 from tests.support.console import console
+from tests.support.guarded import guarded_broker
 from tests.system.console.browser import check_page
 
 pytestmark = pytest.mark.needs("chromium")
@@ -62,3 +65,63 @@ def test_the_user_chooses_the_formats_if_the_schema_is_unknown(page: Page, kafka
         page.get_by_label("Value format").select_option("json")
         page.get_by_role("button", name="Produce").click()
         expect(page.get_by_text("at offset 0.")).to_be_visible()
+
+
+@pytest.mark.parametrize("has_proxy", [False, True], ids=["disconnected", "proxy timeout"])
+def test_a_lost_response_says_that_the_message_may_have_been_written(
+    page: Page, url: str, kafka: Kafka, has_proxy: bool
+) -> None:
+    def lose_response(route: Route) -> None:
+        route.fetch(max_redirects=0)
+        route.fulfill(status=504, body="Gateway Timeout") if has_proxy else route.abort()
+
+    page.goto(f"{url}/topics/{(topic := kafka.topic())}/messages/new")
+    page.route("**/messages/new", lose_response)
+    page.locator("[name=value]").fill("once")
+    page.get_by_role("button", name="Produce").click()
+    expect(page.get_by_role("alert")).to_contain_text("the message may have been written")
+    assert kafka.read(topic, 1)[0].value == b"once"
+
+
+def test_editing_a_form_withdraws_its_preview(page: Page, url: str, kafka: Kafka) -> None:
+    kafka.produce(topic := kafka.topic(), b"a", b"b", b"c")
+    with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 1})
+        page.goto(f"{url}/groups/{topic}/offsets?to=latest")
+        confirm = page.get_by_role("button", name="Set these offsets")
+        expect(confirm).to_be_visible()
+
+        page.get_by_label("Resume from").select_option("earliest")
+        expect(confirm).to_have_count(0)
+        check_page(page, "group-reset-edited")
+
+        page.get_by_role("button", name="Preview").click()
+        confirm.click()
+        expect(page.get_by_text("was reset.")).to_be_visible()
+        assert [each.offset for each in admin.fetch_group_offsets(topic).values()] == [0]
+
+
+def test_a_dialog_keeps_no_password_or_confirmation_for_another_user(page: Page) -> None:
+    with guarded_broker() as (_, keys), console("", keys) as visitor:
+        page.goto(f"{visitor.url}/access")
+        page.get_by_label("Name").fill("root")
+        page.get_by_label("Password").press_sequentially("secret\n")
+        password = page.get_by_role("dialog").get_by_label("Password", exact=True)
+
+        page.get_by_role("row", name="ana").get_by_role("button", name="New password").click()
+        password.fill("for ana")
+        page.get_by_role("button", name="Cancel").click()
+        page.get_by_role("row", name="root").get_by_role("button", name="New password").click()
+        expect(password).to_have_value("")
+        page.keyboard.press("Escape")
+
+        page.get_by_role("button", name="Add a user").click()
+        page.get_by_role("textbox", name="Name").fill("admin")
+        password.press_sequentially("secret\n")
+        expect(page.get_by_role("alert")).to_contain_text("probably a super user")
+        confirmation = page.get_by_role("dialog").get_by_label("I understand the risk")
+        confirmation.check()
+        check_page(page, "super-user")
+        page.get_by_role("textbox", name="Name").fill("node")
+        expect(confirmation).not_to_be_checked()
+        expect(page.get_by_role("alert")).to_have_count(0)

@@ -16,14 +16,14 @@ export async function request(url, options) {
   return new Promise(() => {});
 }
 
-/** Fetch a console page, and return the response along with its parsed document. */
-export async function load(url, options = {}) {
+/** Fetch a console page, and return the response and its parsed document. `unanswered` explains a proxy's timeout. */
+export async function load(url, options = {}, unanswered = document.body.dataset.offline) {
   const response = await request(url, { ...options, headers: { Accept: "text/html", "X-Ottla-Script": "1" } });
   if (response.status === 401) location.reload();
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   localize(page);
   // A proxy's error page has no message for us to show, so fall back on its status.
-  const ofProxy = response.status >= 502 ? document.body.dataset.offline : page.title || `HTTP ${response.status}`;
+  const ofProxy = response.status >= 502 ? unanswered : page.title || `HTTP ${response.status}`;
   return { response, page, error: response.ok ? "" : page.getElementById("error")?.textContent || ofProxy };
 }
 
@@ -82,9 +82,9 @@ async function post(form, button) {
   const body = new URLSearchParams(new FormData(form, button));
   form.ariaBusy = "true";
   document.getElementById("refusal")?.remove();
-  const { response, page, error } = await load(form.getAttribute("action"), { method: "POST", body }).catch(() => ({
-    error: document.body.dataset.offline,
-  }));
+  const { unanswered } = form.closest("[data-unanswered]").dataset; // the request may still have arrived
+  const sending = load(form.getAttribute("action"), { method: "POST", body }, unanswered);
+  const { response, page, error } = await sending.catch(() => ({ error: unanswered }));
   if (!error && form.elements.back) return location.reload(); // a navigation would lose a search's `history.state`
   if (!error) return location.assign(response.headers.get("Location"));
   form.ariaBusy = null;
@@ -120,10 +120,18 @@ function open(dialog, fields) {
   const selected = [...document.querySelectorAll("[data-selects]:checked")].map((box) => box.value);
   for (const field of form.querySelectorAll("[data-selection]")) field.value = selected.join(" ");
   for (const [name, value] of Object.entries(fields)) form.elements[name].value = value;
-  if (form.elements.confirmed) form.elements.confirmed.checked = false;
   document.getElementById("refusal")?.remove();
   showFieldErrors(form, null);
   dialog.showModal();
+}
+
+/** Withdraw the preview and the confirmation of an edited form, because they describe its earlier values. */
+function withdraw(form, edited) {
+  if ("previews" in form.dataset) document.getElementById("preview")?.remove();
+  const { confirmed } = form.elements;
+  if (!confirmed || confirmed === edited) return;
+  if (confirmed.ariaInvalid) document.getElementById("refusal")?.remove();
+  Object.assign(confirmed, { checked: false, ariaInvalid: null });
 }
 
 async function copy(button) {
@@ -149,6 +157,7 @@ document.addEventListener("formdata", ({ target, formData }) => {
 let typing;
 document.addEventListener("input", ({ target }) => {
   if (target === updates) sessionStorage.paused = updates.checked ? "" : "yes";
+  if (target.form) withdraw(target.form, target);
   if (!target.closest("[data-filter]")) return;
   clearTimeout(typing);
   typing = setTimeout(filter, 150, target.form);
@@ -161,6 +170,9 @@ document.addEventListener("click", ({ target }) => {
   else if (button?.dataset.copy) copy(button);
   else if (button && "closes" in button.dataset) button.closest("dialog").close();
 });
+
+// Clear a closed dialog, so that a password or a value doesn't carry over to another user or topic.
+document.addEventListener("close", ({ target }) => target.querySelector("form[action]")?.reset(), { capture: true });
 
 document.addEventListener("keydown", (event) => {
   const search = document.querySelector("input[type=search]");
