@@ -75,7 +75,7 @@ def test_apache_kafka_resumes_from_its_backup(is_static: bool, tmp_path: Path) -
 def test_apache_kafka_starts_on_a_promoted_standby_with_the_same_offsets(tmp_path: Path) -> None:
     url = tmp_path / "backup"
     new = ApacheKafka(tmp_path / "new")
-    target = ("--config", new.configure())
+    target = ("--config", new.configure(), "--brokers=1")
     with apache_kafka(tmp_path / "old") as old, Admin(bootstrap_servers=old.bootstrap) as admin:
         write(old.bootstrap, b"early", commits=True)
         ottla("backup", "run", url, old.bootstrap)
