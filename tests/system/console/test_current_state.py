@@ -117,6 +117,30 @@ def test_a_paused_sink_shows_the_messages_that_wait(page: Page, kafka: Kafka, tm
         check_both_languages(page, "connectors-paused")
 
 
+def test_the_overview_updates_around_a_focused_link_and_an_open_detail(page: Page, kafka: Kafka) -> None:
+    connectors = [{"name": "lab", "state": "FAILED"}]
+    with (
+        canned_service({"/ottla/overview": {"connectors": connectors}}) as worker,
+        console(kafka.bootstrap, {"connect.url": worker}) as visitor,
+    ):
+        page.goto(visitor.url)
+        page.locator(".nodes summary").press("Enter")
+        link = page.get_by_role("link", name="lab", exact=True)
+        link.focus()
+
+        connectors.insert(0, {"name": "archive", "state": "FAILED"})
+        expect(page.get_by_text("The connector archive has failed.")).to_be_visible()
+        expect(link).to_be_focused()
+        expect(page.locator(".nodes details")).to_have_attribute("open", "")
+        expect(page.get_by_text("Updates are paused")).to_be_hidden()
+
+        page.get_by_text("The connector lab has failed.").select_text()
+        expect(page.get_by_text("Updates are paused")).to_be_visible()
+        check_page(page, "overview-paused")
+        page.evaluate("getSelection().removeAllRanges()")
+        expect(page.get_by_text("Updates are paused")).to_be_hidden()
+
+
 def test_a_limited_user_is_told_what_is_hidden(page: Page) -> None:
     with guarded_broker() as (kafka, keys), console("", keys) as anonymous:
         topic = kafka.topic()

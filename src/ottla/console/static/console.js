@@ -40,20 +40,49 @@ function localize(root) {
   for (const time of root.querySelectorAll("time")) time.textContent = new Date(time.dateTime).toLocaleString("sv");
 }
 
-/** Refresh the `data-live` elements, except for any that the user is interacting with. */
+/** Refresh the `data-live` elements. If the user is selecting or typing in one, say that it is paused instead. */
 async function update(isAsked) {
   const number = ++newestUpdate;
   const { page, error } = await load(location.href).catch(() => ({ error: document.body.dataset.offline }));
   if (number !== newestUpdate) return;
   const staleness = document.getElementById("staleness");
   if (error) return staleness.textContent === error || staleness.replaceChildren(note(error));
-  for (const part of document.querySelectorAll("[data-live]")) {
+
+  const parts = [...document.querySelectorAll("[data-live]")];
+  const paused = isAsked ? [] : parts.filter(isInUse);
+  document.getElementById("paused").hidden = !paused.length;
+  for (const part of parts) {
     const fresh = page.getElementById(part.id);
-    if (!fresh || fresh.innerHTML === part.innerHTML || (!isAsked && isInUse(part))) continue;
-    const scrolled = [...part.querySelectorAll(".scroll")].map((box) => box.scrollLeft);
-    part.replaceChildren(...fresh.childNodes);
-    part.querySelectorAll(".scroll").forEach((box, at) => (box.scrollLeft = scrolled[at] ?? 0));
+    if (fresh && !paused.includes(part)) replaceContent(part, fresh);
   }
+}
+
+/** Replace an element's content, but keep its open details, focus and scroll positions. */
+function replaceContent(part, fresh) {
+  const freshControls = controlsByKey(fresh);
+  let focused;
+  for (const [key, control] of controlsByKey(part)) {
+    if (control === document.activeElement) focused = freshControls.get(key);
+    if (control.matches("[open] > summary")) freshControls.get(key)?.parentElement.setAttribute("open", "");
+  }
+  if (fresh.innerHTML === part.innerHTML) return;
+
+  const scrolled = [...part.querySelectorAll(".scroll")].map((box) => box.scrollLeft);
+  part.replaceChildren(...fresh.childNodes);
+  part.querySelectorAll(".scroll").forEach((box, at) => (box.scrollLeft = scrolled[at] ?? 0));
+  focused?.focus({ preventScroll: true });
+}
+
+/** Identify controls by their row and purpose, so that the focus never moves to another row's Delete button. */
+function controlsByKey(root) {
+  const controls = new Map();
+  for (const control of root.querySelectorAll("a, button, summary, [tabindex]")) {
+    const purpose = control.getAttribute("href") ?? control.dataset.copy ?? control.ariaLabel ?? control.textContent;
+    let key = [control.tagName, control.closest("tr")?.cells[0].textContent, control.dataset.fills, purpose].join("\n");
+    while (controls.has(key)) key += "+";
+    controls.set(key, control);
+  }
+  return controls;
 }
 
 /** Replace a placeholder with content that the server only returns for a POST, and update the page's heading. */
@@ -69,7 +98,7 @@ async function loadDeferred(placeholder) {
 
 function isInUse(part) {
   const hasSelection = !getSelection().isCollapsed && getSelection().containsNode(part, true);
-  return hasSelection || part.querySelector(":focus-visible, details[open]");
+  return hasSelection || part.querySelector(":is(input, select, textarea):focus");
 }
 
 async function keepCurrent() {
