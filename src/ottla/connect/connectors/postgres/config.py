@@ -10,10 +10,9 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, Secret, check_not_empty, setting
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.snapshot_source import describe_capture_stop
-from ottla.connect.connectors.postgres.transforms.event_router import DEFAULT_ROUTE_COLUMN
 from ottla.connect.connectors.postgres.values.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.values.types import Codecs
-from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
+from ottla.connect.connectors.typed_fields.debezium import DEFAULT_ROUTE_COLUMN, PLACEHOLDER
 from ottla.connect.transforms.shared.checks import check_regexes
 from ottla.java.regex import compile_java
 

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from datetime import datetime, time, timedelta
 from typing import Any, Final
 
+DEFAULT_ROUTE_COLUMN: Final = "aggregatetype"
+"""The column of an outbox table that names an event's topic."""
 PLACEHOLDER: Final = "__debezium_unavailable_value"
 EPOCH: Final = datetime(1970, 1, 1)  # noqa: DTZ001  # for columns without a time zone
 ENVELOPE: Final = frozenset(("op", "source", "before", "after"))

@@ -16,13 +16,12 @@ from ottla.connect.api.java_worker import USE_JAVA
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.connectors.typed_fields.debezium import is_event
+from ottla.connect.connectors.typed_fields.debezium import DEFAULT_ROUTE_COLUMN, is_event
 from ottla.connect.converters.values.times import to_ms
 from ottla.connect.transforms.regex_router import RegexRouter
 from ottla.connect.transforms.shared.checks import check_regex
 from ottla.schemas.iso_times import parse_iso_timestamp
 
-DEFAULT_ROUTE_COLUMN: Final = "aggregatetype"
 _log: Final = logging.getLogger("ottla.connect")
 _PER_MS: Final = {"io.debezium.time.MicroTimestamp": 1000, "io.debezium.time.NanoTimestamp": 1_000_000}
 _TYPES: Final = {bool: Type.BOOLEAN, str: Type.STRING, float: Type.FLOAT64, int: Type.INT64}
