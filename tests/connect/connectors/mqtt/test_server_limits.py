@@ -1,4 +1,4 @@
-"""How the connectors treat what an MQTT 5 server announces (sections 3.2.2 and 3.11.3 of the standard)."""
+"""How the connectors treat what an MQTT 5 server announces (sections 3.2.2, 3.11.3 and 3.14 of MQTT 5)."""
 
 import asyncio
 import socket
@@ -36,10 +36,19 @@ class Server(socketserver.ThreadingTCPServer):
     reason = unsubscribe_reason = 0
     properties = b""
 
+    def server_activate(self) -> None:
+        super().server_activate()
+        self.received: list[bytes] = []
+        self.disconnects: dict[bytes, list[int]] = {}
+        """The reasons for disconnecting at each of a payload's first attempts."""
+
     def finish_request(self, request: socket.socket, client_address: object) -> None:
         with suppress(OSError), request.makefile("rb") as stream:
             while head := stream.read(2):
-                request.sendall(self._response(head[0] >> 4, stream.read(head[1])))
+                response = self._response(head[0] >> 4, stream.read(head[1]))
+                request.sendall(response)
+                if response.startswith(b"\xe0"):
+                    stream.read()
 
     def _response(self, kind: int, body: bytes) -> bytes:
         if kind == CONNECT:
@@ -50,7 +59,14 @@ class Server(socketserver.ThreadingTCPServer):
             return packet(0x90, body[:2] + b"\0\1") + packet(0x30, b"\0\1a\x0072")
         if kind == UNSUBSCRIBE:
             return packet(0xB0, body[:2] + bytes([0, self.unsubscribe_reason]))
-        return packet(0x40, body[2 + body[1] :][:2]) if kind == PUBLISH else b""
+        return self._receive(body[2 + body[1] :]) if kind == PUBLISH else b""
+
+    def _receive(self, rest: bytes) -> bytes:
+        packet_id, payload = rest[:2], rest[3:]
+        if reasons := self.disconnects.get(payload):
+            return packet(0xE0, bytes([reasons.pop()]) + b"\3\x1f\0\0")
+        self.received.append(payload)
+        return packet(0x40, packet_id)
 
     @property
     def keys(self) -> dict[str, str]:
@@ -168,10 +184,10 @@ def test_a_refusal_to_unsubscribe_is_logged(
     assert ("refused to end the subscription old" in caplog.text) == is_logged
 
 
-def publish(server: Server, *payloads: bytes) -> dict[int, str]:
+def publish(server: Server, *payloads: bytes, per_key: bool = False) -> dict[int, str]:
     async def run() -> dict[int, str]:
         config = MqttSinkConnector.from_properties(server.keys | {"mqtt.retained.enabled": "false"})
-        with closing(Publisher(config, "alarms", 1, retains=False, has_topic_per_key=False)) as publisher:
+        with closing(Publisher(config, "alarms", 1, retains=False, has_topic_per_key=per_key)) as publisher:
             return await publisher.publish([("a", payload) for payload in payloads])
 
     return asyncio.run(run())
@@ -187,3 +203,25 @@ def test_a_redirection_names_the_other_server(server: Server, reason: int) -> No
     server.reason, server.properties = reason, b"\x1c\0\x0dsouth.example"
     with pytest.raises(Retry, match=r"south\.example.*mqtt\.server\.uri"):
         publish(server)
+
+
+@pytest.mark.parametrize("reason", [0x87, 0x90, 0x99])
+def test_a_message_that_makes_the_server_disconnect_affects_only_itself(server: Server, reason: int) -> None:
+    server.disconnects = {b"bad": [reason] * 100}
+    refused = publish(server, b"1", b"bad", b"2", b"3", per_key=True)
+    assert (list(refused), server.received) == ([1], [b"1", b"2", b"3"])
+    assert "Its reason" in refused[1]
+
+
+def test_a_single_disconnect_does_not_make_a_message_invalid(server: Server) -> None:
+    server.disconnects = {b"2": [0x87]}
+    assert (publish(server, b"1", b"2", b"3", per_key=True), server.received) == ({}, [b"1", b"2", b"3"])
+
+
+@pytest.mark.parametrize(("reason", "per_key"), [(0x89, True), (0x97, True), (0x87, False)])
+def test_a_disconnect_that_is_not_about_one_message_is_retried(
+    server: Server, reason: int, per_key: bool
+) -> None:
+    server.disconnects = {b"2": [reason] * 100}
+    with pytest.raises(Retry, match="Its reason"):
+        publish(server, b"1", b"2", per_key=per_key)

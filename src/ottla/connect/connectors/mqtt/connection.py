@@ -48,6 +48,14 @@ class TooLarge(Closed):
     """The server reported that a packet was too large."""
 
 
+class Disconnected(Retry):
+    """The server closed the connection with any other reason code."""
+
+    def __init__(self, text: str, code: int) -> None:
+        super().__init__(text)
+        self.code = code
+
+
 class _VersionRefused(ConnectError):
     """The server reported that it doesn't support the protocol version."""
 
@@ -345,10 +353,13 @@ class Connection:
                 "If this keeps happening, check its log: another client may be using the same mqtt.client.id."
             )
 
-        kind: type[Retry] = Closed
-        if flags.is_disconnect_packet_from_server:
-            kind = TooLarge if reason.value == PACKET_TOO_LARGE else Retry
-        self.fail(kind(f"{self.name} closed the connection. {cause}{self._version_advice}"))
+        text = f"{self.name} closed the connection. {cause}{self._version_advice}"
+        if not flags.is_disconnect_packet_from_server:
+            self.fail(Closed(text))
+        elif reason.value == PACKET_TOO_LARGE:
+            self.fail(TooLarge(text))
+        else:
+            self.fail(Disconnected(text, reason.value))
 
 
 def _redirection(properties: Properties | None) -> str:

@@ -11,7 +11,14 @@ from paho.mqtt.reasoncodes import ReasonCode
 
 from ottla.connect import ConnectError, Retry
 from ottla.connect.connectors.mqtt.config import MqttConfig
-from ottla.connect.connectors.mqtt.connection import PACKET_TOO_LARGE, Closed, Connection, TooLarge, connect
+from ottla.connect.connectors.mqtt.connection import (
+    PACKET_TOO_LARGE,
+    Closed,
+    Connection,
+    Disconnected,
+    TooLarge,
+    connect,
+)
 
 _IN_FLIGHT_MAX: Final = 500
 _IN_FLIGHT_MAX_QOS_2: Final = 20
@@ -20,7 +27,7 @@ _PACKET_BYTES_MAX: Final = 268_435_455
 _FILTER_BYTES_MAX: Final = 65_000
 _ALWAYS_ACCEPTED_BYTES: Final = 256
 _PAUSES_S: Final = (0.1, 0.3, 0)
-"""The back-off after each attempt to publish a message that may be too large."""
+"""The back-off after each attempt to publish a message on its own."""
 _NOT_AUTHORIZED: Final = 0x87
 _PER_MESSAGE_REASONS: Final = (0x90, 0x99, PACKET_TOO_LARGE)
 """Reason codes that affect only a single message: invalid topic name, invalid payload format, and too
@@ -55,6 +62,7 @@ class Publisher:
             (*_PER_MESSAGE_REASONS, _NOT_AUTHORIZED) if has_topic_per_key else _PER_MESSAGE_REASONS
         )
         self._refused: dict[int, str] = {}
+        self._accepted: set[int] = set()
         self._is_prepared = False
 
     async def connect(self) -> None:
@@ -92,12 +100,26 @@ class Publisher:
         """
         await self.connect()
         self._refused = {}
+        self._accepted = set()
 
+        try:
+            await self._publish_remaining(messages, one_at_a_time=False)
+        except Disconnected as error:
+            if error.code not in self._per_message_reasons:
+                raise
+            await self.connect()  # DISCONNECT doesn't say which message caused it
+            await self._publish_remaining(messages, one_at_a_time=True)
+        return self._refused
+
+    async def _publish_remaining(self, messages: Sequence[tuple[str, bytes]], *, one_at_a_time: bool) -> None:
         for index, (topic, payload) in enumerate(messages):
+            if index in self._accepted or index in self._refused:
+                continue
+
             size = _packet_size(len(topic.encode()) + len(payload))
             if size > self._packet_bytes_max:
                 self._refused[index] = f"The MQTT server accepts at most {self._packet_bytes_max} bytes."
-            elif size > self._largest_accepted_bytes:
+            elif one_at_a_time or size > self._largest_accepted_bytes:
                 await self._publish_alone(index, topic, payload, size)
             else:
                 if len(self._in_flight) >= self._in_flight_max or self.connection.error:
@@ -105,27 +127,33 @@ class Publisher:
                 self._send(index, topic, payload, self._qos)
 
         await self._wait_for_acks()
-        return self._refused
 
     async def _publish_alone(self, index: int, topic: str, payload: bytes, size: int) -> None:
         """Publish a message on its own.
 
-        The message is rejected if the server keeps disconnecting because of the message's size.
+        The message is rejected if the server keeps disconnecting because of its size, topic or payload.
         """
         await self._wait_for_acks()
         for pause_s in _PAUSES_S:
             self._send(index, topic, payload, self._qos_alone)
             try:
                 await self._wait_for_acks()
-            except Closed as error:
-                is_too_large = isinstance(error, TooLarge) or index in self._refused
+            except (Closed, Disconnected) as error:
+                if isinstance(error, Disconnected) and error.code not in self._per_message_reasons:
+                    raise
+                failure = error
                 await asyncio.sleep(pause_s)
                 await self.connect()
             else:
                 if index not in self._refused:
-                    self._largest_accepted_bytes = size
+                    self._largest_accepted_bytes = max(size, self._largest_accepted_bytes)
                 return
 
+        if isinstance(failure, Disconnected):
+            self._refused[index] = str(failure)
+            return
+
+        is_too_large = isinstance(failure, TooLarge) or index in self._refused
         text = f"{self.connection.name} closes the connection each time it gets a message of {size} bytes."
         if not is_too_large and (
             not await self._accepts_packet_size(1) or await self._accepts_packet_size(size)
@@ -171,6 +199,7 @@ class Publisher:
         index = self._in_flight.pop(packet_id)
         self.connection.notify()
         if not reason.is_failure:
+            self._accepted.add(index)
             return
 
         text = f"{self.connection.name} rejected a message: {reason}."
