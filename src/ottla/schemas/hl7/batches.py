@@ -1,10 +1,11 @@
 """Splits a file or frame into messages, with or without the batch segments FHS, BHS, BTS and FTS."""
 
 import re
-from itertools import pairwise
+from collections.abc import Iterable
+from itertools import pairwise, takewhile
 from typing import Final
 
-from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
 from ottla.schemas.hl7.message import Message
 
 _BOUNDARY: Final = re.compile(
@@ -14,6 +15,8 @@ _BOUNDARY: Final = re.compile(
 """Matches a header with its delimiters or a trailer with its count, but not text like `FHS: 140 bpm`."""
 _JOINED: Final = "A line contains the start of another message. End each message with a carriage return."
 _ENVELOPE: Final = re.compile(rb"(?:\xef\xbb\xbf)?(?:(?:FHS|BHS|BTS|FTS)(?:[^\w \r\n][^\r\n]*)?)?")
+_MESSAGE_START: Final = re.compile(rb"(?:\xef\xbb\xbf)?MSH")
+_COUNT: Final = re.compile(rb"(?:\xef\xbb\xbf)?BTS[^\w\s](\d{1,10})(?!\d)")
 PADDING: Final = b"\r\n \t\0\x1a\x0b\x1c"
 
 
@@ -31,16 +34,44 @@ def is_batch(data: bytes) -> bool:
     return data.lstrip(PADDING + b"\xef\xbb\xbf").startswith((b"FHS", b"BHS"))
 
 
-def split_messages(data: bytes) -> list[bytes]:
-    """Split the data into messages. A lone message keeps any blank lines that precede it."""
+def count_error(envelope: bytes, earlier: Iterable[bytes]) -> Hl7Error | None:
+    """Return an error if `envelope` is a BTS segment that counts more messages than its batch has.
+
+    Args:
+        earlier: The first bytes after each earlier boundary, nearest first.
+    """
+    if (trailer := _COUNT.match(envelope)) is None:
+        return None
+
+    expected = int(trailer[1])
+    found = sum(1 for _ in takewhile(_MESSAGE_START.match, earlier))
+    if found >= expected:
+        return None
+    return Hl7Error(
+        f"BTS-1 counts {expected} messages, but the batch has {found}. Send the missing ones.",
+        SEGMENT_SEQUENCE_ERROR,
+    )
+
+
+def split_messages(data: bytes) -> list[tuple[bytes, Hl7Error | None]]:
+    """Split the data into messages. A lone message keeps any blank lines that precede it.
+
+    A trailer that reveals missing messages is returned too, with its error.
+    """
     pieces = [data[start:end] for start, end in pairwise([0, *boundaries(data + b"\r"), len(data)])]
-    messages = [piece for piece in pieces if not is_envelope(piece)]
-    return messages if len(messages) > 1 or is_batch(data) else [data]
+    messages: list[tuple[bytes, Hl7Error | None]] = []
+    for index, piece in enumerate(pieces):
+        if not is_envelope(piece):
+            messages.append((piece, None))
+        elif error := count_error(piece, (pieces[before] for before in reversed(range(index)))):
+            messages.append((piece, error))
+    return messages if len(messages) > 1 or is_batch(data) else [(data, None)]
 
 
 def parse_single(data: bytes, encoding: str, *, overrides: bool) -> Message:
-    """Like `Message.parse`, but also reject a second message that starts in the middle of a line."""
+    """Like `Message.parse`, but also reject a fragment, and a second message in the middle of a line."""
     message = Message.parse(data, encoding, overrides=overrides)
     if data.count(f"MSH{message.delimiters.characters}".encode()) > 1:
         raise Hl7Error(_JOINED)
+    message.check_whole()
     return message

@@ -137,6 +137,16 @@ class Message:
             return self.delimiters.unescape(field, self.encoding)
         return self.value(part_of(field, self.delimiters.repetition, repetition), component, subcomponent)
 
+    def check_whole(self) -> None:
+        """Raise Hl7Error if a segment or the message is continued, so that its values may be incomplete."""
+        # With the style I, DSC only points to the next page of a query's results.
+        is_fragment = any(dsc.field(1) not in ("", '""') and dsc.field(2) != "I" for dsc in self.all("DSC"))
+        if is_fragment or self.all("ADD"):
+            raise Hl7Error(
+                "Continuation with ADD or DSC is not supported. Send the whole message.",
+                SEGMENT_SEQUENCE_ERROR,
+            )
+
     def has_other_parts(self, path: str) -> bool:
         """Return whether `get` leaves out a value, although the path doesn't name a component."""
         place = parse_path(path)

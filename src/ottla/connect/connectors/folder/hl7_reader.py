@@ -5,10 +5,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from ottla.connect.connectors.folder.reader import ParsedRange
-from ottla.schemas.hl7.batches import PADDING, boundaries, is_envelope, parse_single
+from ottla.schemas.hl7.batches import PADDING, boundaries, count_error, is_envelope, parse_single
 from ottla.schemas.hl7.errors import Hl7Error
 
 _BOUNDARY_BYTES_MAX: Final = 20
+_BLOCK_BYTES: Final = 4096
 _TOO_LONG: Final = "This is part of a message that is longer than record.max.bytes."
 
 
@@ -37,16 +38,32 @@ class Hl7Reader:
 
         for start, end in zip([0, *ends], ends, strict=False):
             raw = data[start:end]
-            yield ParsedRange(raw, rejection=_TOO_LONG) if is_in_line and not start else self._parse(raw)
+            if is_in_line and not start:
+                yield ParsedRange(raw, rejection=_TOO_LONG)
+            elif is_envelope(raw):
+                error = count_error(raw, self._starts_before(position + start))
+                yield ParsedRange(raw, rejection=str(error) if error else None)
+            else:
+                yield self._parse(raw)
 
     def has_open_record(self, position: int) -> bool:
         """Return whether the bytes that `read` has left at `position` begin a message."""
         return not is_envelope(os.pread(self._descriptor, self._bytes_max, position))
 
-    def _parse(self, data: bytes) -> ParsedRange:
-        if is_envelope(data):
-            return ParsedRange(data)
+    def _starts_before(self, position: int) -> Iterator[bytes]:
+        """Yield the first bytes of each message or batch segment before `position`, nearest first.
 
+        We read the file again, because a task can resume in the middle of a batch.
+        """
+        for end in range(position - 1, 0, -_BLOCK_BYTES):
+            start = max(end - _BLOCK_BYTES, 0)
+            data = os.pread(self._descriptor, end - start + _BOUNDARY_BYTES_MAX, start)
+            for boundary in reversed(boundaries(data)):
+                if start + boundary <= end:
+                    yield data[boundary : boundary + _BOUNDARY_BYTES_MAX]
+        yield os.pread(self._descriptor, _BOUNDARY_BYTES_MAX, 0)
+
+    def _parse(self, data: bytes) -> ParsedRange:
         message, _, rest = data.rpartition(b"\x1c")  # captured MLLP traffic includes framing bytes
         if not message or rest.strip(PADDING):
             message = data

@@ -80,6 +80,7 @@ class ExtractHl7Fields(Transformation):
 
         with as_data_error():
             message = as_message(record.value)
+            message.check_whole()
         for name, path in self._paths.items():
             if misses_segments(message, path):
                 segment, _, rest = path.partition("-")

@@ -44,6 +44,7 @@ class SetHl7Field(Transformation):
 
         with as_data_error():
             original = as_message(record.value)
+            original.check_whole()
             if self.value_from:
                 message = with_copy(original, self.field, self.value_from)
             else:

@@ -256,12 +256,12 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 self._forget(connection)
                 self._storing.add(connection)
 
-                messages = [frame.data] if frame.error else split_messages(frame.data)
+                messages = [(frame.data, frame.error)] if frame.error else split_messages(frame.data)
                 acks: list[bytes] = []
                 group = self._unproven
-                for data in messages:
+                for data, framing_error in messages:
                     try:
-                        message, error = await self._store(data, frame.error)
+                        message, error = await self._store(data, framing_error)
                     except BaseException:
                         _log.error(_NOT_STORED, self._name, connection.peer)
                         raise
