@@ -13,7 +13,9 @@ from tests.docs.test_recipes import call, running, serving
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
-CREATE_TOPIC, *PROGRAMS = blocks(ROOT / "docs/streams/interactive-queries.md")
+BLOCKS = list(blocks(ROOT / "docs/streams/interactive-queries.md"))
+[CREATE_TOPIC] = (block for block in BLOCKS if "ottla topics" in block.text)
+PROGRAMS = [block for block in BLOCKS if block.note.startswith("saved as ")]
 DASHBOARD = "uvicorn --fd {} dashboard:api"
 
 
