@@ -14,7 +14,7 @@ from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
 BLOCKS = list(blocks(ROOT / "docs/streams/interactive-queries.md"))
-[CREATE_TOPIC] = (block for block in BLOCKS if "ottla topics" in block.text)
+[CREATE_TOPIC] = (block for block in BLOCKS if "--create" in block.text)
 PROGRAMS = [block for block in BLOCKS if block.note.startswith("saved as ")]
 DASHBOARD = "uvicorn --fd {} dashboard:api"
 
