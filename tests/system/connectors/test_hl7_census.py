@@ -113,9 +113,8 @@ def test_a_merged_id_keeps_its_bed_until_the_view_excludes_it(database: Database
     assert database.execute("SELECT patient FROM bed_census") == [("4711",)]
 
     second_sink = settings(SINK) | database.jdbc_keys()
-    second_sink = {
-        name: value for name, value in second_sink.items() if not name.startswith("transforms.row.t")
-    }
+    removed = ("transforms.row.t", "transforms.mark.", "transforms.trim.")
+    second_sink = {name: value for name, value in second_sink.items() if not name.startswith(removed)}
     second_sink |= {
         "table.name.format": "patient_merges",
         "auto.create": "true",
