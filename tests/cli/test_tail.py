@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 import pytest
@@ -130,6 +130,31 @@ def test_a_match_in_the_truncated_part_of_a_value_is_shown(kafka: Kafka, capsys:
     kafka.produce(name := kafka.topic(), json.dumps({"scan": "a" * 20_000, "note": "seen\nP-4"}).encode())
     run(["tail", name, kafka.bootstrap, "--no-follow", "--word", "P-4"])
     assert re.search("Match: ….*seen ⏎ P-4", capsys.readouterr().out)
+
+
+def test_records_that_are_not_committed_are_labelled(kafka: Kafka, capsys: Output) -> None:
+    kafka.produce(topic := kafka.topic(), b"plain")
+
+    def printed(*options: str) -> list[str]:
+        assert run(["tail", topic, kafka.bootstrap, "--uncommitted", "--no-follow", *options]) == 0
+        return capsys.readouterr().out.splitlines()
+
+    with blocking.Producer(bootstrap_servers=kafka.bootstrap, transactional_id=topic) as producer:
+        with suppress(LookupError), producer.transaction():
+            producer.send(topic, "aborted")
+            producer.flush()
+            raise LookupError
+        with producer.transaction():
+            producer.send(topic, "committed")
+        with producer.transaction():
+            producer.send(topic, "open")
+            producer.flush()
+            titles, rows, lines = printed()[::2], printed("--fields", "n")[1:], printed("--json")
+
+    labels = ["", "aborted)", "", "waiting on a transaction)"]
+    assert [title.partition("(")[2] for title in titles] == labels
+    assert [row.partition("(")[2] for row in rows] == labels
+    assert [json.loads(line).get("transaction") for line in lines] == [None, "aborted", None, "open"]
 
 
 def test_record_timestamps_include_the_time_zone(kafka: Kafka, topic: str, capsys: Output) -> None:

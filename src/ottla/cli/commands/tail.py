@@ -42,6 +42,7 @@ from ottla.overview.records.topic_patterns import (
     parse_topic_patterns,
     resolve_topics,
 )
+from ottla.overview.records.uncommitted import mark_uncommitted
 from ottla.overview.topics import fetch_topics
 from ottla.protocol.authorization import Operation
 
@@ -281,6 +282,8 @@ class _Tail:
         total = self._timeline.remaining
         while self._timeline.remaining:
             records = await self._step(_STEP_RECORDS, total)
+            if self._options.uncommitted and not self._options.values_only:
+                records = await self._marked(records)
             self._summary.matches += len(records)
             sys.stdout.buffer.writelines(self._format(records))
             sys.stdout.flush()
@@ -290,6 +293,13 @@ class _Tail:
             records = await self._timeline.step(limit)
         self._report_gaps(self._timeline.pop_notices())
         return records
+
+    async def _marked(self, records: list[DisplayRecord]) -> list[DisplayRecord]:
+        try:
+            return await mark_uncommitted(self._cluster, records)
+        except (ReadRefused, NotFound, CallTimedOut):  # print the records anyway, as they won't be read again
+            self._report_gaps(["A partition became unavailable, so some aborted records may have no label."])
+            return records
 
     def _hints(self) -> Iterator[str]:
         if self._search.has_filters:

@@ -24,6 +24,7 @@ _WITHOUT_REGISTRY: Final = (
     "Pass the correct URL with --registry, or print undecoded data with --registry none."
 )
 _COLOURS: Final = {"name": "cyan", "string": "green", "number": "yellow", "word": "yellow"}
+_TRANSACTION_LABELS: Final = {None: "", "aborted": "  (aborted)", "open": "  (waiting on a transaction)"}
 _TSV_ESCAPES: Final = str.maketrans({"\\": r"\\", "\t": r"\t", "\n": r"\n", "\r": r"\r"})
 _NO_LINE_BREAKS: Final = str.maketrans("", "", "\r\n")
 
@@ -86,7 +87,7 @@ class FieldTable:
             self._has_started = True
             yield _encoded(click.style(self._line(self._titles), bold=True) + "\n")
         for record, row in zip(records, rows, strict=True):
-            yield _encoded(f"{self._line(row)}{_dead_letter_mark(record)}\n")
+            yield _encoded(f"{self._line(row)}{_labels(record)}\n")
 
     def _line(self, cells: Sequence[str]) -> str:
         return "  ".join(map(str.ljust, cells, self._widths)).rstrip()
@@ -114,8 +115,9 @@ def _encoded(text: str) -> bytes:
     return plain.encode(sys.stdout.encoding, "backslashreplace")
 
 
-def _dead_letter_mark(record: DisplayRecord) -> str:
-    return click.style("  (dead letter)", "red") if record.is_dead_letter else ""
+def _labels(record: DisplayRecord) -> str:
+    labels = _TRANSACTION_LABELS[record.transaction] + "  (dead letter)" * record.is_dead_letter
+    return labels and click.style(labels, "red")
 
 
 def _block(
@@ -130,7 +132,7 @@ def _block(
         title += f"  {click.style('key', dim=True)} {key}"
     if segments := as_segments(record.value):
         title += click.style("  (stored as JSON)", dim=True)
-    title += _dead_letter_mark(record)
+    title += _labels(record)
 
     lines = [
         click.style(
