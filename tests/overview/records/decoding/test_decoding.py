@@ -89,6 +89,20 @@ def test_invisible_characters_in_a_key_are_spelled_out(key: str, shown: str) -> 
     assert format_preview(revealed_key(Content("text", key)), 50) == shown
 
 
+@pytest.mark.parametrize(
+    ("key", "shown"),
+    [
+        (Content("JSON", '{"id":"P-42"}\n'), '{"id":"P-42"}⏎'),
+        (Content("JSON", '{"id":"P-\u200b42"}'), '{"id":"P-\\u200b42"}'),
+        (Content("JSON", '{"id":"P-\\u200b42"}'), '{"id":"P-\\u200b42"}'),
+        (Content("Avro", '"P-42\xa0"'), '"P-42\\u00a0"'),
+        (Content("JSON", '{"name":"Jos\\u00e9"}'), '{"name": "José"}'),
+    ],
+)
+def test_invisible_characters_in_a_json_key_are_spelled_out(key: Content, shown: str) -> None:
+    assert format_preview(revealed_key(key), 50) == shown
+
+
 def test_indentation_does_not_inflate_deeply_nested_json() -> None:
     value = PLAIN.value(stored(data := b'{"a":[' * 100 + b"1," * 1000 + b"1" + b"]}" * 100))
     assert value is not None

@@ -42,16 +42,20 @@ def visible(text: str) -> str:
 
 
 def revealed_key(key: Content) -> Content:
-    """Spell out the invisible characters in a text key, so that different keys look different."""
-    if key.format != "text":
+    """Spell out the invisible characters in a key, so that different keys look different.
+
+    A JSON key that contains any is returned as text, because formatting it as JSON would hide them again.
+    """
+    if not (key.format == "text" or key.is_json):
         return key
 
-    text = _OUTER_SPACES.sub(lambda spaces: "␣" * len(spaces[0]), key.text)
+    original = unescape_json(key.text) if key.is_json else key.text
+    text = _OUTER_SPACES.sub(lambda spaces: "␣" * len(spaces[0]), original)
     if not text.isprintable():
         text = "".join(
             char if char.isprintable() else _SYMBOLS.get(char, f"\\u{ord(char):04x}") for char in text
         )
-    return key._replace(text=text)
+    return key if text == original else key._replace(format="text", text=text)
 
 
 def format_preview(content: Content, length_max: int) -> str:
