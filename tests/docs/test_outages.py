@@ -157,7 +157,7 @@ STOPS: dict[str, Callable[[SimulatedNode, Outage], Awaitable[None]]] = {
     "Stop Streams with `at_least_once`": partial(stop_streams, guarantee="at_least_once"),
     "Stop Streams with `exactly_once_v2`": partial(stop_streams, guarantee="exactly_once_v2"),
 }
-PAGE = (ROOT / "docs/clients/error-handling.md").read_text()
+PAGE = (ROOT / "docs/clients/services.md").read_text()
 
 
 @pytest.mark.parametrize(("row", "seconds"), re.findall(r"^\| (.+) \| (\d+) s \|$", PAGE, re.MULTILINE))

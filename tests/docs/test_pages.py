@@ -18,7 +18,6 @@ RUN_PAGES = [
     "docs/clients/tutorial.md",
     "docs/streams/applications.md",
     "docs/streams/tutorial.md",
-    "docs/connect/tutorial.md",
     "docs/connect/writing-connectors.md",
     "docs/connect/transformations.md",
     "docs/schemas/tutorial.md",
@@ -41,10 +40,10 @@ TRANSLATED = {
 RUN_BY_OTHER_TESTS = {
     "docs/guide.md",
     "docs/installation.md",
-    "docs/connectors/tutorial.md",
-    "docs/connectors/cdc.md",
+    "docs/connect/tutorial.md",
+    "docs/connectors/cdc-recovery.md",
     "docs/connectors/files.md",
-    "docs/connectors/hl7.md",
+    "docs/connectors/hl7-recipes.md",
     "docs/clients/testing.md",
     "docs/operations/image.md",
     "docs/operations/docker.md",
@@ -61,6 +60,7 @@ RUN_BY_OTHER_TESTS = {
 """Other files in this folder, test_securing.py and the connectors' system tests run them."""
 WITH_FRAGMENTS = {
     "docs/clients/error-handling.md",
+    "docs/clients/services.md",
     "docs/clients/reference.md",
     "docs/streams/reference.md",
     "docs/connect/reference.md",

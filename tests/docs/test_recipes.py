@@ -1,4 +1,4 @@
-"""Tests for the recipes in docs/clients/recipes.md and error-handling.md, with real servers."""
+"""Tests for the recipes in docs/clients/, with real servers."""
 
 import os
 import signal
@@ -29,8 +29,11 @@ RECIPES = {
 GEVENT, UWSGI, CELERY = (
     block.text for block in blocks(ROOT / "docs/clients/recipes.md") if block.language == "shell"
 )
-RETRIES, TRANSACTIONS, BATCHES, BATCH_LOOP, STORED_OFFSETS, SUPERVISOR = (
-    block.text for block in blocks(ROOT / "docs/clients/error-handling.md")
+RETRIES, TRANSACTIONS = (
+    block.text for block in blocks(ROOT / "docs/clients/error-handling.md") if block.language == "python"
+)
+SUPERVISOR, BATCHES, BATCH_LOOP, STORED_OFFSETS = (
+    block.text for block in blocks(ROOT / "docs/clients/services.md")
 )
 AROUND_RETRIES = """
 import asyncio, sys

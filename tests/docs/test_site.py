@@ -30,10 +30,8 @@ TERMS_BY_PAGE = {
     "quickstart": ["quickstart"],
     "installation": ["Poetry", "pipx"],
     "troubleshooting": ["troubleshooting", "under-replicated partitions"],
-    "clients/error-handling": [
-        *("error handling", "retry", "backpressure", "graceful shutdown"),
-        *("health check", "liveness", "readiness"),
-    ],
+    "clients/error-handling": ["error handling", "retry", "backpressure"],
+    "clients/services": ["graceful shutdown", "health check", "liveness", "readiness"],
     "clients/connecting": ["Spark", "Flink"],
     "clients/python": ["message headers"],
     "clients/recipes": ["outbox", "data frame"],

@@ -44,7 +44,7 @@ HARMLESS = {
 }
 REFUSED = [
     ("capture", "slot.drop.on.stop=true", "pg_drop_replication_slot"),
-    ("capture", "provide.transaction.metadata=true", "java-connectors.md"),
+    ("capture", "provide.transaction.metadata=true", "workers.md"),
     ("capture", "database.sslfactory=a", "database.sslmode"),
     ("capture", "plugin.name=wal2json", "needs a publication"),
     ("capture", "table.whitelst=a", "Did you mean table.whitelist"),
@@ -55,10 +55,10 @@ REFUSED = [
     ("source", "query.suffix=a", "batch.max.rows"),
     ("source", "catalog.pattern=other", "connection.url"),
     ("source", "connection.useSSL=true", "sslmode=verify-full"),
-    ("source", "connection.url=jdbc:oracle:thin:@h", "java-connectors.md"),
+    ("source", "connection.url=jdbc:oracle:thin:@h", "workers.md"),
     ("source", "column.mask.with.3.chars=a", "MaskField"),
     ("sink", "connection.url=jdbc:postgresql://h/lab?useSSL=true", "sslmode=verify-full"),
-    ("sink", "connection.url=jdbc:sqlserver://h;databaseName=a", "java-connectors.md"),
+    ("sink", "connection.url=jdbc:sqlserver://h;databaseName=a", "workers.md"),
     ("sink", "consumer.overide.group.id=a", "Did you mean consumer.override.group.id"),
     ("s3", "s3.sse.customer.key=hush", "s3.ssea.name"),
     ("http", "regex.patterns=a", "MaskField"),
@@ -115,7 +115,7 @@ def test_reporter_clients_can_read_only_allowed_files() -> None:
 
 def test_the_error_for_a_java_connector_explains_how_to_run_it() -> None:
     given = {"name": "a", "connector.class": "io.debezium.connector.mysql.MySqlConnector"}
-    assert "java-connectors.md" in str(asyncio.run(validate(worker_config(), given, [])))
+    assert "workers.md" in str(asyncio.run(validate(worker_config(), given, [])))
 
 
 def test_a_test_driver_detects_a_misspelled_setting() -> None:

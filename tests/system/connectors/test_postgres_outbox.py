@@ -31,7 +31,7 @@ KEYS = {
     "transforms.route.type": "io.debezium.transforms.outbox.EventRouter",
 }
 (RECOVERY,) = (
-    block.text for block in blocks(ROOT / "docs/connectors/cdc.md") if "test_decoding" in block.text
+    block.text for block in blocks(ROOT / "docs/connectors/cdc-recovery.md") if "test_decoding" in block.text
 )
 STOPPED = r"public\.outbox .* outside the publication"
 

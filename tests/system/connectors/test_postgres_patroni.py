@@ -17,8 +17,12 @@ def test_capture_starts_from_a_slot_that_patroni_created_on_a_busy_database(data
         create user patroni_capture replication password 'p';
         alter table beds owner to patroni_capture
     """)
-    steps = [block for block in blocks(ROOT / "docs/connectors/cdc.md") if block.language in ("sql", "yaml")]
-    for bed, step in enumerate(steps[-2:]):
+    steps = [
+        block
+        for block in blocks(ROOT / "docs/connectors/cdc-recovery.md")
+        if block.language in ("sql", "yaml")
+    ]
+    for bed, step in enumerate(steps[:2]):
         if step.language == "sql":
             database.execute(step.text.replace("ottla", "patroni_capture"))
         else:
