@@ -20,7 +20,7 @@ RUN_PAGES = [
     "docs/streams/tutorial.md",
     "docs/connect/writing-connectors.md",
     "docs/connect/transformations.md",
-    "docs/schemas/tutorial.md",
+    "docs/schemas/registry.md",
     "docs/clients/groups.md",
     "README.md",
     "docs/quickstart.md",

@@ -49,7 +49,7 @@ TERMS_BY_PAGE = {
     "operations/security": ["TLS SASL", "mTLS", "credential rotation"],
     "operations/maintenance": ["rolling upgrade", "rolling restart"],
     "operations/tiered-storage": ["tiered storage", "encryption at rest"],
-    "schemas/tutorial": ["schema evolution"],
+    "schemas/registry": ["schema evolution"],
     "server/guarantees": [
         *("fsync", "durability", "idempotence", "exactly-once"),
         *("log compaction", "retention", "tombstone"),
