@@ -4,7 +4,7 @@ import asyncio
 from heapq import nlargest
 from typing import Final
 
-from ottla.console.pages.connector_findings import connector_findings
+from ottla.console.pages.service_findings import connector_findings
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.cluster.findings import unchecked
 from ottla.overview.cluster.stopping import stop_blockers
