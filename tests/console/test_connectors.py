@@ -1,4 +1,4 @@
-"""Tests for what the Overview and the connector pages say about connectors."""
+"""Tests for what the Overview and the connector pages say about connectors and the schema registry."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -7,7 +7,8 @@ import pytest
 
 from ottla.client import TopicPartition
 from ottla.client.blocking import Admin
-from ottla.testing import Kafka
+from ottla.console.pages import service_findings
+from ottla.testing import Kafka, broker
 from tests.overview.letters import write_letters
 from tests.support.canned_service import canned_service
 from tests.support.console import Visitor, console
@@ -56,6 +57,37 @@ def test_the_overview_reports_that_connect_is_down(kafka: Kafka) -> None:
 
 def test_the_overview_does_not_mention_connect_unless_it_is_configured(visitor: Visitor) -> None:
     assert "Kafka Connect" not in visitor.get("/").text
+
+
+def test_the_overview_says_that_no_worker_responds_at_the_default_address(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    url = f"http://127.0.0.1:{free_ports(1)[0]}"
+    monkeypatch.setattr(service_findings, "_PRESUMED_CONNECT", [url])
+    with broker() as kafka, console(kafka.bootstrap, {"connect.url": url}) as visitor:
+        text = visitor.get("/").text
+    assert f"the connectors, because no worker responds at {url}." in text
+    assert "Kafka Connect is unavailable" not in text
+
+
+def test_the_overview_reports_a_schema_registry_only_while_it_fails(kafka: Kafka) -> None:
+    responses: dict[str, object] = {}
+    with canned_service(responses) as url, console(kafka.bootstrap, {"schema.registry.url": url}) as visitor:
+        assert "The schema registry is unavailable" in visitor.get("/").text
+        responses["/schemas/types"] = ["AVRO"]
+        assert "The schema registry is unavailable" not in visitor.get("/").text
+
+
+def test_the_overview_checks_the_default_registry_only_once_it_has_been_used(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    url = f"http://127.0.0.1:{free_ports(1)[0]}"
+    monkeypatch.setattr(service_findings, "_PRESUMED_REGISTRY", [url])
+    with broker() as kafka, console(kafka.bootstrap, {"schema.registry.url": url}) as visitor:
+        assert "schema registry" not in visitor.get("/").text
+        with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+            admin.create_topic("_schemas", 1)
+        wait_until(lambda: "The schema registry is unavailable" in visitor.get("/").text)
 
 
 def test_the_lag_of_a_paused_sink_counts_the_messages_that_wait(kafka: Kafka) -> None:

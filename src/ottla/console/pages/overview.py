@@ -4,13 +4,12 @@ import asyncio
 from heapq import nlargest
 from typing import Final
 
-from ottla.console.pages.service_findings import connector_findings
+from ottla.console.pages.service_findings import check_connect, registry_findings
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.cluster.findings import unchecked
 from ottla.overview.cluster.stopping import stop_blockers
 from ottla.overview.findings import Severity
 from ottla.overview.readers import wait_finding
-from ottla.overview.text import Text
 from ottla.web.messages import Response
 
 _TOP: Final = 6
@@ -24,12 +23,13 @@ async def show_overview(request: ConsoleRequest) -> Response:
     findings = list(snapshot.findings)
     skipped = unchecked(snapshot.cluster)
     if not request.watcher.error:
-        connectors, letters = await asyncio.gather(
-            connector_findings(request, snapshot), request.watcher.dead_letters.findings(_COUNTING_S)
+        connect, registry, letters = await asyncio.gather(
+            check_connect(request, snapshot),
+            registry_findings(request, snapshot),
+            request.watcher.dead_letters.findings(_COUNTING_S),
         )
-        findings += [*(connectors or ()), *letters]
-        if connectors is None:
-            skipped.append(Text("the connectors"))
+        findings += [*connect.findings, *registry, *letters]
+        skipped += connect.unchecked
 
     waits = [wait_finding(report, bootstrap) for report in snapshot.waits]  # shown in a separate table
     severities = [finding.severity for finding in (*findings, *waits)]
