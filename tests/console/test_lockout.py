@@ -48,6 +48,17 @@ def test_adding_a_likely_super_user_needs_confirmation(root: Visitor, name: str)
     assert root.post("/access/password", name=name, is_new="true", confirmed="on", **PASSWORD).status == 303
 
 
+def test_adding_a_user_who_is_listed_in_super_users_needs_confirmation() -> None:
+    with (
+        guarded_broker(super_users="User:ANONYMOUS;User:root; User:backup ;Group:eva") as (_, keys),
+        console("", keys) as visitor,
+    ):
+        root = logged_in(visitor, "root")
+        assert "probably a super user" in root.post("/access/password", name="backup", **PASSWORD).text
+        for name in ("back", "eva"):
+            assert root.post("/access/password", name=name, **PASSWORD).status == 303
+
+
 def test_admin_is_an_ordinary_name_if_there_is_no_authorizer(visitor: Visitor) -> None:
     assert visitor.post("/access/password", name="admin", **PASSWORD).status == 303
 

@@ -1,7 +1,7 @@
 """Detects changes to users and ACLs that could lock out the administrator or the brokers.
 
-Both the CLI and the console use these checks. No API reveals the super users or the brokers' principals, so
-the checks err on the side of caution.
+Both the CLI and the console use these checks. No API reveals the brokers' principals, and Apache Kafka also
+hides its super users, so the checks err on the side of caution.
 """
 
 from collections.abc import Collection, Iterable
@@ -81,7 +81,13 @@ async def password_lockout_reason(cluster: Cluster, user: str, mechanisms: Itera
 
 async def super_user_warning(cluster: Cluster, user: str) -> Text | None:
     """Return a warning if a new user may get a super user's principal, and with it full access."""
-    if user not in (*_USUAL_SUPER_USERS, user_of(cluster.settings)):
+    listed = {
+        principal.strip()
+        for value in await _broker_values(cluster, ["super.users"])
+        for principal in (value or "").split(";")
+    }
+    # The usual names count too, because the list may be hidden, and the controllers may have another one.
+    if f"User:{user}" not in listed and user not in (*_USUAL_SUPER_USERS, user_of(cluster.settings)):
         return None
     if await _described_acls(cluster, AclFilter(principal=f"User:{user}")) is None:
         return None
@@ -132,10 +138,15 @@ async def application_principals(cluster: Cluster) -> set[str]:
 
 async def broker_mechanisms(cluster: Cluster) -> set[str | None]:
     """Return the SASL mechanisms that brokers authenticate with. No API reveals their user names."""
+    names = ["sasl.mechanism.inter.broker.protocol", "sasl.mechanism.controller.protocol"]
+    return await _broker_values(cluster, names)
+
+
+async def _broker_values(cluster: Cluster, names: list[str]) -> set[str | None]:
+    """Return the values that these settings have on any broker that reveals them."""
     brokers = [
         ConfigResource(ConfigResourceType.BROKER, str(id_)) for id_ in (await cluster.refresh([])).nodes
     ]
-    names = ["sasl.mechanism.inter.broker.protocol", "sasl.mechanism.controller.protocol"]
     responses = await call_each(cluster, (describe_configs([broker], names=names) for broker in brokers))
     return {
         entry.value

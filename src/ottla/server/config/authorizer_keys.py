@@ -1,7 +1,8 @@
 """Settings for Kafka's authorizer.
 
-Kafka's broker configuration does not define these settings, so Kafka treats them like unknown settings: tools
-show them without their values, and altering them has no effect.
+Kafka's broker configuration does not define these settings, so Kafka hides their values like those of any
+unknown setting. Ottla shows them, so that tools can warn about creating a super user. Altering them has no
+effect.
 """
 
 from collections.abc import Mapping

@@ -9,6 +9,7 @@ from ottla.java.hash_order import hash_order
 from ottla.server.config.broker_configs import BrokerConfigs
 from ottla.server.config.defaults import default_replication_factor
 from ottla.server.config.definitions import (
+    AUTHORIZER,
     BROKER,
     CLIENT_METRICS,
     DYNAMIC_BROKER,
@@ -173,9 +174,9 @@ def _broker_entry(
 def _broker_type(name: str) -> str | None:
     """Return the type of a setting, or None. A listener prefix does not change the type."""
     for candidate in (name, *synonyms(name, with_listener_base=True)):
-        key = BROKER.get(candidate) or DYNAMIC_BROKER.get(candidate) or OWN_BROKER.get(candidate)
-        if key is not None:
-            return key.type
+        for definitions in (BROKER, DYNAMIC_BROKER, OWN_BROKER, AUTHORIZER):
+            if (key := definitions.get(candidate)) is not None:
+                return key.type
     return None
 
 
