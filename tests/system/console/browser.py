@@ -68,3 +68,12 @@ def check_page(page: Page, name: str) -> None:
             wait_until(lambda: overflows(page), equals=[], timeout_s=5, details=lambda: name)
         results = Axe().run(page)
         assert not results.violations_count, results.generate_report()
+
+
+def check_both_languages(page: Page, name: str) -> None:
+    """Check an English page, and the same page in Spanish. This reloads it."""
+    for language, other in (("en", "es"), ("es", "en")):
+        expect(page.locator("html")).to_have_attribute("lang", language)
+        check_page(page, f"{name}-{language}")
+        with page.expect_navigation():
+            page.locator(f"button[value={other}]").click()

@@ -1,5 +1,8 @@
 """Browser tests that pages stay current, and say so when a service fails."""
 
+import json
+import subprocess
+import sys
 from pathlib import Path
 from threading import Event
 
@@ -17,17 +20,9 @@ from tests.support.guarded import guarded_broker
 from tests.support.http_calls import call
 from tests.support.waiting import wait_until
 from tests.system.connect.worker_process import WorkerProcess, distributed
-from tests.system.console.browser import check_page
+from tests.system.console.browser import check_both_languages, check_page
 
 pytestmark = pytest.mark.needs("chromium")
-
-
-def check_both_languages(page: Page, name: str) -> None:
-    for language, other in (("en", "es"), ("es", "en")):
-        expect(page.locator("html")).to_have_attribute("lang", language)
-        check_page(page, f"{name}-{language}")
-        with page.expect_navigation():
-            page.locator(f"button[value={other}]").click()
 
 
 def test_a_failed_connector_leads_from_the_overview_to_its_own_dead_letters(page: Page, kafka: Kafka) -> None:
@@ -51,9 +46,13 @@ def test_a_failed_connector_leads_from_the_overview_to_its_own_dead_letters(page
         expect(page.get_by_role("dialog")).to_contain_text("This applies to 1 dead letter.")
 
 
-def test_the_schemas_page_says_that_the_registry_failed(page: Page, kafka: Kafka) -> None:
+def test_the_overview_and_the_schemas_page_say_that_the_registry_failed(page: Page, kafka: Kafka) -> None:
     responses: dict[str, object] = {}
     with canned_service(responses) as url, console(kafka.bootstrap, {"schema.registry.url": url}) as visitor:
+        page.goto(visitor.url)
+        expect(page.get_by_text("The schema registry is unavailable")).to_be_visible()
+        check_both_languages(page, "overview-failing-registry")
+
         page.goto(f"{visitor.url}/schemas")
         expect(page.get_by_text("The schema registry failed")).to_be_visible()
 
@@ -115,6 +114,10 @@ def test_a_paused_sink_shows_the_messages_that_wait(page: Page, kafka: Kafka, tm
         page.goto(f"{visitor.url}/connectors")
         expect(page.get_by_role("cell").last).to_have_text("50")
         check_both_languages(page, "connectors-paused")
+
+        show = [sys.executable, "-m", "ottla", "connect", "show", "paused", f"--connect={worker.url}"]
+        assert "Lag: 50" in subprocess.check_output(show, text=True)
+        assert json.loads(subprocess.check_output([*show, "--json"]))["connectors"][0]["lag"] == 50
 
 
 def test_the_overview_updates_around_a_focused_link_and_an_open_detail(page: Page, kafka: Kafka) -> None:

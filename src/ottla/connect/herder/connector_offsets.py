@@ -5,6 +5,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from ottla.client import Admin
+from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import as_connect_error
 from ottla.connect.api.snapshot_source import SnapshotRequest
@@ -54,6 +55,20 @@ class ConnectorOffsets:
             )
             for partition in sorted(committed)
         ]
+
+    async def lag(self, properties: Properties) -> int | None:
+        """Count the offsets after a sink's committed ones, or return None if it has never committed."""
+        clients = await self._worker.host.call(jobs.find_clients, properties)
+        if clients.group is None:
+            return None
+        with as_connect_error():
+            async with Admin(**clients.settings) as admin:
+                committed = await admin.fetch_group_offsets(clients.group)
+                starts = (await admin.find_offsets(dict.fromkeys(committed, EARLIEST))).complete()
+                ends = (await admin.find_offsets(dict.fromkeys(committed, LATEST))).complete()
+
+        lags = [max(0, ends[at].offset - max(committed[at].offset, starts[at].offset)) for at in committed]
+        return sum(lags) if lags else None
 
     async def change(self, name: str, properties: Properties, offsets: Sequence[SourceOffset] | None) -> None:
         """Set or delete the given offsets.

@@ -181,6 +181,9 @@ class Herder:
         await self.refresh()
         return await self._offsets.read(name, self.properties_of(name))
 
+    async def committed_lag(self, name: str) -> int | None:
+        return await self._offsets.lag(self.properties_of(name))
+
     async def request_snapshot(self, name: str, request: SnapshotRequest) -> None:
         """Store a snapshot request, and restart the source's task to apply it.
 

@@ -5,13 +5,16 @@ import json
 from http import HTTPStatus
 from typing import Any, Final
 
+from ottla.connect.api.errors import ConnectError
 from ottla.connect.core.status_state import ACTIVITY, State, Subject
 from ottla.connect.core.task_spec import TaskId
 from ottla.connect.rest.context import Context
+from ottla.protocol.errors import KafkaError
 from ottla.web.http_client import PeerUnreachable
 from ottla.web.messages import Request, Response, json_response
 
 _ASK_S: Final = 3
+_LAG_S: Final = 10
 _UNKNOWN: Final = dict.fromkeys(
     ("records", "failed_records", "duplicates", "lag", "last_error", "is_stalled", "waiting_records")
 )
@@ -23,6 +26,8 @@ async def get_overview(context: Context, request: Request) -> Response:
     """Return an overview of all workers, connectors and tasks.
 
     With `?scope=worker`, return only this worker's task progress. Workers use that scope to query each other.
+    With `?lag=NAME`, also return that sink's `lag` while its tasks can't measure it. This has to be requested,
+    because it starts a process and connects to the brokers.
     """
     if request.parameter("scope") == "worker":
         return json_response(_progress_here(context))
@@ -39,6 +44,10 @@ async def get_overview(context: Context, request: Request) -> Response:
         for url, (_, error) in zip(urls, responses, strict=True)
     ]
     connectors = [_connector(context, name, progress) for name in sorted(context.state.configs.connectors)]
+    for connector in connectors:
+        if connector["name"] == request.parameter("lag") and _lacks_lag(connector):
+            connector["lag"] = await _committed_lag(context, connector["name"])
+
     brokers = ",".join(context.state.config.bootstrap_servers)
     return json_response({"workers": workers, "connectors": connectors, "bootstrap_servers": brokers})
 
@@ -54,6 +63,19 @@ def _connector(context: Context, name: str, progress: _Progress) -> dict[str, An
             for task in context.state.configs.task_ids(name)
         ],
     }
+
+
+def _lacks_lag(connector: dict[str, Any]) -> bool:
+    lags = [task["lag"] for task in connector["tasks"]]
+    return connector["type"] == "sink" and (not lags or None in lags)
+
+
+async def _committed_lag(context: Context, name: str) -> int | None:
+    try:
+        async with asyncio.timeout(_LAG_S):
+            return await context.herder.committed_lag(name)
+    except (TimeoutError, ConnectError, KafkaError):  # the states are still useful without it
+        return None
 
 
 def _status(context: Context, name: str, subject: Subject) -> dict[str, Any]:

@@ -46,7 +46,7 @@ class WorkerClient:
                 raise ApplyRefused(
                     "The worker requires valid credentials. Pass them with --user or --command-config."
                 ) from None
-            if error.status == HTTPStatus.NOT_FOUND and path == "/ottla/overview":
+            if error.status == HTTPStatus.NOT_FOUND and path.startswith("/ottla/overview"):
                 raise ApplyRefused(f"The program at {self._url} is not an Ottla worker.") from None
             raise ApplyRefused(str(error)) from None
         except UnexpectedResponse:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Iterator
 from difflib import get_close_matches
 from typing import Any, Final
+from urllib.parse import quote
 
 import click
 
@@ -34,9 +35,13 @@ def command(endpoint: HttpEndpoint, name: str | None, **view: Any) -> int:
     return run_with_client(endpoint, lambda client: overview.show(_samples(client, name).__anext__, **view))
 
 
-async def fetch_overview(client: WorkerClient, name: str | None) -> Json:
-    """Return the workers and all connectors, or only the named one. Raises ApplyRefused if it is missing."""
-    overview: Json = await client.call("GET", "/ottla/overview")
+async def fetch_overview(client: WorkerClient, name: str | None, *, with_lag: bool = False) -> Json:
+    """Return the workers and all connectors, or only the named one. Raises ApplyRefused if it is missing.
+
+    With `with_lag`, a named sink has a `lag` if its tasks don't report one, which takes longer.
+    """
+    query = f"?lag={quote(name, safe='', errors='replace')}" if name and with_lag else ""
+    overview: Json = await client.call("GET", f"/ottla/overview{query}")
     if name is None:
         return overview
 
@@ -55,7 +60,7 @@ async def _samples(client: WorkerClient, name: str | None) -> AsyncIterator[Json
 
     while True:
         await asyncio.sleep(before_s + _SAMPLE_S - now_s() if before["connectors"] else 0)
-        overview = await fetch_overview(client, name)
+        overview = await fetch_overview(client, name, with_lag=True)
         add_rates(overview, before, now_s() - before_s)
         before = overview
         before_s = now_s()
@@ -100,6 +105,8 @@ def connector_screen(overview: Json) -> Screen:
     ]
     rows = [_task_row(connector, task) for task in connector["tasks"]]
     lines.append(table(_TASK_TITLES, rows) if rows else "No tasks.")
+    if connector.get("lag") is not None:
+        lines += ["", f"Lag: {format_number(connector['lag'])}, according to the committed offsets."]
     return lines + _notes(overview)
 
 
