@@ -1,13 +1,16 @@
 """Tests for the topic pages."""
 
 import re
+import time
 
 import pytest
 
-from ottla.client.blocking import Producer
-from ottla.testing import Kafka
+from ottla.client import TopicPartition
+from ottla.client.blocking import Admin, Producer
+from ottla.testing import Kafka, broker
 from tests.console.conftest import Audit
-from tests.support.console import Visitor
+from tests.support.console import Visitor, console
+from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.integration
 
@@ -84,6 +87,38 @@ def test_a_retention_preview_does_not_promise_to_delete_part_of_a_segment(
     assert "About 2 can stay" in text
     assert "within 7 d." in text
     assert "next retention check" not in text
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "unit"), [("retention.ms", "1000", "ms"), ("retention.bytes", "2000000", "B")]
+)
+def test_retention_deletes_at_least_what_the_preview_promises(key: str, value: str, unit: str) -> None:
+    later_ms = int(time.time() + 1_800) * 1000
+    with (
+        broker(log_initial_task_delay_ms=0, log_retention_check_interval_ms=100) as kafka,
+        Admin(bootstrap_servers=kafka.bootstrap) as admin,
+        console(kafka.bootstrap) as visitor,
+    ):
+        topic = kafka.topic(segment_bytes=2**20, retention_ms=-1)
+        with Producer(
+            bootstrap_servers=kafka.bootstrap, compression_type="none", batch_size=10_000
+        ) as producer:
+            for number in range(3_000):
+                producer.send(topic, bytes(2_000), timestamp_ms=1 if number < 2_000 else later_ms)
+
+        text = visitor.get(f"/topics/{topic}/settings/preview", key=key, value=f"{value} {unit}").text
+        counted, promised = (
+            int(number.replace(",", "")) for number in re.findall(r"bout ([\d,]+)", text)[:2]
+        )
+        assert 1_000 < promised < counted < 2_100
+
+        def deleted() -> int:
+            [start] = admin.find_offsets({TopicPartition(topic, 0): -2}).complete().values()
+            return start.offset
+
+        admin.alter_configs(topic, {key: value})
+        wait_until(lambda: deleted() >= promised)
+        assert deleted() <= counted
 
 
 def test_a_retention_preview_says_that_imported_records_stay_longer(visitor: Visitor, kafka: Kafka) -> None:
