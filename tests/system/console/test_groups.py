@@ -1,8 +1,10 @@
 """Browser tests for the group pages and topic explanations."""
 
 import asyncio
+import signal
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from playwright.sync_api import Page, expect
@@ -11,6 +13,8 @@ from ottla.client.blocking import Admin, Consumer, Producer, ShareConsumer
 from ottla.protocol.ids import TopicPartition
 from ottla.streams import App, Topic
 from ottla.testing import Kafka
+from tests.support.nodes.start_command import started, stop
+from tests.support.oracle.ports import free_ports
 from tests.system.console.browser import check_page
 
 pytestmark = pytest.mark.needs("chromium")
@@ -21,6 +25,17 @@ SCRIPT = "<img src=x onerror=alert(1)>"
 def admin(kafka: Kafka) -> Iterator[Admin]:
     with Admin(bootstrap_servers=kafka.bootstrap) as opened:
         yield opened
+
+
+@pytest.fixture
+def local_cluster(tmp_path: Path) -> Iterator[tuple[str, str]]:
+    """The brokers and the console of `ottla start --nodes 3`."""
+    [port] = free_ports(1)
+    with started(
+        ["cluster", "--nodes=3", "--port=0", f"--console-port={port}"], tmp_path, until="Ctrl-C"
+    ) as process:
+        yield (tmp_path / "out").read_text().split("connect to ")[1].split()[0], f"http://localhost:{port}"
+        stop(process, signal.SIGINT)
 
 
 def behind(kafka: Kafka, admin: Admin, topic: str, group: str, partitions: int = 3) -> None:
@@ -133,12 +148,14 @@ def test_a_share_group_shows_its_members_and_its_offsets_can_be_reset(
 
 
 @pytest.mark.slow
-def test_an_application_topology_is_shown_as_a_diagram(
-    page: Page, url: str, kafka: Kafka, admin: Admin
+def test_a_local_cluster_shows_an_application_topology_as_a_diagram(
+    page: Page, kafka: Kafka, local_cluster: tuple[str, str]
 ) -> None:
-    admin.create_topic("notes", partitions=2)
-    admin.create_topic("word-totals", partitions=2)
-    app = App("words", bootstrap_servers=kafka.bootstrap)
+    bootstrap, url = local_cluster
+    with Admin(bootstrap_servers=bootstrap) as admin:
+        admin.create_topic("notes", partitions=2)
+        admin.create_topic("word-totals", partitions=2)
+    app = App("words", bootstrap_servers=bootstrap)
     words = app.stream(Topic("notes", value=str)).flat_map_values(str.split, value=str)
     words.group_by(str.lower, key=str).count("counts").to(Topic("word-totals", key=str, value=int))
 
