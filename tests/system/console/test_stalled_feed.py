@@ -14,7 +14,7 @@ from tests.schemas.hl7_samples import admission
 from tests.support.console import console
 from tests.support.waiting import wait_until
 from tests.system.connectors.deployment import deployed
-from tests.system.console.browser import check_page
+from tests.system.console.browser import check_both_languages, check_page
 from tests.system.monitoring.prometheus import watching
 
 pytestmark = [pytest.mark.needs("chromium"), pytest.mark.needs("prometheus")]
@@ -78,10 +78,21 @@ def test_an_operator_unblocks_a_feed_from_the_console(page: Page, tmp_path: Path
             page.get_by_role("dialog").get_by_role("button", name="Replay").click()
         wait_until(lambda: stored, equals=[0, 2, 1])
 
+        page.goto(f"{visitor.url}/topics/adt/messages/0/1/consumers")
+        expect(page.get_by_role("row", name="sink:lab")).to_contain_text("replayed", ignore_case=True)
+        check_both_languages(page, "delivery-status")
+
         page.goto(f"{visitor.url}/topics/adt/messages/0/0/consumers")  # the receiver has lost this message
         page.get_by_role("link", name="Reprocess").click()
         check_page(page, "stalled-preview")
-        page.get_by_role("button", name="Send these messages again").click()
+        send = page.get_by_role("button", name="Send these messages again")
+        expect(send).to_be_visible()
+        page.get_by_label("Offsets").fill("0-2")
+        expect(send).to_have_count(0)  # editing the form withdraws its preview
+
+        page.get_by_label("Offsets").fill("0")
+        page.get_by_role("button", name="Preview").click()
+        send.click()
         expect(page.get_by_text("Complete", exact=True)).to_be_visible()
         check_page(page, "stalled-sent")
         assert stored == [0, 2, 1, 0]
