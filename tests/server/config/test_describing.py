@@ -1,7 +1,7 @@
 """Tests for the configs in DescribeConfigs responses."""
 
 from ottla.server.config.broker_configs import BrokerConfigs
-from ottla.server.config.describing import describe_topic
+from ottla.server.config.describing import describe_broker, describe_topic
 
 LISTED_BY_KAFKA = [
     "compression.type",
@@ -44,3 +44,14 @@ LISTED_BY_KAFKA = [
 def test_topic_configs_are_listed_in_the_same_order_as_in_kafka() -> None:
     listed = [config.name for config in describe_topic(BrokerConfigs({}), {})]
     assert [name for name in listed if name in LISTED_BY_KAFKA] == LISTED_BY_KAFKA
+
+
+def test_the_authorizer_settings_are_shown_although_kafka_hides_them() -> None:
+    shown = {"super.users": "User:admin;User:backup", "allow.everyone.if.no.acl.found": "true"}
+    described = {
+        config.name: (config.value, config.is_sensitive, config.is_read_only)
+        for config in describe_broker(BrokerConfigs({**shown, "plugin.token": "secret"}), broker_count=1)
+    }
+    for name, value in shown.items():
+        assert described[name] == (value, False, True)
+    assert described["plugin.token"] == (None, True, True)
