@@ -26,8 +26,8 @@ async def get_overview(context: Context, request: Request) -> Response:
     """Return an overview of all workers, connectors and tasks.
 
     With `?scope=worker`, return only this worker's task progress. Workers use that scope to query each other.
-    With `?lag=NAME`, also return that sink's `lag` while its tasks can't measure it. This has to be requested,
-    because it starts a process and connects to the brokers.
+    With `?lag=NAME`, also return that sink's `lag` while its tasks can't measure it. This has to be
+    requested, because it starts a process and connects to the brokers.
     """
     if request.parameter("scope") == "worker":
         return json_response(_progress_here(context))
