@@ -38,8 +38,14 @@ _STOPPED_S = 35
 
 
 def visit(page: Page, name: str, url: str) -> None:
-    page.goto(url, wait_until="networkidle" if name in ("messages", "search") else "load")
-    page.wait_for_timeout(1_500 * (name == "board"))
+    """Open a page, and wait for the parts that its scripts load."""
+    page.goto(url)
+    if name == "board":
+        page.frame_locator("#panel").get_by_role("button", name="Add a broker").wait_for()
+    elif name == "messages":
+        page.locator(".row").first.wait_for()
+    elif name == "search":
+        page.get_by_text("Searched to the end.").wait_for()
 
 
 def admit_eva(hospital: Hospital) -> None:
