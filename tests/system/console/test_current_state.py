@@ -166,3 +166,5 @@ def test_a_limited_user_is_told_what_is_hidden(page: Page) -> None:
             open_as("ana", "/transactions")
             expect(page.get_by_role("cell", name="Unknown")).to_be_visible()
             check_both_languages(page, "transactions-hidden")
+            page.get_by_title("Español").click()
+            expect(page.get_by_role("cell", name="Desconocido")).to_be_visible()
