@@ -202,11 +202,22 @@ def test_a_user_stays_logged_in_past_token_expiry_and_can_log_out(hospital: Hosp
     assert "patient-4711" not in (hospital.directory / "proxy.log").read_text()
 
 
-def test_a_shared_search_runs_after_the_login_at_keycloak(hospital: Hospital, page: Page) -> None:
-    with deployed(hospital):
-        log_in(page, f"{hospital.url}/shared/search#word=P-42&period=24h", "ana")
-        expect(page.get_by_role("searchbox")).to_have_value("P-42")
-        expect(page.get_by_text("Searched to the end.")).to_be_visible()
+def test_a_copied_search_link_works_after_the_login_at_keycloak(
+    hospital: Hospital, page: Page, browser: Browser
+) -> None:
+    with deployed(hospital), new_page(browser) as colleague:
+        page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+        log_in(page, f"{hospital.url}/search", "ana")
+        page.get_by_role("searchbox").press_sequentially("Quixote\n")
+        page.get_by_role("button", name="Copy link").click()
+        expect(page.get_by_role("button", name="Copied")).to_be_visible()
+
+        requested: list[str] = []
+        colleague.on("request", lambda request: requested.append(request.url))
+        log_in(colleague, page.evaluate("navigator.clipboard.readText()"), "ana")
+        expect(colleague.get_by_role("searchbox")).to_have_value("Quixote")
+        expect(colleague.get_by_text("Searched to the end.")).to_be_visible()
+        assert not [url for url in (*requested, colleague.url) if "Quixote" in url]
 
 
 def test_a_forged_token_grants_no_access(hospital: Hospital, page: Page) -> None:
