@@ -286,7 +286,15 @@ _DENIAL = {
         {"principal": "user:ana"},
         {"host": "ward.example"},
         {"principal": "ana, bob"},
+        {"host": "::1"},
+        {"host": "2001:DB8:0:0:0:0:0:1"},
+        {"host": "::ffff:10.0.0.7"},
         {"principal": "an*"},
+        {"principal": "*ana"},
+        {"principal": "a*a"},
+        {"principal": "ana;bob"},
+        {"principal": "User: ana"},
+        {"principal": "User:User:ana"},
         {"resource_name": "lab-*"},
         {"resource_name": "a, b"},
         {"resource_name": "lab results"},
@@ -297,6 +305,20 @@ _DENIAL = {
 )
 def test_an_acl_that_can_never_apply_is_rejected(anonymous: Visitor, change: dict[str, str]) -> None:
     assert logged_in(anonymous, "root").post("/access/acls", **_DENIAL | change).status == 400
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"host": "0:0:0:0:0:0:0:2"},
+        {"host": "2001:db8::/32"},
+        {"principal": "User:CN=*.ward.example,O=Hospital"},
+        {"principal": "User:Ana Ruiz"},
+    ],
+)
+def test_an_unusual_acl_that_can_apply_is_created(anonymous: Visitor, change: dict[str, str]) -> None:
+    acl = _DENIAL | {"principal": "User:ana"} | change
+    assert logged_in(anonymous, "root").post("/access/acls", **acl).status == 303
 
 
 def test_only_an_acl_that_exists_is_reported_as_deleted(anonymous: Visitor) -> None:

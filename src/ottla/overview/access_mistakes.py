@@ -4,6 +4,9 @@ Brokers accept both, so the commands and the console check them first. Otherwise
 up relying on a DENY that protects nothing.
 """
 
+from ipaddress import ip_network
+
+from ottla.java.inet_address import format_java_address
 from ottla.overview.text import Text
 from ottla.protocol.acls import (
     ALL_OPERATIONS,
@@ -38,14 +41,27 @@ def operation_mistake(acl: Acl) -> Text | None:
     return Text("A {kind} only supports the operations {names}.", kind=kind.name.lower(), names=names)
 
 
+def host_mistake(acl: Acl) -> Text | None:
+    """Explain why an ACL's host can never match a client, or return None if it can."""
+    if acl.host == WILDCARD:
+        return None
+    try:
+        ip_network(acl.host, strict=False)
+    except ValueError:
+        return Text("The host must be an IP address, a network or an asterisk. Host names never match.")
+
+    if "/" not in acl.host and (address := format_java_address(acl.host)) != acl.host:
+        return Text("Brokers compare addresses as text. Write this one as {address}.", address=address)
+    return None
+
+
 def name_mistake(acl: Acl) -> Text | None:
     """Explain why an ACL's principal or resource name is wrong, or return None if both are plausible.
 
     Kafka takes names literally, even if they look like patterns or lists.
     """
     kind, _, user = acl.principal.partition(":")
-    is_pattern = user != WILDCARD and user.endswith(WILDCARD)
-    if not user or (kind != "User" and kind.lower() == "user") or is_pattern or _is_list(user):
+    if (kind != "User" and kind.lower() == "user") or not (user == WILDCARD or _is_one_name(user)):
         return Text(
             "Invalid principal {name}. Use one full name, such as ana or User:ana, or * for everyone.",
             name=repr(acl.principal),
@@ -65,6 +81,13 @@ def name_mistake(acl: Acl) -> Text | None:
     if acl.resource_type == ResourceType.TOPIC and topic_name_error(name):
         return Text("Invalid resource name {name}. No topic can have this name.", name=repr(name))
     return None
+
+
+def _is_one_name(user: str) -> bool:
+    if not user or user != user.strip() or user.startswith("User:") or user.endswith(WILDCARD):
+        return False
+    is_certificate = "=" in user  # such as CN=*.ward.example,O=Hospital
+    return is_certificate or not any(char in user for char in "*,;")
 
 
 def _is_list(name: str) -> bool:

@@ -54,3 +54,26 @@ def test_an_administrator_logs_in_and_manages_a_user_with_an_acl(page: Page) -> 
 
         page.get_by_role("button", name="Log out").click()
         expect(page.get_by_role("heading", name="Log in")).to_be_visible()
+
+
+def test_a_user_or_an_acl_that_could_never_work_is_rejected_with_the_reason(page: Page) -> None:
+    with guarded_broker() as (_, keys), console("", keys) as visitor:
+        page.request.post(f"{visitor.url}/login", form={"name": "root", "password": "secret"})
+        page.goto(f"{visitor.url}/access")
+        page.get_by_role("button", name="Add a user").click()
+        page.get_by_role("textbox", name="Name").fill("josé")
+        page.get_by_role("textbox", name="Password").press_sequentially("secret\n")
+        expect(page.get_by_role("alert")).to_contain_text("SCRAM names are ASCII")
+
+        page.goto(f"{visitor.url}/access/acls")
+        page.get_by_role("button", name="Add an ACL").click()
+        page.keyboard.type("ana")
+        for name, host, reason in (
+            ("lab*", "*", "use a prefix"),
+            ("a, b", "*", "its own ACL"),
+            ("lab", "::1", "0:0:0:0:0:0:0:1"),
+        ):
+            page.get_by_role("textbox", name="Resource name").fill(name)
+            page.get_by_role("textbox", name="Host").fill(host)
+            page.get_by_role("button", name="Create").click()
+            expect(page.get_by_role("alert")).to_contain_text(reason)

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Mapping
 from http import HTTPStatus
-from ipaddress import ip_network
 from typing import Final, NamedTuple, TypeVar
 
 from ottla.client.administering import passwords
@@ -12,7 +11,7 @@ from ottla.client.core.call import Call
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.overview import lockout
-from ottla.overview.access_mistakes import name_mistake, operation_mistake, user_name_mistake
+from ottla.overview.access_mistakes import host_mistake, name_mistake, operation_mistake, user_name_mistake
 from ottla.overview.text import Text
 from ottla.protocol import acls
 from ottla.protocol.acls import Acl, AclFilter, PermissionType
@@ -119,7 +118,7 @@ async def create_acl(request: ConsoleRequest) -> Response:
         acl = acl._replace(principal=f"User:{acl.principal}")
     if acl.resource_type == CLUSTER.type:
         acl = acl._replace(resource_name=CLUSTER.name)
-    if mistake := _find_mistake(acl):
+    if mistake := name_mistake(acl) or operation_mistake(acl) or host_mistake(acl):
         raise HttpError(HTTPStatus.BAD_REQUEST, mistake)
 
     await request.audit("acl.create", **_acl_to_fields(acl))
@@ -200,19 +199,6 @@ async def _call_or_default(
         return await request.cluster.call(call), None
     except ApiError as error:
         return default, error
-
-
-def _find_mistake(acl: Acl) -> Text | None:
-    """Explain why an ACL can never match a request, or return None if it can."""
-    if mistake := name_mistake(acl) or operation_mistake(acl):
-        return mistake
-
-    try:
-        if acl.host != "*":
-            ip_network(acl.host, strict=False)
-    except ValueError:
-        return Text("The host must be an IP address, a network or an asterisk. Host names never match.")
-    return None
 
 
 def _acl_to_fields(acl: Acl) -> dict[str, str]:

@@ -6,7 +6,6 @@ The YAML files list ACLs by principal, where `ana` is short for `User:ana`.
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from ipaddress import ip_network
 from itertools import groupby, product
 from operator import attrgetter
 from typing import Any, Final
@@ -21,7 +20,7 @@ from ottla.operations.apply.change import (
     resource_error_context,
 )
 from ottla.operations.apply.declarations import AclRule
-from ottla.overview.access_mistakes import name_mistake, operation_mistake
+from ottla.overview.access_mistakes import host_mistake, name_mistake, operation_mistake
 from ottla.overview.lockout import possible_own_principals
 from ottla.protocol.acls import (
     ANY,
@@ -143,10 +142,8 @@ def operation_code(name: str) -> int:
 
 def check_acl(acl: Acl) -> None:
     """Reject an ACL that could never match."""
-    if mistake := operation_mistake(acl):
+    if mistake := operation_mistake(acl) or host_mistake(acl):
         raise ApplyRefused(mistake)
-    if acl.host != WILDCARD:
-        ip_network(acl.host)
 
 
 def _names(value: str | list[str] | bool) -> list[str]:
