@@ -8,7 +8,7 @@ import pytest
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
-from ottla.overview.records.decoding.decoding import DisplayRecord
+from ottla.overview.records.decoding.decoding import Content, DisplayRecord
 from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, encode, format_headers, parse_headers
 from ottla.overview.records.scanning.cursor import ReadRefused
@@ -163,7 +163,10 @@ def test_a_mismatch_names_the_field_and_what_it_must_be(
 
 @pytest.mark.parametrize(
     "text",
-    ['{"a":"b"}', '{\n  "a": "b=c"\n}', '[["a", "b"]]', '"a":"b"', "x=y\na: b", "ward:ICU", "ward ICU"],
+    [
+        *('{"a":"b"}', '{\n  "a": "b=c"\n}', '[["a", "b"]]', '"a":"b"'),
+        *("x=y\na: b", "ward:ICU", "ward ICU", "url:http://lab?a=b"),
+    ],
 )
 def test_headers_in_another_syntax_are_rejected(text: str) -> None:
     with pytest.raises(ReadRefused, match="name=text"):
@@ -172,6 +175,12 @@ def test_headers_in_another_syntax_are_rejected(text: str) -> None:
 
 def test_a_header_value_may_be_json() -> None:
     assert parse_headers('a={"b": 1}\nurn:c=d') == [("a", b'{"b": 1}'), ("urn:c", b"d")]
+
+
+def test_a_header_that_is_named_by_a_url_survives_editing() -> None:
+    headers = (("http://lab/id", Content("text", "7")),)
+    record = DisplayRecord("t", 0, 0, 0, None, None, headers, 0, is_dead_letter=False)
+    assert parse_headers(format_headers(record)) == [("http://lab/id", b"7")]
 
 
 def test_a_header_without_a_value_can_have_any_name() -> None:

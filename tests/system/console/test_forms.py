@@ -31,6 +31,21 @@ def test_the_first_form_of_a_new_console_has_the_topics_schema(
         expect(page.get_by_label("Key format")).to_have_value("text")
 
 
+def test_the_form_offers_a_schema_for_a_topic_with_a_subject_for_each_record(
+    page: Page, url: str, kafka: Kafka, registry: str
+) -> None:
+    topic = kafka.topic()
+    for subject in (f"{topic}-archive-value", f"{topic}-key"):
+        SchemaRegistry(registry).register_blocking(subject, ResolvedSchema("AVRO", '"string"'))
+    page.goto(f"{url}/topics/{topic}/messages/new")
+    expect(page.get_by_label("Value format")).to_have_value("text")
+
+    SchemaRegistry(registry).register_blocking(f"{topic}-ward.Pulse", ResolvedSchema("AVRO", SCHEMA))
+    page.reload()
+    expect(page.get_by_label("Value format")).to_have_value("schema")
+    expect(page.get_by_label("Value schema")).to_have_value(f"{topic}-ward.Pulse")
+
+
 def test_the_form_waits_for_a_slow_registry(page: Page, kafka: Kafka) -> None:
     def slow_versions() -> list[int]:
         Event().wait(1.5)
@@ -81,6 +96,50 @@ def test_a_lost_response_says_that_the_message_may_have_been_written(
     page.get_by_role("button", name="Produce").click()
     expect(page.get_by_role("alert")).to_contain_text("the message may have been written")
     assert kafka.read(topic, 1)[0].value == b"once"
+
+
+def test_a_stray_line_break_in_the_key_and_a_mistyped_header_are_rejected(
+    page: Page, url: str, kafka: Kafka
+) -> None:
+    page.goto(f"{url}/topics/{(topic := kafka.topic())}/messages/new")
+    page.locator("[name=key]").press_sequentially("P-42\n")
+    page.get_by_label("Headers").fill("ward:ICU")
+    for problem, name, correction in (("line break", "key", "P-42"), ("name=text", "headers", "ward=ICU")):
+        page.get_by_role("button", name="Produce").click()
+        expect(page.get_by_role("alert")).to_contain_text(problem)
+        page.locator(f"[name={name}]").fill(correction)
+
+    page.get_by_role("button", name="Produce").click()
+    expect(page.get_by_text("at offset 0.")).to_be_visible()
+    [record] = kafka.read(topic, 1)
+    assert (record.key, record.header("ward")) == (b"P-42", "ICU")
+
+
+def test_latin_1_hl7_keeps_its_bytes_when_only_the_key_is_edited(page: Page, url: str, kafka: Kafka) -> None:
+    message = "MSH|^~\\&|ADT||||20260101||ADT^A01|1|P|2.5\rPID|1||P-42||Muñoz^José\r".encode("latin-1")
+    kafka.produce(topic := kafka.topic(), message)
+    page.goto(f"{url}/topics/{topic}/messages/0/0/edit")
+    page.get_by_label("Key format").select_option("text")
+    page.locator("[name=key]").fill("P-42")
+    page.get_by_role("button", name="Produce").click()
+    expect(page.get_by_text("at offset 1.")).to_be_visible()
+    assert kafka.read(topic, 2)[1].value == message
+
+
+def test_a_schema_error_names_the_field_and_the_pinned_version(
+    page: Page, url: str, kafka: Kafka, registry: str
+) -> None:
+    topic = kafka.topic()
+    SchemaRegistry(registry).register_blocking(f"{topic}-value", ResolvedSchema("AVRO", SCHEMA))
+    page.goto(f"{url}/topics/{topic}/messages/new")
+    page.get_by_role("button", name="Produce").click()
+    expect(page.get_by_text("at offset 0.")).to_be_visible()
+
+    page.goto(f"{url}/topics/{topic}/messages/0/0/edit")
+    page.locator("[name=value]").fill('{"pulse": 72, "ward": "ICU"}')
+    page.get_by_role("button", name="Produce").click()
+    expect(page.get_by_role("alert")).to_contain_text("Not in the schema: ward.")
+    expect(page.get_by_role("alert")).to_contain_text(f"version 1 of {topic}-value")
 
 
 def test_editing_a_form_withdraws_its_preview(page: Page, url: str, kafka: Kafka) -> None:

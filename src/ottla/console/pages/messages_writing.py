@@ -190,22 +190,40 @@ async def _first_draft(request: ConsoleRequest, part: str) -> Draft:
 
     If the registry doesn't say which, the draft has no format, so that the user has to choose one.
     """
-    subject = f"{request.parts['topic']}-{part}"
     services = request.watcher.services
     if not services.schemas.urls:
         return Draft()
 
     try:
         async with asyncio.timeout(_REGISTRY_WAIT_S):
-            await services.schemas.call("GET", "subjects", subject, "versions")
-    except (HttpError, TimeoutError) as error:
-        has_no_schema = isinstance(error, HttpError) and error.status == HTTPStatus.NOT_FOUND
-        return Draft() if has_no_schema else Draft(format="")
+            subject = await _find_subject(request, part)
+    except (HttpError, TimeoutError):
+        return Draft(format="")
+    if subject is None:
+        return Draft()
 
     with suppress(TimeoutError):
         async with asyncio.timeout(_REGISTRY_WAIT_S):
-            return await run_in_thread(example_draft, subject, services.record_schemas)
-    return Draft("schema")
+            example = await run_in_thread(example_draft, subject, services.record_schemas)
+            return example._replace(schema=subject)
+    return Draft("schema", schema=subject)
+
+
+async def _find_subject(request: ConsoleRequest, part: str) -> str | None:
+    """Return the subject for a key or a value, which may be named after a record. Raises HttpError."""
+    topic = request.parts["topic"]
+    registry = request.watcher.services.schemas
+    try:
+        await registry.call("GET", "subjects", f"{topic}-{part}", "versions")
+    except HttpError as error:
+        if error.status != HTTPStatus.NOT_FOUND:
+            raise
+    else:
+        return f"{topic}-{part}"
+
+    subjects = await registry.get(list[str], "subjects") if part == "value" else []
+    own = [name for name in subjects if name.rpartition("-")[0] == topic and name != f"{topic}-key"]
+    return min(own, default=None)
 
 
 def _form(

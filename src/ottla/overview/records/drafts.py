@@ -26,11 +26,11 @@ from ottla.schemas.json_text import depth_of
 
 _EDITED_MAX: Final = 2**20
 _BASE64: Final = ":base64"
-_ESCAPED_IN_NAMES: Final = re.compile(r'[%=\0-\x1f]|^[\s{["]|\s$|:(?=base64$|\s)').sub
+_ESCAPED_IN_NAMES: Final = re.compile(r'[%=\0-\x1f]|^[\s{["]|\s$|:(?=base64$|\s|//)').sub
 _OTHER_SEPARATOR: Final = re.compile(r"[:\s]")
 """In a line without `=`, these characters suggest that a value was intended, as in `ward:ICU`."""
-_OTHER_HEADER_SYNTAX: Final = re.compile(r'\s*[{["]|[^=]*:\s')
-"""Matches JSON and HTTP's `name: text`, which would otherwise become a header's name."""
+_OTHER_HEADER_SYNTAX: Final = re.compile(r'\s*[{["]|[^=]*:(\s|//)')
+"""Matches JSON, HTTP's `name: text` and `name:URL`, which would otherwise become a header's name."""
 
 
 class Draft(NamedTuple):
