@@ -140,6 +140,19 @@ def test_the_preview_for_adding_partitions_warns_that_keys_move(visitor: Visitor
     assert "from 2 to 5. Moves keys" in shown.text
 
 
+def test_a_setting_that_has_changed_since_its_preview_is_not_overwritten(
+    visitor: Visitor, kafka: Kafka
+) -> None:
+    path = f"/topics/{kafka.topic(retention_ms=2_000_000)}/settings"
+    preview = visitor.get(f"{path}/preview", key="retention.ms", value="1 h")
+    form = dict(re.findall('name="(key|value|old)" value="(.*?)"', preview.html))
+    assert visitor.post(path, **form | {"value": "365 d"}).status == 303
+
+    refused = visitor.post(path, **form)
+    assert refused.status == 409
+    assert "has changed since the preview" in refused.text
+
+
 def test_emptying_keeps_the_messages_that_arrive_after_the_preview(visitor: Visitor, kafka: Kafka) -> None:
     topic = kafka.topic()
     kafka.produce(topic, b"1", b"2")

@@ -49,7 +49,7 @@ def test_a_topic_is_created_changed_and_deleted(page: Page, url: str) -> None:
     page.get_by_role("button", name="Delete these messages").click()
     page.get_by_label("To confirm").fill("lab-results")
     page.keyboard.press("Enter")
-    expect(page.get_by_text("The topic lab-results was emptied.")).to_be_visible()
+    expect(page.get_by_text("The previewed messages were deleted.")).to_be_visible()
 
     page.get_by_role("link", name="Settings").click()
     page.get_by_role("link", name="Delete the topic").click()

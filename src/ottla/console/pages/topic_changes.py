@@ -5,7 +5,7 @@ from collections.abc import Awaitable
 from http import HTTPStatus
 from typing import Final
 
-from ottla.client.administering.configs import alter_configs
+from ottla.client.administering.configs import alter_configs, describe_configs
 from ottla.console.pages.topic_identity import check_identity, identity
 from ottla.console.pages.topics import count_field, snapshot_with_topic
 from ottla.console.request import ConsoleRequest, Page
@@ -24,8 +24,9 @@ async def preview_setting(request: ConsoleRequest) -> Response:
     partitions = (await snapshot_with_topic(request)).topics[request.parts["topic"]]
     key = request.query.get("key", "").strip()
     value = request.query.get("value")
+    old = await _current_value(request, key)
     planning = TopicPlanner(request.cluster, partitions).settings({key: value})
-    return await _preview(request, "topic_setting.html", planning, key=key, value=value)
+    return await _preview(request, "topic_setting.html", planning, key=key, value=value, old=old)
 
 
 async def change_setting(request: ConsoleRequest) -> Response:
@@ -36,10 +37,21 @@ async def change_setting(request: ConsoleRequest) -> Response:
     await request.audit("topic.configure", topic=name, setting=key, value=value)
 
     await check_identity(request, [name])
+    # The preview's warnings about lost data only hold for the value that it started from.
+    if "old" in request.form and request.form["old"] != await _current_value(request, key):
+        text = Text("{key} has changed since the preview. Preview the change again.", key=key)
+        raise HttpError(HTTPStatus.CONFLICT, text)
+
     added = {} if value is None else {key: to_base_unit(key, value)}
     await alter_configs(request.cluster, name, added, deleted=[] if added else [key])
     await request.watcher.refresh()
     return request.redirect(request.url("topics", name, "settings"), Text("{key} was changed.", key=key))
+
+
+async def _current_value(request: ConsoleRequest, key: str) -> str:
+    name = request.parts["topic"]
+    entries = (await describe_configs(request.cluster, [name]))[name]
+    return next((entry.value or "" for entry in entries if entry.name == key), "")
 
 
 async def preview_emptying(request: ConsoleRequest) -> Response:
@@ -66,7 +78,7 @@ async def empty_topic(request: ConsoleRequest) -> Response:
     previewed = [partition._replace(end=end) for partition, end in zip(partitions, ends, strict=False)]
     await (await TopicPlanner(request.cluster, previewed).plan_emptying()).make()
     await request.watcher.refresh()
-    return request.redirect(request.url("topics", name), Text("The topic {name} was emptied.", name=name))
+    return request.redirect(request.url("topics", name), Text("The previewed messages were deleted."))
 
 
 async def preview_partitions(request: ConsoleRequest) -> Response:
