@@ -50,9 +50,9 @@ def payloads(topic: str) -> list[bytes | None]:
 
 def test_repeated_requests_publish_each_event_only_once() -> None:
     assert admit("A-1", ANA) == admit("A-1", ANA) == "A1"
-    for _ in range(2):
-        prescribe("A-1", "insulin")
-        discharge("A-1")
+    for is_new in (True, False):
+        assert prescribe("A-1", "insulin") is is_new
+        assert discharge("A-1") is is_new
     assert len(payloads("prescriptions")) == 1
     published = [events.admissions.value.deserialize(payload) for payload in payloads("admissions")]
     assert published == [Admitted("A-1", "P-1", "A1"), Discharged("A-1", "A1")]
@@ -85,6 +85,14 @@ def test_repeating_an_admission_corrects_the_name() -> None:
     assert names == ["Ana Gracia", "Ana García"]
 
 
+def test_a_former_patient_is_not_overwritten_by_someone_with_another_birth_date() -> None:
+    admit("A-1", ANA)
+    discharge("A-1")
+    with pytest.raises(HTTPException, match="another date of birth"):
+        admit("A-2", Arrival("P-1", "Li Wei", date(1990, 1, 1)))
+    assert admit("A-2", replace(ANA, name="Ana García Ruiz")) == "A1"
+
+
 def test_an_admission_that_has_ended_cannot_be_repeated() -> None:
     admit("A-1", ANA)
     discharge("A-1")
@@ -113,7 +121,15 @@ def test_a_rejected_admission_publishes_no_event() -> None:
 
 def test_an_erased_patient_leaves_only_a_tombstone() -> None:
     admit("A-1", ANA)
+    assert [erase("P-1"), erase("P-1")] == [True, False]
+    assert payloads("patients") == [None]
+
+
+def test_repeating_an_admission_does_not_restore_an_erased_name() -> None:
+    admit("A-1", ANA)
     erase("P-1")
+    with pytest.raises(HTTPException, match="was erased"):
+        admit("A-1", ANA)
     assert payloads("patients") == [None]
 
 

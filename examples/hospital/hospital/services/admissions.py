@@ -141,17 +141,22 @@ def admit(admission: Id, arrival: Arrival) -> str:
     Repeating the request with another name or birth date corrects them.
     """
     with transaction() as connection:
+        known = find_patient(connection, arrival.patient)
         if existing := find_stay(connection, admission):
             if existing.patient != arrival.patient:
                 raise HTTPException(409, "This id belongs to the admission of another patient.")
             if not existing.taken_bed:
                 raise HTTPException(409, "This admission has ended. Choose a new id.")
+            if not known:
+                raise HTTPException(409, "This patient's name was erased.")
             save_patient(connection, arrival)
             return str(existing.taken_bed)
 
         taken = taken_beds(connection)
         if arrival.patient in taken.values():
             raise HTTPException(409, "This patient has a bed already.")
+        if known and known.born != arrival.born:  # probably a mistyped id
+            raise HTTPException(409, "This id belongs to a patient with another date of birth.")
         if not (bed := next((bed for bed in BEDS if bed not in taken), None)):
             raise HTTPException(409, "All beds are taken.")
 
@@ -182,11 +187,13 @@ def move(admission: Id, bed: Id) -> None:
 
 
 @app.put("/admissions/{admission}/discharge")
-def discharge(admission: Id) -> None:
+def discharge(admission: Id) -> bool:
+    """Discharge a patient, and return whether that is new. Retrying is safe."""
     with transaction() as connection:
         if bed := require_stay(connection, admission).taken_bed:
             connection.execute(stays.update().where(stays.c.id == admission).values(taken_bed=None))
             publish(connection, events.admissions, bed, Discharged(admission, bed))
+    return bed is not None
 
 
 @app.put("/admissions/{admission}/prescriptions/{drug}")
@@ -211,12 +218,15 @@ def list_admissions(current: bool = False) -> list[dict[str, Any]]:
 
 
 @app.delete("/patients/{patient}")
-def erase(patient: Id) -> None:
-    """Delete a patient's name here, and tell all services to do the same."""
+def erase(patient: Id) -> bool:
+    """Delete a patient's name here, and tell all services to do the same.
+
+    Returns whether the name was still here.
+    """
     with transaction() as connection:
         if not connection.scalar(stays.select().where(stays.c.patient == patient)):
             raise HTTPException(404, "There is no such patient.")
-        connection.execute(patients.delete().where(patients.c.id == patient))
+        deleted = connection.execute(patients.delete().where(patients.c.id == patient)).rowcount
         connection.execute(
             outbox.delete().where(outbox.c.topic == events.patients.name, outbox.c.key == patient)
         )
@@ -226,6 +236,7 @@ def erase(patient: Id) -> None:
         with database.connect() as connection:
             # The WAL still contains the old pages.
             connection.exec_driver_sql("PRAGMA wal_checkpoint(TRUNCATE)")
+    return deleted > 0
 
 
 @app.get("/outbox/health")
@@ -233,6 +244,10 @@ async def outbox_health(request: Request) -> JSONResponse:
     """Report whether the outbox is being pruned. Admitting patients doesn't depend on this."""
     health = request.state.supervisor.health
     return JSONResponse(str(health), 200 if health.is_ready else 503)
+
+
+def find_patient(connection: sql.Connection, patient: str) -> sql.Row[Any] | None:
+    return connection.execute(patients.select().where(patients.c.id == patient)).first()
 
 
 def find_stay(connection: sql.Connection, admission: str) -> sql.Row[Any] | None:
@@ -258,7 +273,7 @@ def taken_beds(connection: sql.Connection) -> dict[str, str]:
 
 def save_patient(connection: sql.Connection, arrival: Arrival) -> None:
     row = (arrival.patient, arrival.name, arrival.born)
-    if connection.execute(patients.select().where(patients.c.id == arrival.patient)).first() != row:
+    if find_patient(connection, arrival.patient) != row:
         connection.execute(patients.delete().where(patients.c.id == arrival.patient))
         connection.execute(patients.insert().values(row))
         publish(connection, events.patients, arrival.patient, Patient(arrival.name, arrival.born))

@@ -7,6 +7,7 @@ const $ = (selector, root = document) => root.querySelector(selector);
 const cards = new Map();
 const ALERTS = ["no pulse", "slow pulse", "fast pulse", "no signal"];
 const attempts = new Map(); // The admission id for each patient until it succeeds, which makes a retry safe.
+const shown = new Set(); // The admissions that have reached the board.
 let state;
 let chosen; // An admission, not a bed, so that a form can never reach the bed's next patient.
 
@@ -33,6 +34,10 @@ function alertOf(bed) {
   return alerts.find(({ kind }) => kind === "no pulse") ?? alerts.at(-1);
 }
 
+function hasPulse({ pulses }, within_ms) {
+  return state.now_ms - pulses.at(-1)?.at_ms < within_ms;
+}
+
 /** Build the pulse curve, leaving a gap wherever the monitor was silent. */
 function curveOf(pulses) {
   return pulses.map(({ at_ms, per_minute }, at) =>
@@ -53,24 +58,26 @@ function drawBed(bed) {
     cards.set(bed.bed, copyOf("#bed"));
     $("#beds").replaceChildren(...[...cards.keys()].sort().map((name) => cards.get(name)));
   }
-  const alert = alertOf(bed), last = bed.pulses.at(-1);
+  if (bed.admission) shown.add(bed.admission);
+  const alert = alertOf(bed);
   const news = alert ?? bed.timeline.findLast(({ kind }) => !ALERTS.includes(kind));
   const card = fill(cards.get(bed.bed), {
     ".label": bed.bed,
     ".name": bed.admission ? (bed.name ?? translate("(no name)")) : translate("Free"),
-    ".pulse": last && state.now_ms - last.at_ms < 5000 ? last.per_minute : bed.admission ? "–" : "",
+    ".pulse": hasPulse(bed, 5000) ? bed.pulses.at(-1).per_minute : bed.admission ? "–" : "",
     ".news": translate(news?.text ?? ""),
   });
   $("path", card).setAttribute("d", curveOf(bed.pulses));
   card.dataset.state = alert?.kind ?? (bed.admission ? "taken" : "free");
   card.ariaPressed = bed.admission === chosen;
-  card.onclick = () => choose(bed.admission);
+  // Keep the chosen patient while a form is waiting, so that its result appears under the right name.
+  card.onclick = () => $("#actions button:disabled") || choose(bed.admission);
 }
 
 function drawPatient(bed) {
   $("#patient h2").textContent = bed
     ? `${bed.name ?? translate("(no name)")} (${bed.patient}), ${translate(`bed ${bed.bed}`)}`
-    : translate("Choose a patient's bed");
+    : translate(chosen && !shown.has(chosen) ? "Admitted, but not on the board yet" : "Choose a patient's bed");
   $("#actions").hidden = !bed;
   const entries = (bed?.timeline ?? []).map(({ at_ms, kind, text }) =>
     fill(copyOf("#entry"), { time: new Date(at_ms).toLocaleTimeString("sv"), ".text": translate(text), ".kind": translate(kind) }));
@@ -85,14 +92,20 @@ function drawFreeBeds(select) {
   }
 }
 
+/** Explain why the board can't be trusted. Without any pulses, the monitoring service is probably down. */
+function outageOf(taken) {
+  if (!state.is_live) return "Kafka is unavailable. Pulses and alerts are not up to date.";
+  if (taken.length && !taken.some((bed) => hasPulse(bed, 10000))) return "No pulses are arriving. Alerts are not up to date.";
+}
+
 function draw() {
   chosen ??= state.beds.findLast(({ admission }) => admission)?.admission;
   state.beds.forEach(drawBed);
   drawPatient(state.beds.find(({ admission }) => admission === chosen));
   drawFreeBeds($("#move select"));
-  const taken = state.beds.filter(({ admission }) => admission).length, alerts = state.beds.filter(alertOf).length;
-  $("#status").textContent = translate(
-    state.is_live ? `${taken} beds taken, ${alerts} with an alert` : "Kafka is unavailable. Pulses and alerts are not up to date.");
+  const taken = state.beds.filter(({ admission }) => admission), outage = outageOf(taken);
+  $("#status").textContent = translate(outage ?? `${taken.length} beds taken, ${state.beds.filter(alertOf).length} with an alert`);
+  document.body.className = outage ? "stale" : "";
   if (state.console) Object.assign($("#console"), { href: state.console, hidden: false });
   if (state.panel && $("#panel").hidden) Object.assign($("#panel"), { src: `${state.panel}?lang=${language}`, hidden: false });
 }
@@ -101,7 +114,6 @@ async function update() {
   try {
     state = await (await fetch("state", { signal: AbortSignal.timeout(5000) })).json();
     draw();
-    document.body.className = state.is_live ? "" : "stale";
   } catch {
     $("#status").textContent = translate("The board is down. This is its last state.");
     document.body.className = "stale";
@@ -112,7 +124,8 @@ async function update() {
 const urlOf = (...parts) => `${state.admissions}/admissions/${parts.map(encodeURIComponent).join("/")}`;
 
 onSubmit("admit", async (arrival) => {
-  const admission = attempts.get(arrival.patient) ?? `S-${crypto.randomUUID().slice(0, 8)}`;
+  const unconfirmed = attempts.get(arrival.patient);
+  const admission = unconfirmed && !shown.has(unconfirmed) ? unconfirmed : `S-${crypto.randomUUID().slice(0, 8)}`;
   attempts.set(arrival.patient, admission);
   const bed = await put(urlOf(admission), arrival);
   attempts.delete(arrival.patient);
@@ -120,7 +133,7 @@ onSubmit("admit", async (arrival) => {
   return `Admitted to bed ${bed}`;
 });
 onSubmit("move", ({ bed }) => put(urlOf(chosen, "beds", bed)).then(() => `Moved to bed ${bed}`));
-onSubmit("discharge", () => put(urlOf(chosen, "discharge")).then(() => "Discharged"));
+onSubmit("discharge", async () => ((await put(urlOf(chosen, "discharge"))) ? "Discharged" : "Already discharged"));
 onSubmit("prescribe", async ({ drug }) =>
   (await put(urlOf(chosen, "prescriptions", drug.toLowerCase()))) ? `Prescribed ${drug}` : `${drug} was already prescribed`);
 
