@@ -56,12 +56,17 @@ class Buttons:
         self.pressed = Counter[str]()
         self._hospital, self._dice, self._began_s = hospital, random.Random(seed), time.monotonic()
 
-    def press(self, name: str) -> None:
+    def press(self, name: str) -> str | None:
+        """Press a button, and return the reason if the hospital refuses."""
         state, total_mb = self._hospital.state()["check"]["state"], sum(memory_mb(self._hospital).values())
         print(f"{self._elapsed_s():5.0f} s  {total_mb:5} MB  {state:8} {name}", flush=True)
-        with suppress(CalledProcessError):  # it is refused, as is a seventh broker
+        try:
             self._hospital.run(name)
-            self.pressed[name] += 1
+        except CalledProcessError as refusal:
+            print(f"{'':29}refused: {refusal.output.strip()}", flush=True)
+            return refusal.output
+        self.pressed[name] += 1
+        return None
 
     def press_at_random(self, names: set[str], until_s: float) -> None:
         """Return when the time is over and the hospital is whole again."""
@@ -85,7 +90,8 @@ def press_pairs(directory: Path, first: str) -> None:
         assert hospital.state()["faults"].keys() == set(FAULTS)
         buttons = Buttons(hospital, seed=0)
         for name in (_ADD_BROKER, *(name for second in FAULTS for name in (first, second)), first):
-            buttons.press(name)
+            refusal = buttons.press(name)
+            assert refusal is None or "brokers are enough" in refusal, "only a seventh broker is refused"
             hospital.wait_until_whole()
 
 
