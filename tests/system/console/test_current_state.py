@@ -46,6 +46,22 @@ def test_a_failed_connector_leads_from_the_overview_to_its_own_dead_letters(page
         expect(page.get_by_role("dialog")).to_contain_text("This applies to 1 dead letter.")
 
 
+def test_the_overview_and_the_map_say_that_connect_is_down(page: Page, kafka: Kafka) -> None:
+    with canned_service({}) as worker, console(kafka.bootstrap, {"connect.url": worker}) as visitor:
+        page.goto(visitor.url)
+        expect(page.get_by_text("Kafka Connect is unavailable")).to_be_visible()
+        page.goto(f"{visitor.url}/map")
+        expect(page.get_by_text("The map has no connectors")).to_be_visible()
+        check_both_languages(page, "map-without-connect")
+
+
+def test_a_page_says_so_when_its_update_gets_no_response(page: Page, url: str) -> None:
+    page.add_init_script("AbortSignal.timeout = AbortSignal.timeout.bind(AbortSignal, 1)")
+    page.goto(url)
+    page.route(f"{url}/", lambda _: None)
+    expect(page.get_by_role("alert")).to_contain_text("not responding")
+
+
 def test_the_overview_and_the_schemas_page_say_that_the_registry_failed(page: Page, kafka: Kafka) -> None:
     responses: dict[str, object] = {}
     with canned_service(responses) as url, console(kafka.bootstrap, {"schema.registry.url": url}) as visitor:
@@ -148,6 +164,7 @@ def test_a_limited_user_is_told_what_is_hidden(page: Page) -> None:
     with guarded_broker() as (kafka, keys), console("", keys) as anonymous:
         topic = kafka.topic()
         allow_reading(logged_in(anonymous, "root"), "ana", topic)
+        allow_reading(logged_in(anonymous, "root"), "anabel", "payroll")
 
         def open_as(name: str, path: str) -> None:
             page.request.post(f"{anonymous.url}/login", form={"name": name, "password": "secret"})
@@ -156,6 +173,8 @@ def test_a_limited_user_is_told_what_is_hidden(page: Page) -> None:
         open_as("root", "/access?q=ana")
         page.get_by_role("link", name="Permissions").click()
         expect(page.get_by_text("These ACLs apply to User:ana")).to_be_visible()
+        expect(page.get_by_role("table")).to_contain_text(topic)
+        expect(page.get_by_role("table")).not_to_contain_text("payroll")
         check_both_languages(page, "permissions")
 
         producer = Producer(

@@ -25,3 +25,13 @@ def test_selected_dead_letters_are_replayed(page: Page, kafka: Kafka) -> None:
         page.get_by_role("button", name="ES", exact=True).click()
         expect(page.get_by_text("Reenvío solicitado")).to_have_count(2)
         check_page(page, "dead-letters")
+
+
+def test_letters_of_an_unknown_consumer_have_no_link_that_would_include_other_letters(
+    page: Page, url: str, kafka: Kafka
+) -> None:
+    write_letters(kafka.bootstrap, topic := f"{kafka.topic()}.failed", None, reader="")
+    page.goto(f"{url}/dead-letters")
+    row = page.get_by_role("row", name=topic)
+    expect(row.get_by_role("rowheader")).to_have_text("Unknown consumer")
+    expect(row.get_by_role("link")).to_have_text([topic])

@@ -2,13 +2,16 @@
 
 import json
 import time
+from decimal import Decimal
 from pathlib import Path
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import parse_qs, urlencode, urlsplit
 
 import pytest
 from playwright.sync_api import Page, expect
 
+from ottla.client import Topic
 from ottla.client.blocking import Producer
+from ottla.client.schemas import Avro, SchemaRegistry
 from ottla.testing import Kafka
 from tests.overview.records.matching.test_exact_matches import HL7
 from tests.overview.records.topics import T0
@@ -113,6 +116,49 @@ def test_a_copied_link_has_fixed_times_and_loses_its_fragment_on_arrival(
     colleague.goto(page.url)
     expect(colleague.get_by_role("alert")).to_contain_text("This address doesn't include the search.")
     check_page(colleague, "search-without-filters")
+
+
+@pytest.mark.parametrize("address", ["topics/{}/messages?q=P-42", "search?topics={}&word=P-42"])
+def test_a_link_with_unknown_parameters_shows_a_notice_and_no_records(
+    page: Page, url: str, kafka: Kafka, address: str
+) -> None:
+    kafka.produce(topic := kafka.topic(), b"P-7")
+    page.goto(f"{url}/{address.format(topic)}", wait_until="networkidle")
+    expect(page.get_by_role("alert")).to_be_visible()
+    expect(page.locator(".row")).to_have_count(0)
+
+
+def test_until_without_from_shows_only_the_earlier_messages(page: Page, url: str, kafka: Kafka) -> None:
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        topic = kafka.topic()
+        for number in range(200):
+            producer.enqueue(topic, f"P-{number}", timestamp_ms=T0 + number)
+    page.goto(f"{url}/search#topics={topic}&word=P-7&until={T0 + 120}")
+    expect(page.locator(".row > .value")).to_have_text(["P-7"])
+    page.goto(f"{url}/topics/{topic}/messages#until={T0 + 120}")
+    expect(page.locator(".row > .value").first).to_have_text("P-119")
+    expect(page.get_by_text("in total")).to_have_count(0)  # the topic's size includes the later messages
+
+
+def test_numbers_are_shown_and_found_as_people_type_them(
+    page: Page, url: str, kafka: Kafka, registry: str
+) -> None:
+    decimal = {"type": "bytes", "logicalType": "decimal", "precision": 5, "scale": 2}
+    fields = [{"name": "temp", "type": "float"}, {"name": "dose", "type": decimal}]
+    schema = json.dumps({"type": "record", "name": "Round", "fields": fields})
+    topic = kafka.topic()
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        rounds = Topic(topic, value=Avro(SchemaRegistry(registry), schema, dict))
+        producer.send(rounds, {"temp": 36.6, "dose": Decimal("12.50")})
+        producer.send(topic, '{"icd-10": "J18.9"}')
+
+    for field, shown in (("temp=36.6", "36.6,"), ("dose=12.5", "12.50"), ("icd-10=J18.9", "J18.9")):
+        page.goto(f"{url}/search#{urlencode({'topics': topic, 'where': field})}")
+        expect(page.get_by_label("Field equals", exact=True)).to_have_value(field)
+        expect(page.locator(".row > .value")).to_contain_text([shown])
+        expect(page.locator(".row")).to_have_count(1)
+    page.locator(".toggle").click()
+    expect(page.locator(".opened table")).to_contain_text("icd-10")
 
 
 @pytest.mark.parametrize("address", ["topics/{}/messages#order=oldest", "search#topics={}"])

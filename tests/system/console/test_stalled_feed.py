@@ -79,7 +79,7 @@ def test_an_operator_unblocks_a_feed_from_the_console(page: Page, tmp_path: Path
         wait_until(lambda: stored, equals=[0, 2, 1])
 
         page.goto(f"{visitor.url}/topics/adt/messages/0/1/consumers")
-        expect(page.get_by_role("row", name="sink:lab")).to_contain_text("replayed", ignore_case=True)
+        expect(page.get_by_role("row", name="sink:lab")).to_contain_text("Failed, then replayed")
         check_both_languages(page, "delivery-status")
 
         page.goto(f"{visitor.url}/topics/adt/messages/0/0/consumers")  # the receiver has lost this message

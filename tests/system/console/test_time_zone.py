@@ -36,3 +36,18 @@ def test_resetting_to_the_displayed_time_of_a_message_redelivers_it(
     page.get_by_role("button", name="Preview").click()
     expect(page.locator("#preview")).to_contain_text(f"{listed}:00 Rereads 3")
     expect(field).to_have_value(listed.replace(" ", "T"))
+
+
+def test_a_time_in_the_repeated_hour_stays_the_same_when_the_search_is_repeated(
+    page: Page, url: str, kafka: Kafka
+) -> None:
+    topic = kafka.topic(retention_ms=-1)
+    first, second = (int(datetime(2025, 10, 26, hour, 30, tzinfo=UTC).timestamp()) * 1000 for hour in (0, 1))
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for text, timestamp_ms in (("summer dose", first), ("winter dose", second), ("winter pulse", second)):
+            producer.send(topic, text, timestamp_ms=timestamp_ms)
+
+    page.goto(f"{url}/topics/{topic}/messages#since={second}")
+    expect(page.locator(".row")).to_have_count(2)
+    page.get_by_role("searchbox").press_sequentially("dose\n")
+    expect(page.locator(".row > .value")).to_have_text(["winter dose"])

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.admin.groups import GroupType
 from ottla.console.pages.connectors import all_connectors
+from ottla.console.pages.service_findings import is_connect_in_use
 from ottla.console.rendering.graphs import Arrow, Box, Drawing, lay_out
 from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.connectors import fetch_topics
@@ -43,7 +44,8 @@ class ClientNode(NamedTuple):
 async def show_map(request: ConsoleRequest) -> Response:
     snapshot = await request.watcher.snapshot()
     wanted = request.query.get("q", "").strip().casefold()
-    parties, internal = await _named_parties(request, snapshot)
+    connectors = await _connectors(request)
+    parties, internal = await _named_parties(request, snapshot, connectors or [])
     parties.sort(key=lambda party: (not party.matches(wanted), not party.is_running))
 
     related = {name for party in parties if party.matches(wanted) for name in party.topics}
@@ -63,10 +65,17 @@ async def show_map(request: ConsoleRequest) -> Response:
     if parties and not wanted:  # unconnected topics would only clutter the map
         topics = {name: box for name, box in topics.items() if any(name in party.topics for party in parties)}
     is_cut = len(matching) > _TOPICS_MAX or len(parties) > _PARTIES_MAX
-    return request.render("map.html", drawing=_draw(topics, parties[:_PARTIES_MAX], active), is_cut=is_cut)
+    return request.render(
+        "map.html",
+        drawing=_draw(topics, parties[:_PARTIES_MAX], active),
+        is_cut=is_cut,
+        lacks_connectors=connectors is None and is_connect_in_use(request, snapshot),
+    )
 
 
-async def _named_parties(request: ConsoleRequest, snapshot: Snapshot) -> tuple[list[ClientNode], set[str]]:
+async def _named_parties(
+    request: ConsoleRequest, snapshot: Snapshot, connectors: Sequence[ClientNode]
+) -> tuple[list[ClientNode], set[str]]:
     """Return the connector and group nodes, along with the Streams applications' internal topics."""
     streams = [name for name, group in snapshot.groups.items() if group.listing.type is GroupType.STREAMS]
     described = await asyncio.gather(
@@ -74,7 +83,6 @@ async def _named_parties(request: ConsoleRequest, snapshot: Snapshot) -> tuple[l
     )
     applications = dict(zip(streams, described, strict=False))
 
-    connectors = await _connectors(request)
     sink_groups = {f"connect-{connector.box.label}" for connector in connectors}
     groups = [
         _group(request, group, applications.get(name))
@@ -113,7 +121,8 @@ def _group(request: ConsoleRequest, group: GroupProgress, application: Applicati
     )
 
 
-async def _connectors(request: ConsoleRequest) -> list[ClientNode]:
+async def _connectors(request: ConsoleRequest) -> list[ClientNode] | None:
+    """Return the connectors' nodes, or None if Connect doesn't report them."""
     with suppress(HttpError, TimeoutError):  # the Connectors page reports the error
         async with asyncio.timeout(_CONNECT_S):
             connectors = (await all_connectors(request))[:_PARTIES_MAX]
@@ -134,7 +143,7 @@ async def _connectors(request: ConsoleRequest) -> list[ClientNode]:
             )
             for connector, used in zip(connectors, topics, strict=True)
         ]
-    return []
+    return None
 
 
 def _merge_own_writers(

@@ -48,16 +48,21 @@ async def check_connect(request: ConsoleRequest, snapshot: Snapshot) -> ConnectC
     except HttpError as error:
         if error.status == HTTPStatus.FORBIDDEN:
             return _NOT_PERMITTED
-        is_in_use = (
-            connect.urls != _PRESUMED_CONNECT
-            or connect.has_responded
-            or any(name.startswith(SINK_GROUP_PREFIX) for name in (*snapshot.groups, *snapshot.topics))
-        )
-        if not is_in_use:
+        if not is_connect_in_use(request, snapshot):
             reason = Text("the connectors, because no worker responds at {url}", url=connect.urls[0])
             return ConnectCheck(unchecked=[reason])
         problem = Text("Kafka Connect is unavailable, so its connectors may not be running.")
         return ConnectCheck([Finding(Severity.WARNING, problem, Suggestion(error.args[0]))])
+
+
+def is_connect_in_use(request: ConsoleRequest, snapshot: Snapshot) -> bool:
+    """Return whether a missing response means that Connect is down, rather than that nobody runs it."""
+    connect = request.watcher.services.connect
+    return bool(connect.urls) and (
+        connect.urls != _PRESUMED_CONNECT
+        or connect.has_responded
+        or any(name.startswith(SINK_GROUP_PREFIX) for name in (*snapshot.groups, *snapshot.topics))
+    )
 
 
 async def registry_findings(request: ConsoleRequest, snapshot: Snapshot) -> list[Finding]:

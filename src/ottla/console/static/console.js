@@ -1,6 +1,7 @@
 // Pages are rendered on the server. This script keeps them up to date, and submits forms without losing input.
 
 const UPDATE_MS = 5000;
+const UPDATE_TIMEOUT_MS = 20000;
 const updates = document.getElementById("updates");
 let newestUpdate = 0;
 
@@ -31,19 +32,22 @@ export function note(text) {
   return Object.assign(document.createElement("p"), { className: "note bad", role: "alert", textContent: text });
 }
 
+function localTime(ms) {
+  return new Date(Number(ms)).toLocaleString("sv").replace(" ", "T");
+}
+
 /** Convert times to the browser's time zone. Pages and URLs use UTC, but users read and type local times. */
 function localize(root) {
   for (const name of root.querySelectorAll("[data-zone]")) name.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  for (const input of root.querySelectorAll("[data-ms]")) {
-    input.value = new Date(Number(input.dataset.ms)).toLocaleString("sv").replace(" ", "T");
-  }
+  for (const input of root.querySelectorAll("[data-ms]")) input.value = localTime(input.dataset.ms);
   for (const time of root.querySelectorAll("time")) time.textContent = new Date(time.dateTime).toLocaleString("sv");
 }
 
 /** Refresh the `data-live` elements. If the user is selecting or typing in one, say that it is paused instead. */
 async function update(isAsked) {
   const number = ++newestUpdate;
-  const { page, error } = await load(location.href).catch(() => ({ error: document.body.dataset.offline }));
+  const signal = AbortSignal.timeout(UPDATE_TIMEOUT_MS);
+  const { page, error } = await load(location.href, { signal }).catch(() => ({ error: document.body.dataset.offline }));
   if (number !== newestUpdate) return;
   const staleness = document.getElementById("staleness");
   if (error) return staleness.textContent === error || staleness.replaceChildren(note(error));
@@ -178,8 +182,10 @@ document.addEventListener("submit", (event) => {
 });
 
 document.addEventListener("formdata", ({ target, formData }) => {
-  for (const { name, value } of target.querySelectorAll("[type=datetime-local]")) {
-    if (value) formData.set(name, new Date(value).toJSON() ?? value);
+  for (const { name, value, dataset } of target.querySelectorAll("[type=datetime-local]")) {
+    // An unedited time keeps its instant, because its text is ambiguous when the clocks go back.
+    const isUnedited = dataset.ms && +new Date(value) === +new Date(localTime(dataset.ms));
+    if (value) formData.set(name, new Date(isUnedited ? Number(dataset.ms) : value).toJSON() ?? value);
   }
 });
 
