@@ -152,7 +152,7 @@ def test_numbers_are_shown_and_found_as_people_type_them(
         producer.send(rounds, {"temp": 36.6, "dose": Decimal("12.50")})
         producer.send(topic, '{"icd-10": "J18.9"}')
 
-    for field, shown in (("temp=36.6", "36.6,"), ("dose=12.5", "12.50"), ("icd-10=J18.9", "J18.9")):
+    for field, shown in (("temp=36.6", "36.6,"), ("dose=12.5", "12.50"), (".icd-10=J18.9", "J18.9")):
         page.goto(f"{url}/search#{urlencode({'topics': topic, 'where': field})}")
         expect(page.get_by_label("Field equals", exact=True)).to_have_value(field)
         expect(page.locator(".row > .value")).to_contain_text([shown])

@@ -36,7 +36,8 @@ def parse_path(text: str) -> str:
     except ValueError:
         raise ReadRefused(
             Text(
-                "Invalid field path '{path}'. Use a path without indexes, such as patient.id or PID-3.1.",
+                "Invalid field path '{path}'. Use a path without indexes, such as patient.id or PID-3.1. "
+                "Put a dot before an unusual JSON name, as in .icd-10.",
                 path=text,
             )
         ) from None
