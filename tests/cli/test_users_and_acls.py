@@ -141,7 +141,7 @@ def test_the_suggested_commands_can_delete_a_user_that_was_mistaken_for_a_broker
         ("acls allow '' read --topic t", "", 2, "empty"),
         ("acls allow ana reed --topic t", "", 2, "not one of the operations"),
         ("acls allow ana write --group g", "", 2, "only supports the operations"),
-        ("acls allow ana read --topic t --host ward", "", 2, "IPv4"),
+        ("acls allow ana read --topic t --host ward", "", 2, "Host names never match"),
         ("acls deny ana read --topic '*-dlq' --yes", "", 2, "only at the end"),
         ("acls deny ana read --topic a,b --yes", "", 2, "repeat the option"),
         ("acls deny user:ana read --topic t --yes", "", 2, "Invalid principal"),
