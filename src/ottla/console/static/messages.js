@@ -235,7 +235,7 @@ async function returnTo(place) {
   scrollTo(0, place.scrollY);
 }
 
-function prepareList() {
+function prepareList(place) {
   const pageRows = Number(byId("messages").dataset.rows);
   isLive = "follows" in byId("messages").dataset;
   count = byId("rows").children.length;
@@ -249,12 +249,14 @@ function prepareList() {
     if (target.closest("a")) rememberPlace();
     else if (row && (target.matches(".toggle") || getSelection().isCollapsed)) toggle(row);
   });
-  if (history.state?.place) returnTo(history.state.place);
+  if (place) returnTo(place);
   else read(pageRows - count);
 }
 
 document.addEventListener("click", ({ target }) => target.dataset.download && downloadMessage(target));
+// Read this before waiting: after a quick Back, `history.state` belongs to the page that is about to load.
+const place = history.state?.place;
 if (byId("search") && history.state?.filters) await loadFiltered();
 else byId("no-filters")?.removeAttribute("hidden");
 if (byId("search")) prepareSearch(byId("search"));
-if (byId("messages")) prepareList();
+if (byId("messages")) prepareList(place);
