@@ -286,6 +286,7 @@ _DENIAL = {
         {"principal": "user:ana"},
         {"host": "ward.example"},
         {"principal": "ana, bob"},
+        {"host": "10.0.0.7/8"},
         {"host": "::1"},
         {"host": "2001:DB8:0:0:0:0:0:1"},
         {"host": "::ffff:10.0.0.7"},

@@ -4,7 +4,7 @@ Brokers accept both, so the commands and the console check them first. Otherwise
 up relying on a DENY that protects nothing.
 """
 
-from ipaddress import ip_network
+from ipaddress import ip_interface
 
 from ottla.java.inet_address import format_java_address
 from ottla.overview.text import Text
@@ -42,14 +42,18 @@ def operation_mistake(acl: Acl) -> Text | None:
 
 
 def host_mistake(acl: Acl) -> Text | None:
-    """Explain why an ACL's host can never match a client, or return None if it can."""
+    """Explain why an ACL's host would match no client or too many, or return None if it is right."""
     if acl.host == WILDCARD:
         return None
     try:
-        ip_network(acl.host, strict=False)
+        host = ip_interface(acl.host)
     except ValueError:
         return Text("The host must be an IP address, a network or an asterisk. Host names never match.")
 
+    if host.packed != host.network.network_address.packed:
+        return Text(
+            "This means the whole network {network}. Enter that, or one address.", network=host.network
+        )
     if "/" not in acl.host and (address := format_java_address(acl.host)) != acl.host:
         return Text("Brokers compare addresses as text. Write this one as {address}.", address=address)
     return None
