@@ -25,6 +25,21 @@ def test_columns_fit_their_contents_and_numbers_are_right_aligned() -> None:
     ]
 
 
+def test_wide_characters_and_coloured_cells_stay_aligned(monkeypatch: pytest.MonkeyPatch) -> None:
+    screen = [
+        table(("NAME", "LAG", "X"), [("患者名", styled("7", "red"), None), (styled("a", "red"), 1234, "x")])
+    ]
+    assert render([*screen]).splitlines() == ["NAME     LAG  X", "患者名     7", "a       1234  x"]
+
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.delenv("NO_COLOR", raising=False)
+    assert render([*screen]).splitlines()[1:] == [
+        "患者名     \x1b[31m7\x1b[0m",
+        "\x1b[31ma\x1b[0m       1234  x",
+    ]
+
+
 @pytest.mark.parametrize("cell", ["long " * 500 + "end", "[red]a[/b] :smile:"], ids=["long", "markup"])
 def test_data_is_printed_unchanged(cell: str) -> None:
     lines = render([table(["NAME"], [[cell]]), styled(cell, "red"), cell]).splitlines()

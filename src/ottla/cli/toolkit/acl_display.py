@@ -1,9 +1,8 @@
 """Formats ACLs as a table or as JSON."""
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
 
-from ottla.cli.toolkit.output import table
+from ottla.cli.toolkit.output import Table, table
 from ottla.protocol.acls import (
     OPERATION_NAMES,
     PATTERN_TYPE_NAMES,
@@ -11,9 +10,6 @@ from ottla.protocol.acls import (
     RESOURCE_TYPE_NAMES,
     Acl,
 )
-
-if TYPE_CHECKING:
-    from rich.table import Table
 
 
 def acls_json(acls: Iterable[Acl]) -> list[dict[str, str]]:
@@ -32,7 +28,7 @@ def acls_json(acls: Iterable[Acl]) -> list[dict[str, str]]:
     ]
 
 
-def acls_table(acls: Iterable[Acl]) -> "Table":
+def acls_table(acls: Iterable[Acl]) -> Table:
     """Return a table with the same fields as the JSON."""
     titles = ("PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "NAME", "PATTERN", "HOST")
     return table(titles, (list(fields.values()) for fields in acls_json(acls)))

@@ -1,21 +1,22 @@
 """Tables, colours and progress bars. Data is never truncated, wrapped or interpreted as markup.
 
-`rich` is imported on first use, so that services and JSON output don't pay for loading it.
+`rich` is imported on first use, so that services and JSON output don't pay for loading it. Tables are padded
+here, because its table layout is far too slow for thousands of rows.
 """
 
 import sys
 import textwrap
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from itertools import zip_longest
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ottla.ottla_command import ottla_command
 from ottla.overview.findings import Severity, Suggestion
 
 if TYPE_CHECKING:
     from rich.status import Status
-    from rich.table import Table
     from rich.text import Text
 
 EXIT_PROBLEMS: Final = 3
@@ -31,11 +32,23 @@ SEVERITY_STYLES: Final = {
 }
 _UNITS: Final = ("B", "kB", "MB", "GB", "TB", "PB")
 _UNLIMITED: Final = 10**8
+_YEAR_MAX: Final = 9999
+_COLUMN_GAP: Final = "  "
+
+
+class Table(NamedTuple):
+    """A table whose cells are already escaped and padded. The first row holds the titles."""
+
+    rows: list[Sequence["str | Text"]]
+
+
 Screen = list["str | Text | Table"]
 
 
 def escape_control_chars(text: str, keep: str = "") -> str:
     """Escape any characters that could control a terminal, except for those in `keep`."""
+    if text.isprintable():
+        return text
     return "".join(char if char.isprintable() or char in keep else ascii(char)[1:-1] for char in text)
 
 
@@ -58,41 +71,57 @@ def wrap_paragraph(paragraph: str, prefix: str, width: int = 100) -> list[str]:
     )
 
 
-def table(titles: Sequence[str], rows: Iterable[Sequence[object]]) -> "Table":
+def table(titles: Sequence[str], rows: Iterable[Sequence[object]]) -> Table:
     """Build a table with its numeric columns right-aligned. None is shown as an empty cell."""
-    from rich.table import Table
+    headings = [styled(title, "bold") for title in titles]
+    columns = map(_padded, zip_longest(headings, *rows))
+    return Table(list(zip(*columns, strict=True)))
+
+
+def _padded(column: Sequence[object]) -> list["str | Text"]:
+    """Escape a column's title and cells, and pad them to the same width on a terminal."""
+    from rich.cells import cell_len
     from rich.text import Text
 
-    result = Table(*titles, box=None, pad_edge=False)
-    for row in rows:
-        cells = ("" if cell is None else cell for cell in row)
-        result.add_row(
-            *(cell if isinstance(cell, Text) else Text(escape_control_chars(str(cell))) for cell in cells)
-        )
+    texts = ["" if cell is None else escape_control_chars(str(cell)) for cell in column]
+    widths = [len(text) if text.isascii() else cell_len(text) for text in texts]
+    width_max = max(widths)
+    is_numeric = all(text[:1] in "0123456789?" for text in texts[1:])
 
-    for column in result.columns:
-        column.no_wrap = True
-        if all(str(cell)[:1] in "0123456789?" for cell in column.cells):
-            column.justify = "right"
-    return result
+    padded: list[str | Text] = []
+    for cell, text, width in zip(column, texts, widths, strict=True):
+        padding = " " * (width_max - width)
+        if isinstance(cell, Text) and text:
+            padded.append(Text.assemble(padding, cell) if is_numeric else Text.assemble(cell, padding))
+        else:
+            padded.append(padding + text if is_numeric else text + padding)
+    return padded
 
 
 def render(screen: Screen) -> str:
     """Render a screen as a single string, with colours if standard output is a terminal."""
     from rich.console import Console
+    from rich.segment import Segments
 
-    console = Console(width=_UNLIMITED, height=_UNLIMITED, markup=False)
-    if console.legacy_windows:  # it would print colour escape sequences literally
-        console = Console(width=_UNLIMITED, height=_UNLIMITED, markup=False, color_system=None)
+    console = Console()
+    # The legacy Windows console would print colour escape sequences literally.
+    has_colours = console.color_system is not None and not console.legacy_windows
+
+    def coloured(text: "str | Text") -> str:
+        if isinstance(text, str) or not has_colours:
+            return str(text)
+        with console.capture() as capture:
+            console.print(Segments(text.render(console)), crop=False)
+        return capture.get()
 
     lines = []
     for part in screen:
         if isinstance(part, str):
             lines.append(escape_control_chars(part, keep="\n\t"))
+        elif isinstance(part, Table):
+            lines += (_COLUMN_GAP.join(map(coloured, row)).rstrip() for row in part.rows)
         else:
-            with console.capture() as capture:
-                console.print(part)
-            lines += map(str.rstrip, capture.get().splitlines())
+            lines.append(coloured(part).rstrip())
     return "\n".join(lines)
 
 
@@ -150,6 +179,9 @@ def format_local_time(time_ms: int | None, *, with_ms: bool = False) -> str:
 
     fraction = f".{time_ms % 1000:03}" if with_ms else ""
     try:
-        return f"{datetime.fromtimestamp(time_ms // 1000).astimezone():%Y-%m-%d %H:%M:%S{fraction} %Z}"
+        local = time.localtime(time_ms // 1000)
     except (ValueError, OverflowError, OSError):
         return str(time_ms)
+    if local.tm_year > _YEAR_MAX:
+        return str(time_ms)
+    return time.strftime(f"%Y-%m-%d %H:%M:%S{fraction} %Z", local)
