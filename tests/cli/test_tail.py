@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
+import click
 import pytest
 
 from ottla.cli.main import run
@@ -52,6 +53,21 @@ def test_the_chosen_records_are_printed_oldest_first(
 ) -> None:
     assert run(["tail", topic, kafka.bootstrap, "--json", "--no-follow", *options]) == 0
     assert [json.loads(each)["value"]["n"] for each in capsys.readouterr().out.splitlines()] == list(numbers)
+
+
+def test_a_terminal_shows_the_same_text_as_a_pipe_but_in_colour(
+    kafka: Kafka, topic: str, capsys: Output, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    command = ["tail", topic, kafka.bootstrap, "--no-follow", "--grep", "7"]
+    assert run(command) == 0
+    piped = capsys.readouterr().out
+
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    assert run(command) == 0
+    shown = capsys.readouterr().out
+    assert click.style('"n"', "cyan") in shown
+    assert click.style("7", "yellow", reverse=True) in shown
+    assert click.unstyle(shown) == piped
 
 
 @pytest.fixture(scope="module")

@@ -19,7 +19,7 @@ from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import filter_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS
 from ottla.cli.toolkit.permissions import explaining_denial
-from ottla.cli.toolkit.record_output import FieldTable, as_blocks, as_json, as_values
+from ottla.cli.toolkit.record_output import Blocks, FieldTable, as_json, as_values
 from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.cli.toolkit.search_summary import SearchSummary, describe_skipped_topics
 from ottla.client.connecting.attempt import CallTimedOut
@@ -340,7 +340,7 @@ def _output_format(
     if options.fields:
         return FieldTable(options.fields, shows_topic=shows_topic).lines
     word = Word(options.word) if options.word else None
-    return partial(as_blocks, shows_topic=shows_topic, word=word, substring=options.grep or options.value)
+    return Blocks(shows_topic=shows_topic, word=word, substring=options.grep or options.value).lines
 
 
 @contextmanager

@@ -2,7 +2,7 @@
 
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 import click
@@ -27,6 +27,8 @@ _COLOURS: Final = {"name": "cyan", "string": "green", "number": "yellow", "word"
 _TRANSACTION_LABELS: Final = {None: "", "aborted": "  (aborted)", "open": "  (waiting on a transaction)"}
 _TSV_ESCAPES: Final = str.maketrans({"\\": r"\\", "\t": r"\t", "\n": r"\n", "\r": r"\r"})
 _NO_LINE_BREAKS: Final = str.maketrans("", "", "\r\n")
+_Style = Callable[..., str]
+"""`click.style`, or a function with the same arguments that leaves the text plain."""
 
 
 def as_json(records: Sequence[DisplayRecord]) -> Iterator[bytes]:
@@ -57,15 +59,93 @@ def as_values(records: Sequence[DisplayRecord], paths: Sequence[str]) -> Iterato
         yield data + b"\n"
 
 
-def as_blocks(
-    records: Sequence[DisplayRecord], *, shows_topic: bool, word: Word | None = None, substring: str = ""
-) -> Iterator[bytes]:
-    """Yield each record's title line, headers and value, highlighting `word` or else `substring`."""
-    highlighted = word.pattern if word else None
-    if substring and not word:
-        highlighted = re.compile(re.escape(substring), re.IGNORECASE)
-    for record in records:
-        yield _encoded(_block(record, word, highlighted, shows_topic=shows_topic))
+class Blocks:
+    """Prints each record's title line, headers and value, highlighting `word` or else `substring`."""
+
+    def __init__(self, *, shows_topic: bool, word: Word | None = None, substring: str = "") -> None:
+        self._shows_topic = shows_topic
+        self._word = word
+        self._highlighted = word.pattern if word else None
+        if substring and not word:
+            self._highlighted = re.compile(re.escape(substring), re.IGNORECASE)
+        self._style = _style_for_output()
+
+    def lines(self, records: Sequence[DisplayRecord]) -> Iterator[bytes]:
+        for record in records:
+            segments = as_segments(record.value)
+            title = self._title(record, has_segments=segments is not None)
+            body = "\n".join(
+                [title, *self._header_lines(record), *self._value_lines(segments or record.value)]
+            )
+            yield _encoded(body.replace("\n", "\n  ") + "\n")
+
+    def _title(self, record: DisplayRecord, *, has_segments: bool) -> str:
+        style = self._style
+        title = style(format_local_time(record.timestamp_ms, with_ms=True), dim=True)
+        if self._shows_topic:
+            title += f"  {style(record.topic, 'magenta')}"
+        title += style(f"  partition {record.partition}  offset {record.offset}", dim=True)
+
+        if record.key is not None:
+            key = style(format_preview(revealed_key(record.key), _LINE_MAX), bold=True)
+            title += f"  {style('key', dim=True)} {key}"
+        if has_segments:
+            title += style("  (stored as JSON)", dim=True)
+        return title + _labels(record, style)
+
+    def _header_lines(self, record: DisplayRecord) -> Iterator[str]:
+        for name, content in record.headers[:_HEADERS_MAX]:
+            value = "null" if content is None else format_preview(content, _LINE_MAX)
+            yield self._style(f"{format_preview(Content('text', name), _LINE_MAX)}: {value}", dim=True)
+        if len(record.headers) > _HEADERS_MAX:
+            yield self._style(f"(Truncated. --json prints all {len(record.headers)} headers.)", "red")
+
+    def _value_lines(self, value: Content | None) -> Iterator[str]:
+        style = self._style
+        if value is None:
+            yield style("(no value: a tombstone)", dim=True)
+            return
+
+        text = format_preview(value, _LINE_MAX)
+        is_cut = False
+        if not value.is_json or text.endswith("…"):
+            text, is_cut = format_full(value, _VALUE_MAX)
+        if style is not _unstyled or self._word:  # otherwise, splitting the text into tokens changes nothing
+            text = self._marked(text, value)
+
+        yield text or style("(empty)", dim=True)
+        if value.problem:
+            yield style(f"({value.problem})", "red")
+        if is_cut:
+            yield style(f"(Truncated. --json prints all {len(value.data or b'')} bytes.)", "red")
+
+    def _marked(self, text: str, value: Content) -> str:
+        """Colour a value's text, and show where it matches the search."""
+        word = self._word
+        parts = (
+            [(_COLOURS.get(kind), part) for kind, part in tokens(text)] if value.is_json else [(None, text)]
+        )
+        text = "".join(self._coloured(part, colour) for colour, part in parts)
+
+        # Show an excerpt if the match isn't visible, which happens if it is escaped, is in binary data, or is
+        # in the truncated part.
+        is_highlighted = word and any(word.pattern.search(part) for _, part in parts)
+        if word and not is_highlighted and (found := word.excerpt(value, _AROUND_MATCH, _AROUND_MATCH)):
+            text += f"\nMatch: {found.before}{self._style(found.match, reverse=True)}{found.after}"
+        return text
+
+    def _coloured(self, text: str, colour: str | None) -> str:
+        """Colour a piece of text, and highlight each match in it."""
+
+        def coloured(part: str) -> str:
+            return self._style(part, colour) if colour and part else part
+
+        styled = []
+        position = 0
+        for match in self._highlighted.finditer(text) if self._highlighted else ():
+            styled += [coloured(text[position : match.start()]), self._style(match[0], colour, reverse=True)]
+            position = match.end()
+        return "".join([*styled, coloured(text[position:])])
 
 
 class FieldTable:
@@ -77,6 +157,7 @@ class FieldTable:
         self._titles = ["TIME", *["TOPIC"] * shows_topic, "PARTITION", "OFFSET", "KEY", *paths]
         self._widths = list(map(len, self._titles))
         self._has_started = False
+        self._style = _style_for_output()
 
     def lines(self, records: Sequence[DisplayRecord]) -> Iterator[bytes]:
         rows = list(map(self._cells, records))
@@ -85,9 +166,9 @@ class FieldTable:
 
         if rows and not self._has_started:
             self._has_started = True
-            yield _encoded(click.style(self._line(self._titles), bold=True) + "\n")
+            yield _encoded(self._style(self._line(self._titles), bold=True) + "\n")
         for record, row in zip(records, rows, strict=True):
-            yield _encoded(f"{self._line(row)}{_labels(record)}\n")
+            yield _encoded(f"{self._line(row)}{_labels(record, self._style)}\n")
 
     def _line(self, cells: Sequence[str]) -> str:
         return "  ".join(map(str.ljust, cells, self._widths)).rstrip()
@@ -111,78 +192,17 @@ def _check_decoded(content: Content | None) -> None:
 
 
 def _encoded(text: str) -> bytes:
-    plain = text if sys.stdout.isatty() else click.unstyle(text)
-    return plain.encode(sys.stdout.encoding, "backslashreplace")
+    return text.encode(sys.stdout.encoding, "backslashreplace")
 
 
-def _labels(record: DisplayRecord) -> str:
+def _style_for_output() -> _Style:
+    return click.style if sys.stdout.isatty() else _unstyled
+
+
+def _unstyled(text: str, colour: str | None = None, **attributes: bool) -> str:
+    return text
+
+
+def _labels(record: DisplayRecord, style: _Style) -> str:
     labels = _TRANSACTION_LABELS[record.transaction] + "  (dead letter)" * record.is_dead_letter
-    return labels and click.style(labels, "red")
-
-
-def _block(
-    record: DisplayRecord, word: Word | None, highlighted: re.Pattern[str] | None, *, shows_topic: bool
-) -> str:
-    title = click.style(format_local_time(record.timestamp_ms, with_ms=True), dim=True)
-    if shows_topic:
-        title += f"  {click.style(record.topic, 'magenta')}"
-    title += click.style(f"  partition {record.partition}  offset {record.offset}", dim=True)
-    if record.key is not None:
-        key = click.style(format_preview(revealed_key(record.key), _LINE_MAX), bold=True)
-        title += f"  {click.style('key', dim=True)} {key}"
-    if segments := as_segments(record.value):
-        title += click.style("  (stored as JSON)", dim=True)
-    title += _labels(record)
-
-    lines = [
-        click.style(
-            f"{format_preview(Content('text', name), _LINE_MAX)}: "
-            f"{'null' if content is None else format_preview(content, _LINE_MAX)}",
-            dim=True,
-        )
-        for name, content in record.headers[:_HEADERS_MAX]
-    ]
-    if len(record.headers) > _HEADERS_MAX:
-        lines.append(click.style(f"(Truncated. --json prints all {len(record.headers)} headers.)", "red"))
-    lines += _value_lines(segments or record.value, word, highlighted)
-    return "".join([title, "\n", *(f"  {line}\n" for block in lines for line in block.split("\n"))])
-
-
-def _value_lines(value: Content | None, word: Word | None, highlighted: re.Pattern[str] | None) -> list[str]:
-    if value is None:
-        return [click.style("(no value: a tombstone)", dim=True)]
-
-    text = format_preview(value, _LINE_MAX)
-    is_cut = False
-    if not value.is_json or text.endswith("…"):
-        text, is_cut = format_full(value, _VALUE_MAX)
-
-    parts = [(_COLOURS.get(kind), part) for kind, part in tokens(text)] if value.is_json else [(None, text)]
-    text = "".join(_styled(part, colour, highlighted) for colour, part in parts)
-
-    # Show an excerpt if the match isn't visible, which happens if it is escaped, is in binary data, or is in
-    # the truncated part.
-    is_highlighted = word and any(word.pattern.search(part) for _, part in parts)
-    if word and not is_highlighted and (found := word.excerpt(value, _AROUND_MATCH, _AROUND_MATCH)):
-        text += f"\nMatch: {found.before}{click.style(found.match, reverse=True)}{found.after}"
-
-    notes = [value.problem] if value.problem else []
-    cut = [f"Truncated. --json prints all {len(value.data or b'')} bytes."] * is_cut
-    return [
-        text or click.style("(empty)", dim=True),
-        *(click.style(f"({note})", "red") for note in [*notes, *cut]),
-    ]
-
-
-def _styled(text: str, colour: str | None, highlighted: re.Pattern[str] | None) -> str:
-    """Colour a piece of text, and highlight each match in it."""
-
-    def coloured(part: str) -> str:
-        return click.style(part, colour) if colour and part else part
-
-    styled = []
-    position = 0
-    for match in highlighted.finditer(text) if highlighted else ():
-        styled += [coloured(text[position : match.start()]), click.style(match[0], colour, reverse=True)]
-        position = match.end()
-    return "".join([*styled, coloured(text[position:])])
+    return labels and style(labels, "red")

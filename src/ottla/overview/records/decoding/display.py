@@ -17,6 +17,7 @@ _TOKEN: Final = re.compile(
 _ESCAPE: Final = re.compile(r"\\\\|(?:\\u(?!00[01]|0022|005[cC])[0-9a-fA-F]{4})++|\\/")
 _INVISIBLE: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 _OUTER_SPACES: Final = re.compile(r"\A +|(?<! ) ++\Z")
+_LINE_BREAKS: Final = re.compile(r"[\r\n\t]+")
 _SYMBOLS: Final = {"\n": "⏎", "\t": "⇥"}
 _STRING: Final = r'"(?:[^"\\]|\\.)*+"'
 _INDENTED_MAX = 2**18
@@ -33,11 +34,13 @@ def unescape_json(json_text: str) -> str:
         except (MsgspecError, UnicodeError):  # an unpaired surrogate
             return match[0]
 
-    return _ESCAPE.sub(character, json_text)
+    return _ESCAPE.sub(character, json_text) if "\\" in json_text else json_text
 
 
 def visible(text: str) -> str:
     """Escape terminal control characters, and characters that change the text direction."""
+    if text.replace("\n", "").isprintable():  # much faster than the search, and nearly always true
+        return text
     return _INVISIBLE.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
@@ -50,12 +53,15 @@ def revealed_key(key: Content) -> Content:
         return key
 
     original = unescape_json(key.text) if key.is_json else key.text
+    if original.isprintable() and original.strip() == original:
+        return key
+
     text = _OUTER_SPACES.sub(lambda spaces: "␣" * len(spaces[0]), original)
     if not text.isprintable():
         text = "".join(
             char if char.isprintable() else _SYMBOLS.get(char, f"\\u{ord(char):04x}") for char in text
         )
-    return key if text == original else key._replace(format="text", text=text)
+    return key._replace(format="text", text=text)
 
 
 def format_preview(content: Content, length_max: int) -> str:
@@ -65,7 +71,9 @@ def format_preview(content: Content, length_max: int) -> str:
         text = data[:length_max].hex(" ") + ("" if content.number is None else f" ({content.number})")
     else:
         text = _formatted(content, indent=0)[: 6 * length_max] if content.is_json else content.text
-        text = re.sub(r"[\r\n\t]+", " " if content.is_json else " ⏎ ", text[: length_max + 1].rstrip("\r\n"))
+        text = text[: length_max + 1].rstrip("\r\n")
+        if not text.isprintable():
+            text = _LINE_BREAKS.sub(" " if content.is_json else " ⏎ ", text)
     return visible(text[:length_max]) + "…" * (len(text) > length_max)
 
 
@@ -95,7 +103,7 @@ def tokens(json_text: str) -> Iterator[tuple[Token, str]]:
 def _formatted(content: Content, indent: int) -> str:
     """Reformat JSON, unless it is so large or deep that indentation could multiply its size."""
     text = content.text
-    if len(text) > _INDENTED_MAX or (indent and _depth(text) > _DEPTH_MAX):
+    if len(text) > _INDENTED_MAX or (indent and _is_too_deep(text)):
         return text
     try:
         return unescape_json(json.format(text, indent=indent))
@@ -103,10 +111,12 @@ def _formatted(content: Content, indent: int) -> str:
         return text
 
 
-def _depth(json_text: str) -> int:
-    """Return how deeply arrays and objects are nested."""
+def _is_too_deep(json_text: str) -> bool:
+    """Return whether arrays and objects are nested too deeply to indent them."""
+    if json_text.count("[") + json_text.count("{") <= _DEPTH_MAX:
+        return False
     brackets = re.findall(r"[][{}]", re.sub(_STRING, "", json_text))
-    return max(accumulate(1 if bracket in "[{" else -1 for bracket in brackets), default=0)
+    return max(accumulate(1 if bracket in "[{" else -1 for bracket in brackets), default=0) > _DEPTH_MAX
 
 
 def _hex_lines(data: bytes) -> Iterator[str]:
