@@ -5,7 +5,6 @@ bytes.
 """
 
 import re
-from array import array
 from collections.abc import Callable
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Context, Decimal, DecimalException, Inexact, InvalidOperation
@@ -18,6 +17,7 @@ from fastavro import schemaless_reader
 
 from ottla.client.schemas.avro_plain import label_of
 from ottla.client.serdes.invalid_data import InvalidData
+from ottla.java.double import short_float32
 from ottla.schemas.avro.types import Type
 from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
@@ -31,6 +31,8 @@ _TIME_TYPES: Final = {
     ("long", "time-micros"),
     *(("long", f"{local}timestamp-{unit}") for local in ("", "local-") for unit in _FRACTION_DIGITS),
 }
+_PLAIN_KINDS: Final = frozenset({"null", "boolean", "int", "long", "double", "bytes", "string"})
+"""The kinds whose values need no conversion, unless an attribute gives them a logical type."""
 _DURATION: Final = Struct("<III")
 _BIG_DECIMAL: Final = {
     "type": "record",
@@ -64,24 +66,31 @@ def with_logical_types(datum: Any, type_: Type, convert: Converter, *, has_label
 
     The result only keeps the labels if `has_labels` is set.
     """
-
-    def converted(value: Any, inner: Type) -> Any:
-        return with_logical_types(value, inner, convert, has_labels=has_labels)
+    if type_.kind in _PLAIN_KINDS and not type_.attributes:
+        return datum
 
     match type_.kind, datum:
         case "union", dict():
             [(label, value)] = datum.items()
-            value = converted(value, next(branch for branch in type_.inner if label_of(branch) == label))
+            branch = next(branch for branch in type_.inner if label_of(branch) == label)
+            value = with_logical_types(value, branch, convert, has_labels=has_labels)
             return {label: value} if has_labels else value
         case "array", list():
-            return [converted(item, type_.inner[0]) for item in datum]
+            return [
+                with_logical_types(item, type_.inner[0], convert, has_labels=has_labels) for item in datum
+            ]
         case _, dict():
             return {
-                name: converted(item, type_.inner[0] if type_.inner else type_.fields[name].type)
+                name: with_logical_types(
+                    item,
+                    type_.inner[0] if type_.inner else type_.fields[name].type,
+                    convert,
+                    has_labels=has_labels,
+                )
                 for name, item in datum.items()
             }
     try:
-        return convert(datum, type_) if _logical_name(type_) or type_.kind == "float" else datum
+        return convert(datum, type_) if type_.kind == "float" or _logical_name(type_) else datum
     except (ArithmeticError, ValueError, EOFError, IndexError):
         return datum
 
@@ -108,7 +117,7 @@ def as_object(datum: Any, type_: Type) -> Any:
 def as_text(datum: Any, type_: Type) -> Any:
     """Like `as_object`, but return strings for use in JSON. Dates and times are in ISO 8601 format."""
     if type_.kind == "float":
-        return _shortest_float(datum)
+        return short_float32(datum)
 
     value = datum if isinstance(datum, str) else as_object(datum, type_)
     if isinstance(value, datetime | time):
@@ -118,15 +127,6 @@ def as_text(datum: Any, type_: Type) -> Any:
     if isinstance(value, Decimal) and is_decimal(type_):
         return format(value, "f")
     return str(value) if isinstance(value, Decimal | date | UUID) else value
-
-
-def _shortest_float(number: float) -> float:
-    """Return the shortest number that has the same 32 bits, such as 36.6 for 36.599998474121094."""
-    for digits in range(1, 10):
-        rounded = float(f"{number:.{digits}g}")
-        if array("f", [rounded])[0] == number:
-            return rounded
-    return number  # NaN
 
 
 def _time_of(number: int, name: str) -> date | time | int:
