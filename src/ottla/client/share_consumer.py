@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from threading import Thread, current_thread
-from typing import Any, Generic, Self
+from typing import Any, Generic, Self, cast
 
 from ottla.client.configuring.arguments import checked
 from ottla.client.configuring.configured_by import reading_configured_by
@@ -197,6 +197,8 @@ class ShareConsumer(Generic[Key, Value]):
             ```
         """
         polled = await self._deliveries.poll(max_records, timeout_ms)
+        if not any(self._topics.values()):
+            return cast("list[ConsumerRecord[Key, Value]]", polled)
 
         records: list[ConsumerRecord[Key, Value]] = []
         try:

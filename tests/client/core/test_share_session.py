@@ -1,8 +1,15 @@
 """Tests that a share consumer acknowledges offset gaps of any size."""
 
+from itertools import pairwise
+from random import Random
+
+import pytest
+
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.protocol.ids import TopicIdPartition, TopicPartition
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.messages.share_fetch_response import AcquiredRecords, PartitionData
 from tests.system.differential.batches import batch, corrupt, patched
@@ -65,3 +72,22 @@ def test_an_acknowledged_offset_is_not_also_reported_as_a_gap() -> None:
     receive(session, b"", (0, 9, 2))
     session.acknowledge(PARTITION, 4, ACCEPT)
     assert acknowledged(session) == [(0, 3, GAP), (4, 4, ACCEPT), (5, 9, GAP)]
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_each_acquired_offset_is_either_delivered_with_its_count_or_a_gap(seed: int) -> None:
+    dice, session = Random(seed), a_session()
+    records, stored = b"", []
+    for base in range(0, 60, 10):
+        deltas = sorted(dice.sample(range(10), dice.choice([1, 4, 10])))
+        compacted = build_batch([Record(base + delta, 0, None, b"x", ()) for delta in deltas])
+        records += compacted
+        stored += [base + delta for delta in deltas]
+
+    bounds = sorted(dice.sample(range(70), 12))
+    spans = [(first, end - 1, dice.randint(1, 5)) for first, end in pairwise(bounds) if dice.random() < 0.8]
+    counts = {offset: count for first, last, count in spans for offset in range(first, last + 1)}
+
+    assert receive(session, records, *spans) == [(at, counts[at]) for at in stored if at in counts]
+    gaps = [offset for first, last, _ in acknowledged(session) for offset in range(first, last + 1)]
+    assert gaps == sorted(counts.keys() - stored)

@@ -519,8 +519,9 @@ class ShareDeliveries:
                 error = error_code(data.error_code)
                 partition = TopicPartition(name, data.partition_index)
                 if error is ErrorCode.NONE:
+                    delivered = self._delivered.setdefault(partition, {})
                     for record, batch in session.acquired(partition, id_, data):
-                        self._receive(session, Delivery(record, session, id_, lock, batch=batch))
+                        self._receive(session, Delivery(record, session, id_, lock, batch=batch), delivered)
                 elif error is ErrorCode.CORRUPT_MESSAGE:
                     session.note_reported_damage(partition, data.error_message)
                     is_damaged = True
@@ -536,18 +537,18 @@ class ShareDeliveries:
         if is_damaged and not self._arrived:  # the broker would answer the next fetch at once, too
             await self._cluster.back_off(1)
 
-    def _receive(self, session: ShareSession, delivery: Delivery) -> None:
-        """Queue a delivery.
+    def _receive(self, session: ShareSession, delivery: Delivery, delivered: dict[int, Delivery]) -> None:
+        """Queue a delivery. `delivered` holds the records that the application has from the same partition.
 
         If `process` already has the record, the record just takes over the new lock, and keeps its attempt
         count.
         """
-        delivered = self._delivered.get(partition_of(delivery.record), {})
-        earlier = delivered.get(delivery.record.offset)
+        offset = delivery.record.offset
+        earlier = delivered.get(offset)
 
         if earlier is not None and earlier.has_handler and earlier.place == delivery.place:
-            delivered[delivery.record.offset] = earlier._replace(session=delivery.session, lock=delivery.lock)
-        elif session.will_finish(*delivery.place):
+            delivered[offset] = earlier._replace(session=delivery.session, lock=delivery.lock)
+        elif session.will_finish(delivery.partition, offset):
             # After a session was lost, the application acknowledged this record while it was being fetched
             # again. The broker would reject a second acknowledgement, along with all the others for the
             # partition.

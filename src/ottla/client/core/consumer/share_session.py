@@ -1,13 +1,14 @@
 """A share consumer's session with one node, covering its fetches and acknowledgements (KIP-932)."""
 
-from bisect import bisect_right
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Mapping, Sequence
 from enum import IntEnum
 from itertools import groupby
+from operator import attrgetter
 
 from ottla.client.core.consumer.damage import DECODING_ERRORS, FOUND_BY_BROKER, damage_error
 from ottla.client.core.consumer.fetched import DECODED_BYTES_MAX
-from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_batch import ShareBatch, without_content
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.protocol.errors import ApiError
@@ -193,7 +194,7 @@ class ShareSession:
         Corrupt batches are neither returned nor acknowledged, so the broker redelivers them once their locks
         expire. By then, the partition may have a new leader with an intact copy. They are listed in `damage`.
         """
-        spans = sorted(data.acquired_records, key=_first_offset)
+        spans = sorted(data.acquired_records, key=attrgetter("first_offset"))
         acquired_records: list[tuple[RawRecord, ShareBatch | None]] = []
         taken: list[range] = []
         next_offset = spans[0].first_offset if spans else 0
@@ -213,11 +214,11 @@ class ShareSession:
 
                 is_deferred = header.compression and self._decoded_bytes >= DECODED_BYTES_MAX
                 self._decoded_bytes += size
-                for record in _within(spans, records):
-                    acquired_records.append(
-                        (without_content(record), batch) if is_deferred else (record, None)
-                    )
-                    taken.append(range(record.offset, record.offset + 1))
+                own = _within(spans, records)
+                taken += _runs([record.offset for record in own])
+                acquired_records += [
+                    (without_content(record), batch) if is_deferred else (record, None) for record in own
+                ]
         except CorruptBatch as error:  # without an intact header, the later batches can't be found either
             self._note_damage(partition, f"Offset {next_offset}", error)
             taken.append(range(next_offset, _OFFSET_MAX))
@@ -261,17 +262,28 @@ class ShareSession:
         return by_partition
 
 
-def _first_offset(span: AcquiredRecords) -> int:
-    return span.first_offset
+def _within(spans: Sequence[AcquiredRecords], records: Sequence[RawRecord]) -> list[RawRecord]:
+    """Return the records that lie within the sorted `spans`, with their delivery counts."""
+    if not records:
+        return []
+
+    first = bisect_left(spans, records[0].offset, key=attrgetter("last_offset"))
+    after = bisect_right(spans, records[-1].offset, key=attrgetter("first_offset"))
+    own: list[RawRecord] = []
+    for span in spans[first:after]:
+        start = bisect_left(records, span.first_offset, key=attrgetter("offset"))
+        end = bisect_right(records, span.last_offset, key=attrgetter("offset"))
+        # These are `delivery_count`, `attempt` and `is_replay`. `_replace` takes several times as long.
+        last_fields = span.delivery_count, span.delivery_count, False
+        own += [tuple.__new__(ConsumerRecord, record[:-3] + last_fields) for record in records[start:end]]
+    return own
 
 
-def _within(spans: Sequence[AcquiredRecords], records: Iterable[RawRecord]) -> Iterator[RawRecord]:
-    """Yield the records that lie within the sorted `spans`, with their delivery counts."""
-    for record in records:
-        position = bisect_right(spans, record.offset, key=_first_offset) - 1
-        if position >= 0 and record.offset <= spans[position].last_offset:
-            count = spans[position].delivery_count
-            yield record._replace(delivery_count=count, attempt=count)
+def _runs(offsets: Sequence[int]) -> list[range]:
+    """Return ranges that cover exactly these sorted offsets. One is usually enough."""
+    if offsets and offsets[-1] - offsets[0] == len(offsets) - 1:
+        return [range(offsets[0], offsets[-1] + 1)]
+    return [range(offset, offset + 1) for offset in offsets]
 
 
 def _without(ranges: Sequence[range], removed: Sequence[range]) -> list[range]:
