@@ -236,11 +236,13 @@ class Producer(TransactionMethods):
         written: asyncio.Future[RecordMetadata] = asyncio.get_running_loop().create_future()
         ticket = partial(settle, written)
         if (batch := self._appender.append(name, value, key, headers, partition, timestamp_ms)) is None:
-            # The call may be cancelled after the record is appended.
-            written.add_done_callback(ignore_outcome)
-            batch = await self.buffer.wait_and_append(
-                name, value, key, headers, partition, timestamp_ms, ticket
-            )
+            try:
+                batch = await self.buffer.wait_and_append(
+                    name, value, key, headers, partition, timestamp_ms, ticket
+                )
+            except asyncio.CancelledError:  # the record may already be appended
+                written.add_done_callback(ignore_outcome)
+                raise
         else:
             batch.tickets.append((batch.count - 1, ticket))
 

@@ -64,7 +64,7 @@ class Sensors:
 
     def measure(self, name: MetricName, latency: Latency) -> None:
         latencies = self._windows[1].latencies
-        latencies[name] = latency.merge(latencies.get(name, Latency()))
+        latencies[name] = latency.merge(latencies[name]) if name in latencies else latency
 
     def advance(self, now_s: float) -> None:
         """Start a new window if the current one is over."""

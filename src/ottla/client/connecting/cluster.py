@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -86,7 +87,7 @@ class Cluster:
         self._channels: dict[tuple[str, int], Channel] = {}
         self._replaced: list[Channel] = []
         """Channels that may still be closing."""
-        self._opening: dict[tuple[str, int], asyncio.Lock] = {}
+        self._opening = defaultdict[tuple[str, int], asyncio.Lock](asyncio.Lock)
         self._failures: dict[int, int] = {}
         self._reconnect_at_s: dict[int, float] = {}
         """The event loop time at which each node's reconnect back-off expires."""
@@ -352,7 +353,7 @@ class Cluster:
     async def _open(self, node: NodeAddress, connection_name: str) -> Channel:
         key = (connection_name, node.id)
         was_listed = node.id in self.view.nodes
-        async with self._opening.setdefault(key, asyncio.Lock()):
+        async with self._opening[key]:
             existing = self._channels.get(key)
             if existing is not None and (existing.host, existing.port) == (node.host, node.port):
                 if existing.needs_reauthentication:  # reconnecting would cost a share consumer its records

@@ -219,6 +219,11 @@ class RecordBuffer:
 
     async def _wait_in_order(self, topic: str, partition: int | None, size: int) -> int:
         """Wait up to `max_block_ms` for earlier calls, metadata and memory. Returns the free bytes."""
+        if not self._waiting and self._partitioners.knows(topic, partition):
+            free = self._settings.buffer_memory - self._core.buffered_bytes
+            if size <= free:
+                return free
+
         now_s = asyncio.get_running_loop().time
         deadline_s = now_s() + self._settings.max_block_ms / 1000
         if topic not in self._waiting:

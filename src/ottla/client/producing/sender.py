@@ -193,12 +193,14 @@ class Sender:
             self._core.topics_to_refresh |= topics
 
     async def _until_due(self, now_ms: int) -> None:
-        deadline = self._core.next_deadline(now_ms)
+        timer = None
+        if (deadline := self._core.next_deadline(now_ms)) is not None:
+            timer = asyncio.get_running_loop().call_later(max(deadline - now_ms, 1) / 1000, self._changed.set)
         try:
-            async with asyncio.timeout(None if deadline is None else max(deadline - now_ms, 1) / 1000):
-                await self._changed.wait()
-        except TimeoutError:
-            return
+            await self._changed.wait()
+        finally:
+            if timer is not None:
+                timer.cancel()
 
     async def _send(self, send: Send) -> None:
         core = self._core

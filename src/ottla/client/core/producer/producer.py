@@ -6,7 +6,6 @@ producer's batches keep their sequence numbers across retries (KIP-98).
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from ottla.client.core.call import error_code, topic_error
@@ -45,6 +44,8 @@ _IDENTITY_LOST = frozenset(
     }
 )
 _EPOCH_MAX = 0x7FFF
+_MISSING = PartitionProduceResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR)
+"""Stands in for a partition that a response doesn't mention."""
 
 
 class Written(NamedTuple):
@@ -64,8 +65,7 @@ class Failed(NamedTuple):
 Outcome = Written | Failed
 
 
-@dataclass(frozen=True, slots=True)
-class Send:
+class Send(NamedTuple):
     """The batches to send to a node in a single request."""
 
     node: int
@@ -119,8 +119,8 @@ class ProducerCore:
     @property
     def needs_identity(self) -> bool:
         """Whether InitProducerId must be sent before any records."""
-        is_due = self._transactions is None and self._identity is None and bool(self._queues)
-        return self._settings.is_idempotent and is_due
+        is_due = self._identity is None and self._transactions is None and bool(self._queues)
+        return is_due and self._settings.is_idempotent
 
     def is_complete_up_to(self, batch_number: int) -> bool:
         """Return whether this batch and all earlier ones have been written or have failed."""
@@ -241,12 +241,10 @@ class ProducerCore:
             for topic in response.responses
             for result in topic.partition_responses
         }
-
-        missing = PartitionProduceResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR)
         return [
             outcome
             for batch in send.batches
-            for outcome in self._handle_result(batch, results.get(batch.partition, missing), now_ms)
+            for outcome in self._handle_result(batch, results.get(batch.partition, _MISSING), now_ms)
         ]
 
     def handle_disconnect(self, send: Send, now_ms: int) -> list[Outcome]:
@@ -295,7 +293,7 @@ class ProducerCore:
         Call this before handling the request's result.
         """
         batches = tuple(batch for batch in send.batches if batch in self.queue(batch.partition).batches)
-        return replace(send, batches=batches)
+        return send._replace(batches=batches) if len(batches) < len(send.batches) else send
 
     def fail_all(self, error: ApiError) -> list[Outcome]:
         """Fail all records, including any that are in flight."""
@@ -378,9 +376,10 @@ class ProducerCore:
     # --- results ---------------------------------------------------------------------------------
 
     def _handle_result(self, batch: Batch, result: PartitionProduceResponse, now_ms: int) -> list[Outcome]:
-        code = error_code(result.error_code)
-        if code is ErrorCode.NONE:
+        if not result.error_code:
             return [self._written(batch, result.base_offset)]
+
+        code = error_code(result.error_code)
         if code is ErrorCode.DUPLICATE_SEQUENCE_NUMBER:
             return [self._written(batch, -1)]
         if code is ErrorCode.MESSAGE_TOO_LARGE and batch.count > 1:
