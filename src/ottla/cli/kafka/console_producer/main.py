@@ -10,7 +10,7 @@ from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trac
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.kafka.console_producer.line_reader import Line, LineReader
 from ottla.cli.kafka.console_producer.options import ProducerOptions
-from ottla.cli.kafka.console_producer.standard_input import lines
+from ottla.cli.kafka.console_producer.standard_input import arriving_lines
 from ottla.cli.shared.clients import producer
 from ottla.cli.shared.log_line import log
 from ottla.cli.shared.producer_properties import is_idempotent
@@ -81,7 +81,8 @@ class _Session:
     def __init__(
         self, options: ProducerOptions, properties: dict[str, str], reader: Callable[[str], Line]
     ) -> None:
-        self._options = options
+        self._topic = options.topic
+        self._is_sync = options.sync
         self._reader = reader
         self._properties = properties | {"bootstrap.servers": options.bootstrap}
         self._prompt = sys.stdin.isatty() and sys.stdout.isatty()
@@ -90,8 +91,11 @@ class _Session:
         async with producer(self._properties, "console-producer") as client:
             numbers = count(1)
             try:
-                async for line in lines(self._print_prompt):
-                    await self._send(client, self._reader(_decode(line, next(numbers))))
+                self._print_prompt()
+                async for lines in arriving_lines():
+                    for line in lines:
+                        await self._send(client, self._reader(_decode(line, next(numbers))))
+                        self._print_prompt()
             except JavaException as failure:
                 # Report the invalid line now, before the records from earlier lines are flushed.
                 sys.stderr.write(format_stack_trace(failure))
@@ -103,9 +107,9 @@ class _Session:
             sys.stdout.flush()
 
     async def _send(self, client: Producer, line: Line) -> None:
-        topic = self._options.topic
+        topic = self._topic
         try:
-            if self._options.sync:
+            if self._is_sync:
                 await client.send(topic, line.value, key=line.key, headers=line.headers)
             else:
                 on_delivery = partial(_log_if_failed, topic, line)
@@ -113,7 +117,7 @@ class _Session:
                     topic, line.value, key=line.key, headers=line.headers, on_delivery=on_delivery
                 )
         except ApiError as error:
-            if self._options.sync:
+            if self._is_sync:
                 trace = format_stack_trace(error)
                 raise JavaException(trace.rstrip("\n"), "java.util.concurrent.ExecutionException") from error
             _log_send_error(topic, line, error)

@@ -2,7 +2,7 @@
 
 import asyncio
 import threading
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from queue import SimpleQueue
 
 from ottla.cli.java.exceptions import JavaException
@@ -12,34 +12,29 @@ _STDIN = 0
 _CHUNK = 65_536
 
 
-async def lines(before_each: Callable[[], None]) -> AsyncIterator[bytes]:
-    """Yield each line without its line ending, which may be LF, CR or CRLF.
-
-    `before_each` is called before waiting for each line, so that the caller can print a prompt.
-    """
+async def arriving_lines() -> AsyncIterator[list[bytes]]:
+    """Yield the lines that arrive together, without their line endings, which may be LF, CR or CRLF."""
     chunks = _Chunks()
     rest = bytearray()
     ended_with_cr = False
     count = 0
 
-    before_each()
     while chunk := await chunks.next():
         fresh = chunk.removeprefix(b"\n") if ended_with_cr else chunk
         ended_with_cr = chunk.endswith(b"\r")
-        *line_ends, start = fresh.replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
-        for line_end in line_ends:
-            yield bytes(rest) + line_end if rest else line_end
+        *lines, start = fresh.replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
+        if lines:
+            lines[0] = bytes(rest) + lines[0]
             rest.clear()
-            count += 1
-            before_each()
+            count += len(lines)
+            yield lines
 
         rest += start
         if len(rest) > LINE_BYTES_MAX:
             raise JavaException(describe_long_line(count + 1), "java.io.IOException")
 
     if rest:
-        yield bytes(rest)
-        before_each()
+        yield [bytes(rest)]
 
 
 class _Chunks:
