@@ -80,6 +80,8 @@ class Contender:
             "offsets.topic.replication.factor": str(min(count, 3)),
             "transaction.state.log.replication.factor": str(min(count, 3)),
             "transaction.state.log.min.isr": "1",
+            "share.coordinator.state.topic.replication.factor": str(min(count, 3)),
+            "share.coordinator.state.topic.min.isr": "1",
         }
         cluster = OurCluster(
             self._next_directory(),

@@ -15,7 +15,9 @@ KAFKA = "Apache Kafka"
 CONFLUENT = "confluent-kafka"
 QUIX = "Quix Streams"
 FASTSTREAM = "FastStream"
-PEERS = (FASTSTREAM, QUIX, CONFLUENT, KAFKA)
+BASELINE = "baseline"
+"""The plainest program that does the same work as one of Ottla's features."""
+PEERS = (FASTSTREAM, QUIX, CONFLUENT, BASELINE, KAFKA)
 """The contenders that get a ratio. A Python user would choose the earlier ones first, if they do the job."""
 POSTGRES = "PostgreSQL"
 KCAT = "kcat"

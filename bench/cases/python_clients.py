@@ -47,7 +47,7 @@ def _bytes(contender: Contender, library: str, verb: str) -> Figures:
 
 def _avro(contender: Contender, library: str, verb: str) -> Figures:
     nodes = contender.shared()
-    registry = contender.enter_once("registry", _registry(nodes))
+    registry = contender.enter_once("registry", registry_url(nodes))
     count = int(_AVRO_RECORDS * contender.scale)
     return _transfer(nodes, "bench.avro_client", library, verb, registry, count=count)
 
@@ -59,23 +59,25 @@ def _transfer(nodes: Nodes, module: str, library: str, verb: str, *more: str, co
         if verb == "reads":
             _measure(module, OURS, "writes", *arguments, count=count)
         figures = _measure(module, library, verb, *arguments, count=count)
-
-        with closing(Consumer({"bootstrap.servers": nodes.bootstrap, "group.id": topic})) as consumer:
-            offsets = consumer.get_watermark_offsets(TopicPartition(topic, 0), _TIMEOUT_S)
-    assert offsets == (0, count), "the topic has each record once"
+        assert end_offset(nodes.bootstrap, topic) == count, "the topic has each record once"
     return figures
 
 
-def _handle(contender: Contender, library: str, style: str, *, inserts: bool) -> Figures:
+def end_offset(bootstrap: str, topic: str) -> int:
+    with closing(Consumer({"bootstrap.servers": bootstrap, "group.id": topic})) as consumer:
+        return consumer.get_watermark_offsets(TopicPartition(topic, 0), _TIMEOUT_S)[1]
+
+
+def _handle(contender: Contender, library: str, style: str, *, inserts: bool, times: int = 1) -> Figures:
     nodes = contender.shared()
     is_fast = style == "batches" or not inserts
-    count = int((_BATCHED_RECORDS if is_fast else _SINGLE_RECORDS) * contender.scale)
-    topic = contender.enter_once(f"{count} readings", _readings(nodes, count))
+    count = int((_BATCHED_RECORDS if is_fast else _SINGLE_RECORDS) * times * contender.scale)
+    topic = contender.enter_once(f"{count} readings", readings_topic(nodes, count))
     measure = partial(_measure, "bench.handlers", library, style, nodes.bootstrap, topic, str(count))
     if not inserts:
         return measure("", count=count)
 
-    database = contender.enter_once("database", _database())
+    database = contender.enter_once("database", readings_database())
     database.execute("truncate readings")
     url = f"postgresql://{USER}:{PASSWORD}@127.0.0.1:{database.port}/{database.name}"
     figures = measure(url, count=count)
@@ -86,7 +88,12 @@ def _handle(contender: Contender, library: str, style: str, *, inserts: bool) ->
 
 
 def _measure(module: str, library: str, *arguments: str, count: int) -> Figures:
-    """Run a client process, which prints the elapsed and CPU seconds that `count` records took."""
+    took_s, cpu_s = run_client(module, library, *arguments)
+    return {CPU_PER_RECORD: cpu_s / count * 1e6, RECORDS: count / took_s}
+
+
+def run_client(module: str, library: str, *arguments: str) -> tuple[float, float]:
+    """Run a client process, and return the elapsed seconds and the CPU seconds that it prints."""
     python = str(FRAMEWORKS / "bin/python") if library == FASTSTREAM else sys.executable
     command = [python, "-m", module, library, *arguments]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=_TIMEOUT_S, check=False)
@@ -94,24 +101,24 @@ def _measure(module: str, library: str, *arguments: str, count: int) -> Figures:
         raise RuntimeError(f"the client failed: {done.stderr[-1_000:]}")
 
     took_s, cpu_s = json.loads(done.stdout.splitlines()[-1])
-    return {CPU_PER_RECORD: cpu_s / count * 1e6, RECORDS: count / took_s}
+    return took_s, cpu_s
 
 
 @contextmanager
-def _registry(nodes: Nodes) -> Iterator[str]:
+def registry_url(nodes: Nodes) -> Iterator[str]:
     with TemporaryDirectory() as directory, RegistryProcess(Path(directory), nodes.bootstrap) as registry:
         yield registry.url
 
 
 @contextmanager
-def _readings(nodes: Nodes, count: int) -> Iterator[str]:
+def readings_topic(nodes: Nodes, count: int) -> Iterator[str]:
     with nodes.topic(configs={"retention.ms": "-1"}) as topic:
         write_readings(nodes.bootstrap, topic, range(count))
         yield topic
 
 
 @contextmanager
-def _database() -> Iterator[Database]:
+def readings_database() -> Iterator[Database]:
     with postgres_server() as server:
         database = server.database()
         database.execute(CREATE_TABLE)
@@ -144,4 +151,13 @@ EMPTY_HANDLERS, INSERTING_HANDLERS = (
     ]
     for inserts in (False, True)
 )
-CASES = [*_BYTES, *_AVRO, *EMPTY_HANDLERS, *INSERTING_HANDLERS]
+_LONG_BACKLOG = [
+    Case(
+        "process with a batch handler, empty, 10 x the records",
+        partial(_handle, library=each, style="batches", inserts=False, times=10),
+        (Contender,),
+        library=each,
+    )
+    for each in (OURS, CONFLUENT, FASTSTREAM)
+]
+CASES = [*_BYTES, *_AVRO, *EMPTY_HANDLERS, *_LONG_BACKLOG, *INSERTING_HANDLERS]
