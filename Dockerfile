@@ -4,25 +4,32 @@ FROM ${BASE} AS base
 
 # Support networks whose proxy intercepts TLS. See deploy/docker/certificates/README.md.
 COPY deploy/docker/certificates /usr/local/share/ca-certificates/
-COPY requirements/image.txt requirements/image-build.txt /opt/kafka/requirements/
-RUN update-ca-certificates \
- && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/image.txt
+RUN update-ca-certificates
 
-# Compile in a separate stage, so that the final image contains the compiled modules but not the compiler.
+# Compile in separate stages, so that the final image contains the compiled modules but not the compiler.
 FROM base AS compiler
+COPY requirements/image-build.txt /opt/kafka/requirements/
 RUN { command -v gcc || { apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev; }; } \
  && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/image-build.txt
 COPY src /opt/kafka/src
-COPY tools/compile.py /opt/kafka/tools/
+COPY tools/compile.py tools/compile_wide.py tools/progress.py /opt/kafka/tools/
+
+# Nodes load the wide build, and all other processes load the standard one. See src/ottla/compiled.py.
+FROM compiler AS standard
 RUN cd /opt/kafka && PYTHONPATH=src python3 -m tools.compile build/compiled
+FROM compiler AS wide
+RUN cd /opt/kafka && PYTHONPATH=src python3 -m tools.compile_wide build/nodes
 
 FROM base
+COPY requirements/image.txt /opt/kafka/requirements/
+RUN PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/image.txt
 # Many Compose files use `nc -z` in their health checks.
 RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd && rm -rf /var/lib/apt/lists/*
 # Precompile the standard library, because the official image ships without bytecode and the container's user can't
 # write any. Skip Python's own tests (some are deliberately invalid) and site-packages, which pip has already compiled.
 RUN python3 -m compileall -q -x '/(tests?|site-packages)/' "$(python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
-COPY --from=compiler /opt/kafka/build/compiled /opt/kafka/build/compiled
+COPY --from=standard /opt/kafka/build/compiled /opt/kafka/build/compiled
+COPY --from=wide /opt/kafka/build/nodes /opt/kafka/build/nodes
 COPY LICENSE NOTICE pyproject.toml /opt/kafka/
 COPY bin /opt/kafka/bin
 COPY src /opt/kafka/src

@@ -32,9 +32,12 @@ unexport PYTHONDONTWRITEBYTECODE
 unexport PYTHONSAFEPATH PYTHONOPTIMIZE $(filter PYTEST_%,$(.VARIABLES))
 # These would install packages outside the checkout, or hide pip's settings from uv.
 unexport PIP_TARGET PIP_PREFIX PIP_ROOT PIP_QUIET
+# `make test WIDE=1` runs the tests and their nodes on the wide build. So do the other targets that list $(BUILD).
+BUILD = $(if $(WIDE),wide)
+export OTTLA_WIDE = $(WIDE)
 
 .PHONY: start test integration coverage format check lint types wheel messages docs diagrams site bench budgets simulate
-.PHONY: chaos fuzz endurance screenshots hospital buttons nightly oracle peers lock clean python compiled
+.PHONY: chaos fuzz endurance screenshots hospital buttons nightly oracle peers lock clean python compiled wide
 .PHONY: help generate settings json-fields usage record record-responses record-tools record-streams
 
 ## Run a node on localhost:9092
@@ -57,13 +60,16 @@ hospital: python
 # Many tests spend their time waiting for a broker, so use more workers than a small machine has cores.
 # The tests don't wait for the modules to be compiled, unless you run `make compiled test`.
 ## Run the quick tests
-test: $(VENV)/test
+test: $(VENV)/test $(BUILD)
 	$(RUN) $(PYTEST) -n 3 $(ARGS)
 
 # These tests compare Ottla with Apache Kafka, use clients in other languages, kill cluster nodes, or are slow.
 ## Run the integration tests, or one shard of them: SHARD=client
-integration: $(VENV)/integration compiled $(VENV)/kerberos peers
+integration: $(VENV)/integration compiled $(BUILD) $(VENV)/kerberos peers
 	$(RUN) $(PYTEST) -n 4 --integration $(SHARD:%=--shard=%) $(ARGS)
+
+# $(call nightly_pass,VARIABLES,OPTIONS) goes on after failures, which the journal records, and if no test is selected.
+nightly_pass = $(1) $(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) --journal=$(JOURNAL) $(AGAIN:%=--again=%) $(2) || case $$? in 1 | 5) ;; *) exit 2 ;; esac
 
 # Runs every test, then generates the results page. After an interruption or failure, the next run skips the tests that
 # have already passed. Use ARGS to select tests, in which case no page is generated.
@@ -73,15 +79,17 @@ nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)
 nightly: export OTTLA_KUBERNETES = $(KUBERNETES)
 nightly: export OTTLA_IMAGES = $(if $(ENGINE)$(KUBERNETES),$(or $(IMAGES),of unknown origin))
-nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS) build/peers/nestjs/complete build/wine/complete
+nightly: $(VENV)/integration $(VENV)/release compiled wide $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS) build/peers/nestjs/complete build/wine/complete
 ifdef ARGS
 	$(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) $(ARGS)
 else
 	@git diff --quiet HEAD || { echo "The page names a commit, so commit your changes first."; exit 1; }
 	@[ ! -e $(JOURNAL) ] || echo "Continuing the last run. To start a new one: rm $(JOURNAL)"
 	@touch build/nightly-start
-	$(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m 'not alone' -n 4 || [ $$? = 1 ]
-	$(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m alone || [ $$? = 1 ]
+	$(call nightly_pass,OTTLA_WIDE=1,-m 'not alone' -n 4)
+	$(call nightly_pass,OTTLA_WIDE=1,-m alone)
+	$(call nightly_pass,OTTLA_WIDE= OTTLA_INTERPRETED=1,-m 'interpreted and not alone' -n 4)
+	$(call nightly_pass,OTTLA_WIDE= OTTLA_INTERPRETED=1,-m 'interpreted and alone')
 ifdef SHARD
 	mkdir -p build/journals && mv $(JOURNAL) build/journals/$(SHARD).jsonl
 	@! grep '"outcome": "failed"' build/journals/$(SHARD).jsonl
@@ -172,15 +180,15 @@ screenshots: $(VENV)/integration compiled
 	$(RUN) -m tests.system.hospital.screenshots $(ARGS)
 
 ## Look for bugs in simulated clusters
-simulate: $(VENV)/run
+simulate: $(VENV)/run $(BUILD)
 	$(RUN) -m tests.sim $(if $(SECONDS),--last $(SECONDS)) $(ARGS)
 
 ## Kill, pause and disconnect real nodes while clients use them
-chaos: $(VENV)/integration compiled $(KAFKA)/complete
+chaos: $(VENV)/integration compiled $(BUILD) $(KAFKA)/complete
 	$(RUN) -m tests.system.chaos $(ARGS)
 
 ## Check for memory and file leaks, for an hour or for SECONDS
-endurance: $(VENV)/test compiled
+endurance: $(VENV)/test compiled $(BUILD)
 	$(RUN) -m tests.system.endurance $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
 ## Press every pair of hospital buttons, then random ones for an hour or SECONDS
@@ -189,13 +197,13 @@ buttons: $(VENV)/integration compiled
 
 # Covers every version of every API. `make fuzz SECONDS=3600` runs for an hour.
 ## Send valid and malformed requests to every API
-fuzz: $(VENV)/integration compiled
+fuzz: $(VENV)/integration compiled $(BUILD)
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
 # By default, `make bench` runs the cases that users ask about. Aiven's plug-in is only needed for the others.
 BENCH_PEERS = debezium avro-converter apicurio $(if $(filter-out --docs --quick --again,$(ARGS)),aiven)
 ## Benchmark Ottla against Apache Kafka and other peers
-bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(BENCH_PEERS:%=build/peers/%/complete)
+bench: $(VENV)/integration compiled wide $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(BENCH_PEERS:%=build/peers/%/complete)
 	@$(if $(findstring --before,$(ARGS)),$(INSTALL) compile)
 	@$(RUN) -m bench $(ARGS)
 
@@ -247,6 +255,10 @@ $(VENV)/%: python
 ## Compile the modules that touch every record
 compiled: python
 	@$(INSTALL) run --compile=now
+
+## Compile the wide build, which the image's nodes use. WIDE=1 then selects it
+wide: $(VENV)/compile
+	@$(RUN) -m tools.compile_wide build/wide
 
 # This package is built from source, so it needs the system's Kerberos headers. Without them, its tests are skipped.
 $(VENV)/kerberos: python

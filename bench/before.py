@@ -43,8 +43,9 @@ def check_out(commit: str) -> Path:
 
     # Otherwise the first startup would be slow.
     _run(checkout, sys.executable, "-m", "compileall", "-q", "src")
-    if (checkout / "tools/compile.py").exists():
-        _run(checkout, "env", "PYTHONPATH=src", sys.executable, "-m", "tools.compile", "build/compiled")
+    for tool, folder in (("compile", "build/compiled"), ("compile_wide", "build/wide")):
+        if (checkout / f"tools/{tool}.py").exists():
+            _run(checkout, "env", "PYTHONPATH=src", sys.executable, "-m", f"tools.{tool}", folder)
     return checkout
 
 

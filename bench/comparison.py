@@ -94,9 +94,10 @@ class Comparison:
                 other.tidy()
 
         sources = str(contender.checkout / "src")
+        wide = "1" if contender.is_wide else ""
         try:
             with (
-                patch.dict(os.environ, PYTHONPATH=sources, OTTLA_SOURCES=sources),
+                patch.dict(os.environ, PYTHONPATH=sources, OTTLA_SOURCES=sources, OTTLA_WIDE=wide),
                 warnings.catch_warnings(record=True, action="always", category=Unrepresentative) as warned,
             ):
                 figures = self._figures(measurement)

@@ -54,6 +54,8 @@ class Contender:
     apache = False
     checkout = ROOT
     """The source tree from which measurements run Ottla's nodes, clients and tools."""
+    is_wide = True
+    """Whether Ottla's nodes use the wide build, as they do in the container image."""
     warm_up_cpu_s = 0.3
     environment: Mapping[str, str] = MappingProxyType({})
     best_settings: Mapping[str, str] = MappingProxyType({})
@@ -159,6 +161,13 @@ class Contender:
             enough = nodes.cpu_s + self.warm_up_cpu_s
             while nodes.cpu_s < enough:
                 load(nodes, next(frames), 8, 8, 0.5)
+
+
+class FromSource(Contender):
+    """Ottla's nodes with the standard build, as `make` and `pip` install them."""
+
+    title = "Ottla from source"
+    is_wide = False
 
 
 class ApacheKafka(Contender):

@@ -18,7 +18,7 @@ from tests.support import postgres
 from tests.support.paths import FRAMEWORKS, ROOT
 
 from bench.before import Before
-from bench.cases.case import BOTH, Case
+from bench.cases.case import BOTH, EVERY_BUILD, Case
 from bench.comparison import Comparison
 from bench.contenders import Contender, build
 from bench.results import FASTSTREAM, KCAT, POSTGRES, QUIX, Results
@@ -54,7 +54,9 @@ def measure(
             absent=absent_peers(),
         )
 
-        present = [kind(directory / kind.title, scale) for kind in BOTH if kind.title not in results.absent]
+        present = [
+            kind(directory / kind.title, scale) for kind in EVERY_BUILD if kind.title not in results.absent
+        ]
         if before is not None:
             present.insert(1, Before(directory / "before", scale, before))
         for contender in present:

@@ -7,7 +7,7 @@ from bench.results import OURS, Row, Summary, main_figures, titles_of
 
 _CASE = 52
 _FIGURE = 28
-_CELL = 17
+_CELL = 19
 _RATIO = 10
 
 

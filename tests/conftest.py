@@ -35,8 +35,9 @@ from tests.support.oracle.apache_kafka import LATEST, jars
 from tests.support.paths import FRAMEWORKS, ROOT
 from tests.support.released import missing_release
 from tests.support.seeded import EFFORT
+from tests.support.wide_build import wide_build
 
-pytest_plugins = ["tests.support.journal"]
+pytest_plugins = ["tests.support.journal", "tests.support.worker_loops"]
 # Failed assertions in these modules show their values. Several folders import them, in any order.
 _AVAILABILITY_MODULES = ("case", "full_disks", "hanging_disks", "lost_nodes", "silent_brokers")
 pytest.register_assert_rewrite(*(f"tests.sim.availability.{module}" for module in _AVAILABILITY_MODULES))
@@ -46,6 +47,7 @@ _INTEGRATION_FOLDERS = (_TESTS / "system", _TESTS / "docs", _TESTS / "cli/kafka"
 """In other folders, integration tests have the mark `integration` or `needs`."""
 _NODE_MODULES = _TESTS / "system/clients/node/node_modules"
 _OWN_CHECKS = {"docker": missing_docker, "kubernetes": missing_kubernetes, "release": missing_release}
+_MADE = {"wine": ROOT / "build/wine/complete", "frameworks": FRAMEWORKS / "frameworks"}
 _LOADING = ExitStack()
 
 
@@ -128,7 +130,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
         "needs(*tools): run only if these tools are installed"
-        " (kafka, kafka-VERSION, peer-NAME, release,"
+        " (kafka, kafka-VERSION, peer-NAME, release, wide,"
         " java, kcat, go, node, docker, kubernetes, frameworks, krb5kdc, prometheus, gssapi, rocksdict)",
     )
     config.addinivalue_line("markers", "integration: run by `make integration`, not by `make test`")
@@ -238,10 +240,10 @@ def _why_missing(need: str) -> str | None:
     if need.startswith("python3"):  # pyenv has commands for versions that are not active
         is_installed = shutil.which(need) and not subprocess.run([need, "-V"], capture_output=True).returncode
         return None if is_installed else f"{need} is not installed"
-    if need == "wine":
-        return _why_not_made(ROOT / "build/wine/complete")
-    if need == "frameworks":
-        return _why_not_made(FRAMEWORKS / need)
+    if need == "wide":
+        return None if wide_build().exists() else "`make wide` was not run for these sources"
+    if need in _MADE:
+        return _why_not_made(_MADE[need])
     if shutil.which(need) is None:
         return f"{need} is not installed"
     return _why_not_made(_NODE_MODULES / "complete") if need == "node" else None

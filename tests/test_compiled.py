@@ -9,7 +9,6 @@ from importlib import import_module
 from pathlib import Path
 
 import pytest
-from tools.compile import run_compiler
 
 from ottla.compiled import MODULES, build_name, source_of
 from tests.support.interpreted import needs_compiled
@@ -71,15 +70,6 @@ def test_changing_a_module_or_its_imports_requires_a_rebuild(changed: str, tmp_p
     assert build_name.__wrapped__(str(tmp_path)) != build_name()
 
 
-@pytest.mark.parametrize(("name", "value"), [("C_FLAGS", "-O0"), ("MODULES", MODULES[::-1])])
-def test_changing_the_flags_or_the_list_of_modules_requires_a_rebuild(
-    name: str, value: object, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    before = build_name()
-    monkeypatch.setattr(f"ottla.compiled.{name}", value)
-    assert build_name.__wrapped__() != before
-
-
 def test_the_source_tree_contains_no_compiled_files() -> None:
     assert not list((ROOT / "src").rglob("*.so"))
 
@@ -118,15 +108,19 @@ def name_of(resource: elsewhere.Resource) -> str:
 """,
         "inlines this from ottla.protocol.authorization",
     ),
-    "ottla.client.core.producer.batch": (
+    "ottla.server.core.log.incoming": (
         """
-from collections.abc import Callable
-class Timer:
-    action: Callable[[], None] | None
-def is_cancelled_by(action: Callable[[], None], timer: Timer) -> bool:
-    timer.action = action
+def largest(scan: RecordScan) -> int:
+    return 2**63 + scan._delta_max
+""",
+        "overflow silently",
+    ),
+    "ottla.server.runtime.loop.deadlines": (
+        """
+def is_cancelled_by(action: Callable[[], None], deadline: Deadline) -> bool:
+    deadline.action = action
     action()
-    return timer.action is None
+    return deadline.action is None
 """,
         "no call has changed this attribute",
     ),
@@ -143,17 +137,6 @@ def test_the_only_traps_that_the_types_reveal_are_the_planted_ones(tmp_path: Pat
     command = [sys.executable, "-m", "tools.compiled_types", str(tmp_path)]
     lines = subprocess.run(command, cwd=ROOT, capture_output=True, text=True).stderr.splitlines()
     assert len(lines) == len(_TYPED_TRAPS), "\n".join(lines)
-    for line, (module, (_, remedy)) in zip(sorted(lines), sorted(_TYPED_TRAPS.items()), strict=True):
+    for line, (module, (_, remedy)) in zip(lines, _TYPED_TRAPS.items(), strict=True):
         assert line.startswith(source_of(module, "src"))
         assert remedy in line
-
-
-@pytest.mark.integration
-def test_a_warning_from_mypyc_fails_the_build(tmp_path: Path) -> None:
-    (tmp_path / "ottla").mkdir()
-    (tmp_path / "ottla/lazy.py").write_text("squares = (number * number for number in range(9))\n")
-    command = [sys.executable, "-c", "import mypyc.build; mypyc.build.mypycify(['ottla/lazy.py'])"]
-
-    with pytest.raises(subprocess.CalledProcessError) as failure:
-        run_compiler(command, str(tmp_path))
-    assert "warning: Treating generator comprehension as list" in failure.value.output

@@ -1,4 +1,4 @@
-"""Compiles the modules listed in `ottla.compiled` with mypyc: `python -m tools.compile FOLDER [CACHE]`.
+"""Compiles the standard build of `ottla.compiled` with mypyc: `python -m tools.compile FOLDER [CACHE]`.
 
 If the CACHE directory already contains a build for these sources and this Python, that build is copied
 instead. Compiling requires a C compiler, the Python headers and the `compile` dependency group.
@@ -35,21 +35,23 @@ def compile_into(folder: Path, cache: Path | None = None) -> None:
         arguments = [*MYPY_FLAGS, *(source_of(module, ".") for module in MODULES)]
         extensions = f"mypyc.build.mypycify({arguments}, group_name={target.name!r})"
         script = f"import mypyc.build, setuptools; setuptools.setup(packages=[], ext_modules={extensions})"
-        run_compiler([sys.executable, "-c", script, "build_ext", "--build-lib=result"], scratch)
+        run_compiler(
+            [sys.executable, "-c", script, "build_ext", "--build-lib=result"], scratch, CFLAGS=C_FLAGS
+        )
 
         with suppress(OSError):  # another process finished first
             Path(scratch, "result").rename(target)  # atomic, so that nothing can load a partial build
 
 
-def run_compiler(command: list[str], directory: str) -> None:
-    """Run mypyc. Raises CalledProcessError if it fails, or if it prints a warning.
+def run_compiler(command: list[str], directory: str, **variables: str) -> None:
+    """Run mypyc or the C compiler. Raises CalledProcessError if it fails, or if mypyc prints a warning.
 
     mypyc only warns when it changes what the code means, for example by turning a generator into a list.
     """
     output = subprocess.run(
         command,
         cwd=directory,
-        env=os.environ | {"CFLAGS": C_FLAGS},
+        env=os.environ | variables,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         errors="replace",

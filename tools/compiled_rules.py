@@ -5,26 +5,26 @@ This only reads the syntax, so it needs no compiler. CONTRIBUTING.md explains th
 
 import ast
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from functools import cache
 from pathlib import Path
 
-from ottla.compiled import MODULES, ROOT, source_of
+from ottla.compiled import ROOT, WIDE_MODULES, source_of
 
 _Problem = tuple[ast.expr | ast.stmt | ast.ExceptHandler, str]
-_Function = ast.FunctionDef | ast.AsyncFunctionDef
-
+_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _CONSUMERS = {
     "all",
     "any",
-    "max",
-    "min",
-    "next",
-    "sorted",
-    "sum",
     "dict",
     "frozenset",
     "list",
+    "max",
+    "min",
+    "next",
     "set",
+    "sorted",
+    "sum",
     "tuple",
 }
 """The functions whose generator argument mypyc compiles without changing its meaning."""
@@ -32,42 +32,84 @@ _CONSUMING_METHODS = {"extend", "join", "update"}
 _ATTRIBUTE_HOOKS = {"__getattr__", "__getattribute__", "__setattr__"}
 _COROUTINES = {"ottla.client.consuming.raw_iterator": "__anext__"}
 """The only compiled coroutine, which has its own tests."""
-_MOVE_IT = "Move it to an interpreted module."
+_NODE_PACKAGES = ("ottla.net.", "ottla.protocol.", "ottla.server.")
 
 
 def problems(module: str, source: str) -> list[str]:
     """Return a line for each violation in a module, with its position and its remedy."""
     tree = ast.parse(source)
-    found = list(_in_compiled_module(module, tree) if module in MODULES else _compiled_bases(tree))
+    found: list[_Problem] = []
+    if module in WIDE_MODULES or module.startswith(_NODE_PACKAGES):
+        found += _reflection(tree, is_compiled=module in WIDE_MODULES)
+
+    if module not in WIDE_MODULES:
+        found += _compiled_bases(tree)
+    else:
+        found += _generator_expressions(tree)
+        found += _conditional_imports(tree)
+        found += _suspensions(tree)
+        for node in ast.walk(tree):
+            if isinstance(node, _FUNCTIONS):
+                found += _function_problems(module, node)
+            elif isinstance(node, ast.ClassDef):
+                found += _class_problems(node)
 
     found.sort(key=lambda problem: problem[0].lineno)
     return [f"{source_of(module, 'src')}:{node.lineno}: {text}" for node, text in found]
 
 
+def _reflection(tree: ast.Module, *, is_compiled: bool) -> Iterator[_Problem]:
+    """Check any module of a node. In an interpreted one, only `self` is certain not to be compiled."""
+    for node in ast.walk(tree):
+        match node:
+            case ast.Attribute(value=subject, attr="__annotations__" | "__slots__"):
+                remedy = "A compiled class doesn't list its fields. Name them, as `Message.FIELDS` does."
+            case ast.Attribute(value=subject, attr="__dict__") | ast.Call(ast.Name("vars"), [subject]) if (
+                is_compiled
+            ):
+                remedy = "A compiled object has no dictionary. Name its fields, as `Message.FIELDS` does."
+            case ast.Call(
+                ast.Name("copy" | "deepcopy") | ast.Attribute(ast.Name("copy"), "copy" | "deepcopy"),
+                [subject],
+            ):
+                remedy = "Most compiled objects can't be copied. Call the constructor."
+            case _:
+                continue
+
+        if is_compiled or ast.unparse(subject) != "self":
+            yield node, remedy
+
+
 def _compiled_bases(tree: ast.Module) -> Iterator[_Problem]:
-    """Find interpreted subclasses of compiled classes, whose instances compiled code would reject."""
-    compiled = {
+    """Find interpreted classes whose instances compiled code would reject, including exceptions."""
+    closed = _imported_closed_classes(ast.walk(tree))
+    for node in ast.walk(tree):
+        if isinstance(node, ast.ClassDef):
+            bases = {ast.unparse(base).partition("[")[0] for base in node.bases}
+            for name in bases & closed if "Protocol" not in bases else ():
+                yield node, f"{name} is compiled, and needs `@mypyc_attr(allow_interpreted_subclasses=True)`."
+
+
+def _imported_closed_classes(nodes: Iterable[ast.AST]) -> set[str]:
+    return {
         alias.asname or alias.name
-        for node in ast.walk(tree)
-        if isinstance(node, ast.ImportFrom) and node.module in MODULES
+        for node in nodes
+        if isinstance(node, ast.ImportFrom) and node.module in WIDE_MODULES
         for alias in node.names
+        if alias.name in _closed_classes(node.module)
     }
-    for node in ast.walk(tree):
-        for base in node.bases if isinstance(node, ast.ClassDef) else []:
-            if (name := ast.unparse(base).partition("[")[0]) in compiled:
-                yield base, f"{name} is compiled, so an interpreted class can't inherit from it."
 
 
-def _in_compiled_module(module: str, tree: ast.Module) -> Iterator[_Problem]:
-    yield from _generator_expressions(tree)
-    for node in ast.walk(tree):
-        yield from _reflection(node)
-        yield from _skipped_code(node)
-        yield from _unsafe_pauses(node)
-        if isinstance(node, _Function):
-            yield from _in_function(module, node)
-        elif isinstance(node, ast.ClassDef):
-            yield from _in_class(node)
+@cache
+def _closed_classes(module: str) -> set[str]:
+    """Return the classes in a compiled module's namespace that only compiled classes may inherit from."""
+    statements = ast.parse(Path(source_of(module)).read_text(encoding="utf-8")).body
+    return _imported_closed_classes(statements) | {
+        node.name
+        for node in statements
+        if isinstance(node, ast.ClassDef)
+        and not any("allow_interpreted_subclasses" in ast.unparse(line) for line in node.decorator_list)
+    }
 
 
 def _generator_expressions(tree: ast.Module) -> Iterator[_Problem]:
@@ -78,7 +120,10 @@ def _generator_expressions(tree: ast.Module) -> Iterator[_Problem]:
     ]
     for node in ast.walk(tree):
         if isinstance(node, ast.GeneratorExp) and node not in consumed:
-            yield node, "mypyc would turn this generator into a list. Write a list or a loop."
+            yield (
+                node,
+                "mypyc would turn this generator into a list. Write a list, a loop or a generator function.",
+            )
 
 
 def _consumes_generator(function: ast.expr) -> bool:
@@ -87,67 +132,100 @@ def _consumes_generator(function: ast.expr) -> bool:
     return isinstance(function, ast.Name) and function.id in _CONSUMERS
 
 
-def _reflection(node: ast.AST) -> Iterator[_Problem]:
-    match node:
-        case ast.Attribute(attr="__annotations__" | "__dict__" | "__slots__") | ast.Call(ast.Name("vars")):
-            yield node, "A compiled class doesn't list its fields. Name them in the code."
-        case ast.Call(ast.Name("copy" | "deepcopy") | ast.Attribute(ast.Name("copy"))):
-            yield node, "A compiled object can't be copied. Call its constructor."
+def _conditional_imports(tree: ast.Module) -> Iterator[_Problem]:
+    for node in ast.walk(tree):
+        match node:
+            case ast.If(test=ast.UnaryOp(ast.Not(), ast.Name("TYPE_CHECKING"))):
+                yield node, "mypyc can't compile code that mypy skips. Move it to an interpreted module."
+            case ast.If(test=ast.Name("TYPE_CHECKING"), orelse=[skipped, *_]):
+                yield skipped, "mypyc can't compile code that mypy skips. Move it to an interpreted module."
 
 
-def _skipped_code(node: ast.AST) -> Iterator[_Problem]:
-    match node:
-        case ast.If(ast.UnaryOp(ast.Not(), ast.Name("TYPE_CHECKING")), body=[skipped, *_]) | ast.If(
-            ast.Name("TYPE_CHECKING"), orelse=[skipped, *_]
-        ):
-            yield skipped, f"mypyc can't compile code that mypy skips. {_MOVE_IT}"
+def _suspensions(tree: ast.Module) -> Iterator[_Problem]:
+    """Find the places where a compiled generator can't pause safely."""
+    for node in ast.walk(tree):
+        match node:
+            case ast.ExceptHandler():
+                remedy = (
+                    "A compiled generator would leak this exception to its caller. Yield after the block."
+                )
+            case ast.Try(finalbody=[_, *_]):
+                remedy = (
+                    "A compiled generator skips `finally` if it is dropped. Move it to an interpreted module."
+                )
+            case ast.With(items) if not all(ast.unparse(item).startswith("suppress(") for item in items):
+                remedy = "A compiled generator doesn't exit `with` if it is dropped. Yield outside the block."
+            case _:
+                continue
+
+        yield from (
+            (pause, remedy) for pause in ast.walk(node) if isinstance(pause, ast.Yield | ast.YieldFrom)
+        )
 
 
-def _unsafe_pauses(node: ast.AST) -> Iterator[_Problem]:
-    match node:
-        case ast.ExceptHandler():
-            text = "A compiled generator would leak this exception to its caller. Yield after the block."
-        case ast.Try(finalbody=[_, *_]):
-            text = f"A compiled generator skips `finally` if it is dropped. {_MOVE_IT}"
-        case ast.With():
-            text = f"A compiled generator doesn't exit `with` if it is dropped. {_MOVE_IT}"
-        case _:
-            return
-
-    for pause in ast.walk(node):
-        if isinstance(pause, ast.Yield | ast.YieldFrom):
-            yield pause, text
-
-
-def _in_class(class_: ast.ClassDef) -> Iterator[_Problem]:
-    methods = {node.name: node for node in class_.body if isinstance(node, _Function)}
+def _class_problems(class_: ast.ClassDef) -> Iterator[_Problem]:
+    methods = {node.name: node for node in class_.body if isinstance(node, _FUNCTIONS)}
     if "__len__" in methods and "__bool__" not in methods:
         yield methods["__len__"], "Compiled code can take an empty instance for true. Define `__bool__` too."
     for name in _ATTRIBUTE_HOOKS & methods.keys():
-        yield methods[name], f"Compiled code bypasses {name}. {_MOVE_IT}"
+        yield methods[name], f"Compiled code bypasses {name}. Move the class to an interpreted module."
 
 
-def _in_function(module: str, function: _Function) -> Iterator[_Problem]:
+def _function_problems(module: str, function: ast.FunctionDef | ast.AsyncFunctionDef) -> Iterator[_Problem]:
     if isinstance(function, ast.AsyncFunctionDef) and _COROUTINES.get(module) != function.name:
-        yield function, f"`inspect` and asyncio don't recognize a compiled coroutine. {_MOVE_IT}"
+        yield function, "A compiled coroutine isn't a real one. Move it to an interpreted module."
+
+    for closure in _closures(function)[1:]:
+        yield closure, "Compiled lambdas keep each other's variables alive. Move one to another function."
 
     caught: dict[str, str] = {}
     for node in ast.walk(function):
         match node:
             case ast.FunctionDef() if node is not function:
-                yield node, "A compiled closure can keep its variables alive in a cycle. Don't nest it."
+                yield node, "A nested function can keep its variables alive in a cycle. Use a method instead."
             case ast.ExceptHandler(type=ast.expr() as classes, name=str(name)):
                 if caught.setdefault(name, ast.dump(classes)) != ast.dump(classes):
-                    yield node, f"A compiled variable has one type, and `{name}` has another. Rename it."
+                    yield (
+                        node,
+                        f"A compiled variable has one type, and `{name}` has another above. Rename it.",
+                    )
+            case ast.Yield() | ast.YieldFrom() if ".requests.apis." in module and _is_handler(
+                module, function
+            ):
+                yield node, "The pipeline doesn't recognize a compiled generator. Don't compile this handler."
+
+
+def _closures(function: ast.FunctionDef | ast.AsyncFunctionDef) -> list[ast.Lambda]:
+    """Return the lambdas that use one of the function's variables."""
+    nodes = [node for statement in function.body for node in ast.walk(statement)]
+    assigned = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    variables = assigned | _parameters(function)
+    return [
+        node
+        for node in nodes
+        if isinstance(node, ast.Lambda)
+        and (variables - _parameters(node))
+        & {name.id for name in ast.walk(node) if isinstance(name, ast.Name)}
+    ]
+
+
+def _parameters(function: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda) -> set[str]:
+    return {node.arg for node in ast.walk(function.args) if isinstance(node, ast.arg)}
+
+
+def _is_handler(module: str, function: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
+    return function.name == module.rpartition(".")[2]
 
 
 def main() -> int:
-    lines = []
-    for path in sorted(Path(ROOT).glob("ottla/**/*.py")):
-        module = ".".join(path.relative_to(ROOT).with_suffix("").parts)
-        lines += problems(module, path.read_text(encoding="utf-8"))
-
-    print("\n".join(lines) or f"The {len(MODULES)} compiled modules follow the rules.")
+    paths = sorted(Path(ROOT).glob("ottla/**/*.py"))
+    modules = {".".join(path.relative_to(ROOT).with_suffix("").parts): path for path in paths}
+    lines = [
+        line
+        for module, path in modules.items()
+        for line in problems(module, path.read_text(encoding="utf-8"))
+    ]
+    print("\n".join(lines) or f"The {len(WIDE_MODULES)} compiled modules follow the rules.")
     return 1 if lines else 0
 
 

@@ -13,7 +13,7 @@ from mypy.nodes import ComparisonExpr, Expression, MemberExpr, NameExpr, RefExpr
 from mypy.server.subexpr import get_subexpressions
 from mypy.types import Instance, ProperType, TupleType, Type, UnionType, get_proper_type
 
-from ottla.compiled import MODULES, ROOT, build_sources, source_of
+from ottla.compiled import MODULES, ROOT, WIDE_MODULES, source_of, standard_sources
 from tools.compile import MYPY_FLAGS
 
 _Types = Mapping[Expression, Type]
@@ -22,23 +22,25 @@ _Types = Mapping[Expression, Type]
 def problems(root: str) -> Iterator[str]:
     """Yield a line for each violation in the sources below `root`, with its position and its remedy."""
     with chdir(root):
-        # mypyc compiles a branch that mypy considers unreachable as an error, even if it can be reached.
-        paths = [source_of(module, ".") for module in MODULES]
-        sources, options = process_options([*MYPY_FLAGS, "--warn-unreachable", *paths])
+        sources, options = process_options(
+            [*MYPY_FLAGS, *(source_of(module, ".") for module in WIDE_MODULES)]
+        )
         options.export_types = options.preserve_asts = True
         options.incremental = False
         result = build(sources, options)
     yield from result.errors
 
-    hashed = build_sources(root)
-    for module in MODULES:
+    hashed = standard_sources(root)
+    for module in WIDE_MODULES:
         for expression in get_subexpressions(result.files[module]):
             place = f"{source_of(module, 'src')}:{expression.line}"
             type_ = get_proper_type(result.types.get(expression))
 
             if _repeats_a_test_for_none(expression, result.types):
                 yield f"{place}: mypyc assumes that no call has changed this attribute. Set it in a method."
-            if (inlined := _inlined_from(expression, type_)) and inlined not in hashed:
+            if module not in MODULES and isinstance(type_, Instance) and type_.type.name == "i64":
+                yield f"{place}: This i64 can overflow silently. Make it an int in its own module."
+            if module in MODULES and (inlined := _inlined_from(expression, type_)) and inlined not in hashed:
                 yield f"{place}: mypyc inlines this from {inlined}. Import that module, so that it is hashed."
 
 

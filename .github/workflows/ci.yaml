@@ -66,6 +66,7 @@ jobs:
         with:
           path: |
             build/compiled
+            build/wide
             .mypy_cache
           key: build-${{ env.CACHE_NAME }}-${{ hashFiles('constraints.txt') }}-${{ github.sha }}
           restore-keys: build-${{ env.CACHE_NAME }}-${{ hashFiles('constraints.txt') }}-

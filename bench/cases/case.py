@@ -3,10 +3,12 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from bench.contenders import ApacheKafka, Contender
+from bench.contenders import ApacheKafka, Contender, FromSource
 from bench.figures import Figures
 
 BOTH = (Contender, ApacheKafka)
+EVERY_BUILD = (Contender, FromSource, ApacheKafka)
+"""The contenders of the cases that show what the wide build gains."""
 
 Measure = Callable[[Contender], Figures]
 

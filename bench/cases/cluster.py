@@ -1,6 +1,6 @@
 """Benchmarks on a cluster of three combined nodes, with a replication factor of three."""
 
-from bench.cases.case import case
+from bench.cases.case import EVERY_BUILD, case
 from bench.cases.clients import BYTES, produce, text, timed
 from bench.contenders import Contender
 from bench.figures import CPU_PER_REQUEST, P50, P99, P999, PROPORTIONAL, RESIDENT, Figures
@@ -19,7 +19,7 @@ def throughput(contender: Contender) -> Figures:
         return timed(nodes, 1_000, count, lambda: produce(nodes.bootstrap, topic, count, text(1_000)))
 
 
-@case("three nodes, produce 100 B, acks=all, 1 connection")
+@case("three nodes, produce 100 B, acks=all, 1 connection", EVERY_BUILD)
 def latency(contender: Contender) -> Figures:
     nodes = contender.shared(_NODES)
     with nodes.topic() as topic:

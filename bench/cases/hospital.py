@@ -26,7 +26,7 @@ from typing import Any, NamedTuple
 
 from confluent_kafka import Consumer, KafkaException, Producer
 
-from bench.cases.case import BOTH, Case
+from bench.cases.case import BOTH, EVERY_BUILD, Case
 from bench.cases.clients import text
 from bench.cases.latency import percentiles
 from bench.contenders import Contender
@@ -265,7 +265,9 @@ def _quiet_case(flow: Flow) -> Case:
 
 
 CASES = [
-    *(_case(load, BOTH, syncs=syncs) for load in (_SMALL, _USUAL) for syncs in (True, False)),
+    _case(_SMALL, EVERY_BUILD, syncs=True),
+    _case(_SMALL, BOTH, syncs=False),
+    *(_case(_USUAL, BOTH, syncs=syncs) for syncs in (True, False)),
     _case(_LARGE, (Contender,), syncs=True),
     *map(_quiet_case, _QUIET_FLOWS),
 ]

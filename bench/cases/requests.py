@@ -4,7 +4,7 @@ from collections.abc import Callable
 from contextlib import closing
 from functools import partial
 
-from bench.cases.case import Case
+from bench.cases.case import BOTH, EVERY_BUILD, Case
 from bench.contenders import Contender
 from bench.figures import Figures
 from bench.frames import KIB, MIB, commit_frame, fetch_frame, produce_frame
@@ -87,7 +87,7 @@ def _seconds(contender: Contender, size: int) -> float:
     return (_LARGE_S if size == MIB else 1) * contender.scale
 
 
-def _rows(verb: str, measure: Callable[..., Figures]) -> list[Case]:
+def _rows(verb: str, measure: Callable[..., Figures], on: tuple[type[Contender], ...] = BOTH) -> list[Case]:
     """Return cases for small requests at every concurrency, and larger requests on one connection."""
     variants = [("100 B", concurrency) for concurrency in _CONCURRENCY] + [
         (size, "1 connection") for size in ("16 KiB", "1 MiB")
@@ -96,17 +96,18 @@ def _rows(verb: str, measure: Callable[..., Figures]) -> list[Case]:
         Case(
             f"{verb} {size}, {concurrency}",
             partial(measure, size=_SIZES[size], concurrency=_CONCURRENCY[concurrency]),
+            on,
         )
         for size, concurrency in variants
     ]
 
 
-_COMMIT = Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1)))
+_COMMIT = Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1)), EVERY_BUILD)
 CASES = [
     *_rows("produce", _produce),
     with_syncs(Case("produce 100 B, 64 connections", partial(_produce, size=100, concurrency=(64, 1)))),
     Case("produce 1 MiB into pages that exist", _produce_into_pages),
-    *_rows("fetch", _fetch),
+    *_rows("fetch", _fetch, EVERY_BUILD),
     *(
         Case(
             f"fetch a backlog of {size} batches, {'verified' if is_verified else 'just written'}",

@@ -125,6 +125,25 @@ def test_all_roles_start_in_any_order_as_any_user(root: str) -> None:
         assert "can't read its topic" in run("docker", "exec", registry, "sh", "-c", "! ottla health 2>&1")
 
 
+def loaded_builds(name: str) -> set[str]:
+    """Return the folders below `build/` from which a container's main process has loaded compiled code."""
+    return set(re.findall(r"/opt/kafka/build/(\w+)/", run("docker", "exec", name, "cat", "/proc/1/maps")))
+
+
+@pytest.mark.usefixtures("image")
+def test_only_nodes_load_the_wide_build() -> None:
+    with (
+        container("ottla") as node,
+        container(f"--network=container:{node}", "ottla", "ottla", "console") as console,
+        container("--env=OTTLA_INTERPRETED=1", "ottla") as interpreted,
+    ):
+        for name in (node, console, interpreted):
+            expect_healthy(name)
+
+        assert list(map(loaded_builds, (node, console, interpreted))) == [{"nodes"}, {"compiled"}, set()]
+        assert run("docker", "logs", node).count("The request path is compiled") == 1
+
+
 @pytest.mark.usefixtures("image")
 @pytest.mark.parametrize("variable", ["A=b", "KAFKA_LOG_DIRS=/var/lib/kafka/data"])
 def test_a_node_warns_if_it_has_no_named_volume(variable: str) -> None:

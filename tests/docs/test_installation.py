@@ -40,9 +40,9 @@ def test_the_tutorial_project_works_in_a_fresh_environment(tmp_path: Path) -> No
     assert "2 passed" in run(". .venv/bin/activate && pytest -q", project)
 
 
-def test_importing_the_client_requires_only_the_checksum_package(tmp_path: Path) -> None:
-    [package] = Path(sysconfig.get_path("purelib")).glob("crc32c")
-    (tmp_path / "crc32c").symlink_to(package)
+def test_importing_the_client_requires_only_two_small_packages(tmp_path: Path) -> None:
+    for name in ("crc32c", "mypy_extensions.py"):
+        (tmp_path / name).symlink_to(Path(sysconfig.get_path("purelib"), name))
     program = "import ottla.client.blocking, ottla.client.admin, ottla.client.share_consumer, ottla.testing"
     without_site_packages = [sys.executable, "-S", "-c", program]
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join((str(ROOT / "src"), str(tmp_path)))}

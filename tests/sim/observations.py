@@ -1,20 +1,21 @@
-"""Prints everything that can be observed in a simulation: `python -m tests.sim.observations WORLD SEED`.
+"""Prints everything that can be observed in simulations: `python -m tests.sim.observations WORLD SEED...`.
 
-A simulation can pass in two forms of the code and still behave differently, so `test_compiled_traces.py`
-compares this output. A trace covers the network and the disks. The log and the request metrics show the
+A simulation can pass in two forms of the code and still behave differently, so `test_wide_traces.py` compares
+this output. A trace covers the network and the disks. The log, the request metrics and the garbage show the
 differences that never leave a node.
 """
 
+import gc
 import json
 import logging
 import sys
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from ottla.server.node.node import Node
 from ottla.sim import machine
 from ottla.sim.world import SimWorld
-from tests.sim.command import collect_garbage_rarely
 from tests.sim.planted.planting import instead
 from tests.sim.scenarios.worlds import Run
 
@@ -28,6 +29,8 @@ class Observations(NamedTuple):
     log: list[str]
     requests: list[str]
     """The metrics of each kind of request, for every node that was started."""
+    retained: dict[str, int]
+    """How many objects of each of Ottla's classes exist at the end, if no garbage is ever collected."""
 
 
 class _Lines(logging.Handler):
@@ -45,6 +48,7 @@ def observe(run: Run) -> Observations:
     """Run a simulation. Raises Violation."""
     nodes: list[Node] = []
     requests: list[str] = []
+    retained: dict[str, int] = {}
     log = _Lines()
     close = SimWorld.close
 
@@ -55,18 +59,46 @@ def observe(run: Run) -> Observations:
     def close_unobserved(world: SimWorld) -> None:
         """Like the trace, leave out the cancellation of the remaining tasks, whose order varies."""
         requests.extend(line for node in nodes for line in _request_metrics(node))
+        retained.update(_retained_objects())
         nodes.clear()
         count = len(log.lines)
         close(world)
         del log.lines[count:]
 
     logging.basicConfig(level=logging.INFO, handlers=[log], force=True)
+    _stop_collecting_garbage()
     with instead(machine, "Node", new_node), instead(SimWorld, "close", close_unobserved):
         trace = run.outcome().trace
 
     assert log.lines, "nodes log their startup"
     assert requests, "nodes have served requests"
-    return Observations(trace, log.lines, requests)
+    return Observations(trace, log.lines, requests, retained)
+
+
+def _stop_collecting_garbage() -> None:
+    """Hide the existing objects from `_retained_objects`, and let reference cycles keep all new ones."""
+    gc.collect()
+    gc.freeze()
+    gc.disable()
+
+
+def _retained_objects() -> dict[str, int]:
+    """Count the objects that are still in use or in a reference cycle, by class.
+
+    Garbage can't be compared alone: an interpreted traceback keeps its frames' variables, so an object can be
+    in use in one form and garbage in the other.
+    """
+    counts = Counter(map(type, gc.get_objects()))
+    return {
+        f"{kind.__module__}.{kind.__name__}": count for kind, count in counts.items() if _is_written(kind)
+    }
+
+
+def _is_written(kind: type) -> bool:
+    """Return whether Ottla's source defines the class, rather than mypyc for a closure or a generator."""
+    module = str(kind.__module__)
+    is_ours = module.startswith("ottla.") and module != "ottla.compiled"  # only one form has the import hook
+    return is_ours and getattr(sys.modules[module], kind.__name__, None) is kind
 
 
 def _request_metrics(node: Node) -> Iterator[str]:
@@ -77,9 +109,9 @@ def _request_metrics(node: Node) -> Iterator[str]:
 
 
 def main() -> None:
-    world, seed = sys.argv[1:]
-    collect_garbage_rarely()
-    json.dump(observe(Run(world, int(seed))), sys.stdout)
+    world, *seeds = sys.argv[1:]
+    for seed in seeds:
+        sys.stdout.write(json.dumps(observe(Run(world, int(seed)))) + "\n")
 
 
 if __name__ == "__main__":

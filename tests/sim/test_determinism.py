@@ -36,7 +36,7 @@ def traces() -> list[str]:
 
 
 def _traces(python: str, hash_seed: str, runs: tuple[str, ...] = _RUNS) -> list[str]:
-    environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(_SOURCE)}
+    environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(_SOURCE), "OTTLA_WIDE": ""}
     command = [python, "-c", _RUN, *runs]
     return subprocess.check_output(command, cwd=ROOT, env=environment, text=True).split()
 

@@ -33,6 +33,7 @@ async def produce_together(node: OneNode) -> list[list[tuple[ErrorCode, int]] | 
         return await asyncio.gather(*repeats, return_exceptions=True)
 
 
+@pytest.mark.interpreted
 def test_requests_that_exceed_the_time_budget_are_each_appended_once(monkeypatch: pytest.MonkeyPatch) -> None:
     async def check(node: OneNode) -> None:
         second, third = [(ErrorCode.NONE, 2)], [(ErrorCode.NONE, 3)]
@@ -42,6 +43,7 @@ def test_requests_that_exceed_the_time_budget_are_each_appended_once(monkeypatch
     on_one_node(check)
 
 
+@pytest.mark.interpreted
 def test_a_bug_in_a_combined_write_closes_its_connections_but_not_the_node(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -48,6 +48,7 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("CRITICAL")
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("bug", _BUGS, ids=str)
 def test_each_planted_bug_is_caught_within_the_first_few_seeds(bug: PlantedBug) -> None:
     """No seed is picked by hand. If this test fails, give the bug a scenario that makes it likely."""
@@ -78,6 +79,7 @@ def test_the_short_bug_list_contains_only_existing_bugs() -> None:
     assert {bug.name for bug in ALL} >= _SHORT_FORM
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("bug", ALL, ids=str)
 def test_every_planted_bug_patches_code_that_exists(bug: PlantedBug) -> None:
     with bug.scenario(), bug.plant():

@@ -86,6 +86,7 @@ async def load(logs: list[LongLog]) -> None:
     await until(lambda: len(list(groups.runners())) == len(logs))
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize(
     ("operation", "partitions"), [(look_up, 1), (compact, 1), (move, 1), (move, 10), (load, 1), (load, 10)]
 )
@@ -103,6 +104,7 @@ async def start_switch(log: LongLog) -> None:
     assert not log.partition.log.directory.startswith(log.other_directory)
 
 
+@pytest.mark.interpreted
 def test_a_move_copies_its_backlog_in_steps_during_the_switchover() -> None:
     async def check(logs: list[LongLog]) -> None:
         (log,) = logs
@@ -149,6 +151,7 @@ def test_a_future_log_does_not_accumulate_completed_transactions() -> None:
     with_long_logs(check)
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("partitions", [1, 10])
 def test_followers_catch_up_and_truncate_in_short_steps(partitions: int) -> None:
     async def replicate(logs: list[LongLog]) -> None:

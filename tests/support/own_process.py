@@ -10,7 +10,11 @@ import sys
 from collections.abc import Callable
 from functools import wraps
 
-_RUN = "import pickle, sys; test, arguments = pickle.load(sys.stdin.buffer); test.__wrapped__(**arguments)"
+_RUN = """
+import pickle, sys, tests.support.chosen_build
+test, arguments = pickle.load(sys.stdin.buffer)
+test.__wrapped__(**arguments)
+"""
 
 
 def in_own_process(test: Callable[..., None]) -> Callable[..., None]:

@@ -12,6 +12,7 @@ from tests.support.paths import ROOT
 pytestmark = pytest.mark.integration
 
 
+@pytest.mark.interpreted
 def test_all_generated_pages_are_up_to_date() -> None:
     stale = [path.name for path, text in pages().items() if path.read_text(encoding="utf-8") != text]
     assert not stale, "run `make docs`"

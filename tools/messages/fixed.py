@@ -31,4 +31,4 @@ class FixedStructs:
         return name
 
     def lines(self) -> list[str]:
-        return [f'{name} = Struct(">{self._formats[name]}")' for name in sorted(self._formats)]
+        return [f'{name}: Final = Struct(">{self._formats[name]}")' for name in sorted(self._formats)]

@@ -3,6 +3,7 @@
 import re
 
 from tools.messages.branches import indent
+from tools.messages.counting import count_errors_method
 from tools.messages.definitions import Definition, FieldSpec, Structure
 from tools.messages.fixed import FixedStructs
 from tools.messages.names import words
@@ -12,8 +13,16 @@ from tools.messages.versions import OPEN_END
 from tools.messages.wrapping import LINE_MAX, wrapped
 from tools.messages.writing import write_method
 
-_MESSAGE_NAMES = ("UNSET", "Message", "cannot_be_null", "cannot_carry", "cannot_read", "cannot_write")
-_RESERVED = {"read", "write"}
+_MESSAGE_NAMES = (
+    "UNSET",
+    "Message",
+    "Unset",
+    "cannot_be_null",
+    "cannot_carry",
+    "cannot_read",
+    "cannot_write",
+)
+_RESERVED = {"count_errors", "read", "write"}
 
 
 def module(definition: Definition) -> str:
@@ -23,9 +32,7 @@ def module(definition: Definition) -> str:
 
     constants = fixed.lines()
     head = [f'"""{_headline(definition)}"""', "", "from __future__ import annotations", ""]
-    if constants:
-        head += ["from struct import Struct"]
-    head += [*_imports(body), *([""] if constants else []), *constants]
+    head += [*_imports("\n".join([*constants, body])), *([""] if constants else []), *constants]
 
     return "\n".join([*head, body]) + "\n"
 
@@ -57,7 +64,9 @@ def _imports(body: str) -> list[str]:
     primitives = [name for name in ("ZERO_UUID", "Reader") if name in used] + puts
 
     return [
-        "from typing import Self",
+        *(["from collections import defaultdict"] if "defaultdict" in used else []),
+        *(["from struct import Struct"] if "Struct" in used else []),
+        f"from typing import {', '.join(name for name in ('ClassVar', 'Final', 'Self') if name in used)}",
         "",
         *_import("ottla.protocol.wire.message", message),
         *_import("ottla.protocol.wire.primitives", primitives),
@@ -76,9 +85,10 @@ def _class(definition: Definition, structure: Structure, fixed: FixedStructs) ->
     assert not _RESERVED & set(names), f"{structure.name} has a field that hides a method"
 
     is_message = structure is definition.structures[0]
+    counting = count_errors_method(definition) if is_message and definition.kind == "response" else []
     return [
         f"class {structure.name}(Message):",
-        *indent(_slots(names)),
+        *indent([*_fields(names), "__slots__ = FIELDS"]),
         *indent(_constants(definition) if is_message else []),
         *indent(_annotations(structure)),
         "",
@@ -87,14 +97,15 @@ def _class(definition: Definition, structure: Structure, fixed: FixedStructs) ->
         *indent(read_method(definition, structure, fixed)),
         "",
         *indent(write_method(definition, structure, fixed)),
+        *(["", *indent(counting)] if counting else []),
     ]
 
 
-def _slots(names: list[str]) -> list[str]:
-    line = f"__slots__ = ({', '.join(map(_quoted, names))}{',' * (len(names) == 1)})"
+def _fields(names: list[str]) -> list[str]:
+    line = f"FIELDS: ClassVar = ({', '.join(map(_quoted, names))}{',' * (len(names) == 1)})"
     if len(line) <= LINE_MAX - 4:
         return [line]
-    return ["__slots__ = (", *(f"    {_quoted(name)}," for name in names), ")"]
+    return ["FIELDS: ClassVar = (", *(f"    {_quoted(name)}," for name in names), ")"]
 
 
 def _quoted(name: str) -> str:
@@ -102,8 +113,8 @@ def _quoted(name: str) -> str:
 
 
 def _constants(definition: Definition) -> list[str]:
-    key = [] if definition.key is None else [f"KEY = {definition.key}"]
-    return ["", *key, f"VERSIONS = ({definition.versions.low}, {definition.versions.high})"]
+    key = [] if definition.key is None else [f"KEY: ClassVar = {definition.key}"]
+    return ["", *key, f"VERSIONS: ClassVar = ({definition.versions.low}, {definition.versions.high})"]
 
 
 def _annotations(structure: Structure) -> list[str]:
@@ -128,14 +139,17 @@ def _init(structure: Structure) -> list[str]:
         "def __init__(",
         "    self,",
         "    *,",
-        *(f"    {field.attribute}: {annotation(field)} = {_signature(field)}," for field in structure.fields),
+        *(f"    {field.attribute}: {_parameter(field)}," for field in structure.fields),
         ") -> None:",
         *(f"    self.{field.attribute} = {_initial(field)}" for field in structure.fields),
     ]
 
 
-def _signature(field: FieldSpec) -> str:
-    return default(field) if is_shared(field) else "UNSET"
+def _parameter(field: FieldSpec) -> str:
+    """Return the annotation and the default of a field's parameter."""
+    if is_shared(field):
+        return f"{annotation(field)} = {default(field)}"
+    return f"{annotation(field)} | Unset = UNSET"
 
 
 def _initial(field: FieldSpec) -> str:

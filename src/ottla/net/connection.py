@@ -8,7 +8,7 @@ with version 0 (KIP-511).
 import struct
 from collections import deque
 from collections.abc import Hashable
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from ottla import __version__
 from ottla.protocol.errors import ErrorCode
@@ -26,10 +26,10 @@ from ottla.protocol.wire.primitives import (
     put_nullable_string,
 )
 
-_HEAD = struct.Struct(">ihhi")
-_SIZE = struct.Struct(">i")
-_API_VERSIONS = REQUESTS["api_versions"].key
-_ALLOCATED_BYTES_MAX = 16 * 1024 * 1024
+_HEAD: Final = struct.Struct(">ihhi")
+_SIZE: Final = struct.Struct(">i")
+_API_VERSIONS: Final = REQUESTS["api_versions"].key
+_ALLOCATED_BYTES_MAX: Final = 16 * 1024 * 1024
 """The most we allocate for data that hasn't arrived yet, because a faulty node could announce any size."""
 
 
@@ -50,7 +50,7 @@ class _OpeningToken:
     """The token that identifies the initial ApiVersions request."""
 
 
-_OPENING = _OpeningToken()
+_OPENING: Final = _OpeningToken()
 
 
 class ClientConnection:
@@ -248,9 +248,9 @@ class _Mark:
     """A unique token."""
 
 
-OPENED = _Mark()
+OPENED: Final = _Mark()
 """The token for a successful ApiVersions response, after which requests can be sent."""
-REOPEN = _Mark()
+REOPEN: Final = _Mark()
 """The token that tells the caller to retry ApiVersions. The accompanying response is the version to use."""
 
 

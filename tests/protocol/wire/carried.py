@@ -21,20 +21,20 @@ def fitted(api: str, version: int, request: Message) -> Message:
     kept = carried(api, version)
     for message in _tree(request):
         defaults = type(message)()
-        for name in set(message.__slots__) - kept.get(type(message), {}).keys():
+        for name in set(message.FIELDS) - kept.get(type(message), {}).keys():
             setattr(message, name, getattr(defaults, name))
     return request
 
 
 def _set_fields(message: Message) -> Mapping[str, object]:
     defaults = type(message)()
-    values = {name: getattr(message, name) for name in message.__slots__}
+    values = {name: getattr(message, name) for name in message.FIELDS}
     return {name: value for name, value in values.items() if value != getattr(defaults, name)}
 
 
 def _tree(message: Message) -> Iterator[Message]:
     yield message
-    for value in [getattr(message, name) for name in message.__slots__]:
+    for value in [getattr(message, name) for name in message.FIELDS]:
         for each in value if isinstance(value, list) else [value]:
             if isinstance(each, Message):
                 yield from _tree(each)

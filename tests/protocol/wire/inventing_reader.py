@@ -179,7 +179,7 @@ def thinned(message: Message, seed: str) -> Message:
 
 def _thinned(message: Message, chance: random.Random) -> Message:
     thin = type(message)()
-    for name in message.__slots__:
+    for name in message.FIELDS:
         if chance.random() < 0.3:
             setattr(thin, name, _thinned_value(getattr(message, name), chance))
     return thin

@@ -1,12 +1,21 @@
 """Tests for message equality, repr, defaults and errors."""
 
+from collections import defaultdict
+from copy import copy
+
 import pytest
 
+from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.fetch_request import FetchRequest, ReplicaState
 from ottla.protocol.wire.messages.heartbeat_request import HeartbeatRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest
 from ottla.protocol.wire.messages.offset_commit_request import OffsetCommitRequest, OffsetCommitRequestTopic
-from ottla.protocol.wire.messages.produce_response import LeaderIdAndEpoch
+from ottla.protocol.wire.messages.produce_response import (
+    LeaderIdAndEpoch,
+    PartitionProduceResponse,
+    ProduceResponse,
+    TopicProduceResponse,
+)
 from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion, put_compact_array
 
 
@@ -29,6 +38,21 @@ def test_messages_are_unhashable() -> None:
 def test_messages_do_not_share_lists_and_structs() -> None:
     assert OffsetCommitRequest().topics is not OffsetCommitRequest().topics
     assert FetchRequest().replica_state is not FetchRequest().replica_state
+
+
+@pytest.mark.parametrize(
+    "message", [HeartbeatRequest(group_id="a"), FetchRequest(max_wait_ms=7)], ids=lambda m: m.KEY
+)
+def test_a_copy_of_a_message_has_the_same_fields(message: Message) -> None:
+    """In the wide build, one of these classes is compiled, and the other has only a compiled base."""
+    assert copy(message) == message
+
+
+def test_a_response_counts_the_errors_in_its_nested_lists() -> None:
+    partitions = [PartitionProduceResponse(error_code=code) for code in (6, 0, 6, 3)]
+    errors = defaultdict[int, int](int)
+    ProduceResponse(responses=[TopicProduceResponse(partition_responses=partitions)]).count_errors(errors)
+    assert errors == {6: 2, 3: 1}
 
 
 def test_a_field_missing_from_the_version_is_named_in_the_error() -> None:

@@ -62,6 +62,7 @@ def test_only_partitions_with_records_are_read_and_no_cache_slot_is_used() -> No
     with_a_topic(check)
 
 
+@pytest.mark.interpreted
 def test_a_connection_over_the_session_limit_reads_all_partitions_until_another_closes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -88,6 +88,7 @@ async def first_acquired_offset(client: Client, topic_id: bytes) -> int:
     return int(response.responses[0].partitions[0].acquired_records[0].first_offset)
 
 
+@pytest.mark.interpreted
 @SIZES
 def test_millions_of_headers_are_validated_searched_and_compacted_without_blocking(
     headers: int, monkeypatch: pytest.MonkeyPatch

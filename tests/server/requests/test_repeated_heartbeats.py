@@ -157,6 +157,7 @@ def test_a_repeated_heartbeat_is_rejected_once_the_protocol_is_disabled() -> Non
     asyncio.run(run())
 
 
+@pytest.mark.interpreted
 def test_a_changed_epoch_is_checked_without_decoding_the_heartbeat() -> None:
     async def run() -> None:
         async with a_member() as (_, client, epoch):

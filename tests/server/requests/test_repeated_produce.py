@@ -50,6 +50,7 @@ async def places(
     return [(result.index, result.base_offset) for result in results]
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("version", [7, 9, 13])
 def test_each_batch_goes_to_the_requested_partition(version: int) -> None:
     async def run() -> None:
@@ -85,6 +86,7 @@ def test_a_request_for_another_topic_is_not_treated_as_a_repeat() -> None:
     asyncio.run(run())
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("version", [7, 9, 13])
 @pytest.mark.parametrize(
     ("sent", "stored"), [(Codec.GZIP, "uncompressed"), (Codec.GZIP, "lz4"), (Codec.NONE, "gzip")]
@@ -143,6 +145,7 @@ async def after_a_transaction() -> AsyncIterator[tuple[Client, int]]:
         yield client, producer_id
 
 
+@pytest.mark.interpreted
 def test_the_first_batch_of_the_next_transaction_takes_the_fast_path() -> None:
     async def run() -> None:
         async with after_a_transaction() as (client, producer_id):
@@ -173,6 +176,7 @@ def test_a_repeated_request_from_a_fenced_producer_is_rejected() -> None:
     asyncio.run(run())
 
 
+@pytest.mark.interpreted
 def test_retrying_a_committed_batch_does_not_wait_for_later_records() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:

@@ -105,6 +105,7 @@ def test_a_request_that_closes_its_connection_is_counted_once() -> None:
     in_a_cluster(work)
 
 
+@pytest.mark.interpreted
 def test_repeated_produce_requests_are_counted_once() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as client:
@@ -122,6 +123,7 @@ def test_repeated_produce_requests_are_counted_once() -> None:
     asyncio.run(run())
 
 
+@pytest.mark.interpreted
 def test_gathered_produce_requests_are_counted_once() -> None:
     async def run() -> None:
         async with a_node() as node, node.connection() as one, node.connection() as other:

@@ -37,6 +37,7 @@ def files_passed() -> Mapping[str, set[str]]:
     return asyncio.run(_measure())
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("kind", LIMITS)
 def test_a_request_passes_through_few_files(kind: str, files_passed: Mapping[str, set[str]]) -> None:
     files = files_passed[kind]

@@ -44,6 +44,20 @@ def test_a_snapshot_that_kafka_made_read_only_can_be_read(tmp_path: Path) -> Non
         assert disk.open(str(snapshot)).read(0, 7) == b"records"
 
 
+def test_a_write_is_completed_however_little_the_file_system_takes_at_a_time(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write, data = os.pwrite, bytes(range(256)) * 20
+    monkeypatch.setattr(
+        os, "pwrite", lambda descriptor, rest, position: write(descriptor, rest[:1], position)
+    )
+    segment = tmp_path / "00000000000000000000.log"
+    segment.touch()
+    with closing(LocalDisk(print)) as disk:
+        disk.open(str(segment)).write(0, data)
+    assert segment.read_bytes() == data
+
+
 def test_creating_and_deleting_a_partition_does_not_fsync_on_the_event_loop(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

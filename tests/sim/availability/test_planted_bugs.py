@@ -115,6 +115,7 @@ def a_client_aborts_without_asking() -> Plant:
     return instead(FailureDetector, "add", lambda self, node, _: self._leave({node.id}))
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize(
     ("bug", "story"),
     [

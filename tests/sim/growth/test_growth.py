@@ -115,6 +115,7 @@ def test_a_recurring_event_leaves_nothing_behind(name: str) -> None:
     assert unbounded_growth(EVENTS[name], _EXTRA_SETTINGS.get(name, {}), pause_s) == {}
 
 
+@pytest.mark.interpreted
 @pytest.mark.slow
 def test_a_follower_that_retains_completed_transactions_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(PartitionLog, "checkpoint_producers", lambda self, high_watermark: None)

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from ottla.server.runtime.partitions import partition
 from ottla.sim.invariants import Invariant, Violation
 from tests.sim.scenarios.worlds import NODE, Run
+from tests.support.wide_build import check_patch
 
 Plant = AbstractContextManager[None]
 
@@ -38,6 +39,7 @@ class PlantedBug(NamedTuple):
 @contextmanager
 def instead(owner: Any, name: str, replacement: Any) -> Iterator[None]:
     """Replace the attribute `owner.name` within the `with` block."""
+    check_patch(owner)
     original = vars(owner)[name]
     setattr(owner, name, replacement)
     try:

@@ -249,7 +249,7 @@ class Recorder:
 
     def _fields(self, message: Message) -> dict[str, Any]:
         defaults = type(message)()
-        values = {name: getattr(message, name) for name in message.__slots__}
+        values = {name: getattr(message, name) for name in message.FIELDS}
         self._store_topic_id(values)
         return {
             name: "hidden" if name in self._masked else self._to_json(value)

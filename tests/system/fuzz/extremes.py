@@ -199,7 +199,7 @@ def _variant(value: Any, prefix: str, number: int) -> Any:
         case int():
             return number
         case Message():
-            varied, names = copy(value), value.__slots__
+            varied, names = copy(value), value.FIELDS
             keys = [name for name in names if isinstance(getattr(value, name), str) and getattr(value, name)]
             keys += [name for name in names if name in ("index", "partition", "partition_index")]
             if keys:

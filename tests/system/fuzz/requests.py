@@ -75,7 +75,7 @@ def _join(request: Any) -> None:
     """Let the member join its group, which it can do only without partitions and tasks."""
     request.member_epoch = 0
     for name in ("topic_partitions", "active_tasks", "standby_tasks", "warmup_tasks"):
-        if name in request.__slots__:
+        if name in request.FIELDS:
             setattr(request, name, [])
     topology = getattr(request, "topology", None)
     for subtopology in [] if topology is None else topology.subtopologies:
@@ -90,7 +90,7 @@ def fill(
     share: float = _KNOWN_SHARE,
 ) -> None:
     """Put known values into this share of the fields of this version."""
-    for name in message.__slots__:
+    for name in message.FIELDS:
         value = getattr(message, name)
         known = values.get(f"{type(message).__name__}.{name}") or values.get(name)
         if isinstance(value, Message):

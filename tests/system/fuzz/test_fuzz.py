@@ -32,6 +32,7 @@ def test_many_fuzzed_requests_cause_no_errors(seed: int) -> None:
     assert not run([*all_series(), HANDSHAKES], range(30), seed).findings
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("bug", [*BUGS, UNCHECKED_LOGIN])
 def test_a_planted_bug_is_found(bug: str) -> None:
     series = Series(_LISTENERS.get(bug, BROKER), API, 4)

@@ -10,7 +10,7 @@ from tests.system.fuzz.extremes import Extreme, frame_of
 from tests.system.fuzz.hostile_clients import WITHOUT_PERMISSIONS
 from tests.system.fuzz.siege import Siege, besieged
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.interpreted]
 
 
 @pytest.fixture(scope="module")

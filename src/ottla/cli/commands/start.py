@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from ottla.cli.toolkit.options import FILE, Decorator, override_option
+from ottla.compiled import use_wide_build
 from ottla.extras import check_server_is_installed
 from ottla.host.standard_output import write_or_drop
 from ottla.server.node.system.garbage_collection import freeze_new_objects
@@ -95,6 +96,8 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
     _check(arguments)
     _check_ports(arguments)
     check_server_is_installed()
+    if arguments.nodes == 1:  # otherwise, this process only starts the nodes
+        use_wide_build()
     with freeze_new_objects():
         from ottla.config.config_exception import ConfigException
         from ottla.server.node.process import CannotStart

@@ -8,52 +8,52 @@ equivalent header (see `legacy.py`).
 
 from collections.abc import Iterator
 from struct import Struct
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.legacy import LEGACY_MAGICS, offset_range, read_checked_message
 
-HEADER_SIZE = 61
-LOG_OVERHEAD = 12
+HEADER_SIZE: Final = 61
+LOG_OVERHEAD: Final = 12
 """The size of the base offset and length fields, which the length itself doesn't include."""
-MAGIC = 2
-NO_TIMESTAMP = -1
-NO_PRODUCER_ID = -1
-NO_PRODUCER_EPOCH = -1
-NO_SEQUENCE = -1
-_NO_LEADER_EPOCH = -1
+MAGIC: Final = 2
+NO_TIMESTAMP: Final = -1
+NO_PRODUCER_ID: Final = -1
+NO_PRODUCER_EPOCH: Final = -1
+NO_SEQUENCE: Final = -1
+_NO_LEADER_EPOCH: Final = -1
 
-COMPRESSION_MASK = 0x07
-LOG_APPEND_TIME_FLAG = 0x08
-TRANSACTIONAL_FLAG = 0x10
-CONTROL_FLAG = 0x20
-DELETE_HORIZON_FLAG = 0x40
+COMPRESSION_MASK: Final = 0x07
+LOG_APPEND_TIME_FLAG: Final = 0x08
+TRANSACTIONAL_FLAG: Final = 0x10
+CONTROL_FLAG: Final = 0x20
+DELETE_HORIZON_FLAG: Final = 0x40
 
-CREATE_TIME = 0
-LOG_APPEND_TIME = 1
+CREATE_TIME: Final = 0
+LOG_APPEND_TIME: Final = 1
 """The timestamp types, as encoded in the batch attributes."""
 
-_HEADER = Struct(">qiibIhiqqqhii")
-_OFFSET_AND_SIZE = Struct(">qi")
-_PLACE = Struct(">qii").pack_into
-_BASE_OFFSET = Struct(">q")
-_LEADER_EPOCH = Struct(">i")
-_CRC = Struct(">I")
-_ATTRIBUTES = Struct(">h")
-_MAX_TIMESTAMP = Struct(">q")
-_LEADER_EPOCH_AT = 12
-MAGIC_AT = 16
-_CRC_AT = 17
-ATTRIBUTES_AT = 21
-_MAX_TIMESTAMP_AT = 35
-_STAMP = Struct(">qqqh")
-_BASE_TIMESTAMP_AT = 27
-_SIZE_MIN = 14  # format 0's minimum, as Kafka checks the size before it knows the format
-_LENGTH_MIN = HEADER_SIZE - LOG_OVERHEAD
-_SEQUENCE_MAX = 0x7FFFFFFF
-_new = tuple.__new__  # faster than `_make`, which checks the number of fields
+_HEADER: Final = Struct(">qiibIhiqqqhii")
+_OFFSET_AND_SIZE: Final = Struct(">qi")
+_PLACE: Final = Struct(">qii").pack_into
+_BASE_OFFSET: Final = Struct(">q")
+_LEADER_EPOCH: Final = Struct(">i")
+_CRC: Final = Struct(">I")
+_ATTRIBUTES: Final = Struct(">h")
+_MAX_TIMESTAMP: Final = Struct(">q")
+_LEADER_EPOCH_AT: Final = 12
+MAGIC_AT: Final = 16
+_CRC_AT: Final = 17
+ATTRIBUTES_AT: Final = 21
+_MAX_TIMESTAMP_AT: Final = 35
+_STAMP: Final = Struct(">qqqh")
+_BASE_TIMESTAMP_AT: Final = 27
+_SIZE_MIN: Final = 14  # format 0's minimum, as Kafka checks the size before it knows the format
+_LENGTH_MIN: Final = HEADER_SIZE - LOG_OVERHEAD
+_SEQUENCE_MAX: Final = 0x7FFFFFFF
+_new: Final = tuple.__new__  # faster than `_make`, which checks the number of fields
 
 
 class BatchHeader(NamedTuple):

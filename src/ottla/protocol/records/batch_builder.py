@@ -1,6 +1,7 @@
 """Builds record batches (`MemoryRecordsBuilder`)."""
 
 from collections.abc import Sequence
+from typing import Final
 
 from ottla.protocol.records.batch import (
     CONTROL_FLAG,
@@ -25,7 +26,7 @@ from ottla.protocol.records.compression import Codec, compress
 from ottla.protocol.records.record_encoding import put_record
 from ottla.protocol.records.records import Record
 
-_NO_CHECKSUM = 0
+_NO_CHECKSUM: Final = 0
 """Placeholder for the checksum until the batch is complete."""
 
 

@@ -38,8 +38,8 @@ class RecordScan:
     def __init__(self, data: bytes | bytearray | memoryview, start: i64, count: i64, size_max: i64) -> None:
         self.is_complete = False
         self.has_null_key = False
-        self.timestamp_delta_min: i64 = 0
-        self.timestamp_delta_max: i64 = 0
+        self._delta_min: i64 = 0
+        self._delta_max: i64 = 0
         self._data = data
         self._size: i64 = len(data)
         self._count = count
@@ -51,7 +51,17 @@ class RecordScan:
         has_large_records = self._size > count * _LARGE_RECORD_BYTES
         self._window_bytes: i64 = _SMALL_WINDOW_BYTES if has_large_records else _WINDOW_BYTES
 
-    def advance(self) -> i64:  # noqa: C901  # a single loop over local variables is faster
+    # These return an `int`, because adding anything to an `i64` can overflow silently.
+
+    @property
+    def timestamp_delta_min(self) -> int:
+        return self._delta_min
+
+    @property
+    def timestamp_delta_max(self) -> int:
+        return self._delta_max
+
+    def advance(self) -> int:  # noqa: C901  # a single loop over local variables is faster
         """Scan the next few thousand records and headers, and return how many were scanned.
 
         Raises InvalidRecord.
@@ -107,10 +117,10 @@ class RecordScan:
     def _add_record(self, timestamp_delta: i64, offset_delta: i64) -> None:
         if offset_delta != self._records_read:
             raise InvalidRecord("The offsets of the records are not consecutive")
-        if timestamp_delta < self.timestamp_delta_min or not offset_delta:
-            self.timestamp_delta_min = timestamp_delta
-        if timestamp_delta > self.timestamp_delta_max or not offset_delta:
-            self.timestamp_delta_max = timestamp_delta
+        if timestamp_delta < self._delta_min or not offset_delta:
+            self._delta_min = timestamp_delta
+        if timestamp_delta > self._delta_max or not offset_delta:
+            self._delta_max = timestamp_delta
         self._records_read += 1
 
     def _finish(self, at: i64) -> None:
@@ -138,7 +148,7 @@ class RecordScan:
 
 def scan_plain_batch(
     data: bytearray | memoryview, header: BatchHeader, earliest_ms: int, latest_ms: int, needs_keys: bool
-) -> i64:
+) -> int:
     """Validate a typical small batch in one call, and return the steps used. Raises InvalidRecord.
 
     Returns 0 if the batch is compressed, is too large, uses log append time, is invalid for its topic, or
@@ -149,8 +159,8 @@ def scan_plain_batch(
 
     scan = RecordScan(data, _HEADER_SIZE, header.record_count, header.length)
     steps = scan.advance()
-    smallest = header.base_timestamp + int(scan.timestamp_delta_min)
-    largest = header.base_timestamp + int(scan.timestamp_delta_max)
+    smallest = header.base_timestamp + scan.timestamp_delta_min
+    largest = header.base_timestamp + scan.timestamp_delta_max
 
     if not scan.is_complete or (needs_keys and scan.has_null_key) or largest != header.max_timestamp:
         return 0

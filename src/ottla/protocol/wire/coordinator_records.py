@@ -4,11 +4,13 @@ Keys and values both start with a 16-bit number. In a key this is the record typ
 version. Tombstones have no value, so the caller must handle them.
 """
 
+from typing import Final
+
 from ottla.protocol.wire.catalogue import coordinator_key_class, coordinator_value_class
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion, pack_int16
 
-_KEY_VERSION = 0
+_KEY_VERSION: Final = 0
 
 
 class UnknownRecordType(UnsupportedVersion):

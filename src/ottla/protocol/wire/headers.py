@@ -6,7 +6,7 @@ KIP-511 (ApiVersions responses always have header version 0, so that clients of 
 
 import struct
 from struct import Struct
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.wire.index import BY_KEY, REQUESTS
 from ottla.protocol.wire.primitives import (
@@ -17,8 +17,8 @@ from ottla.protocol.wire.primitives import (
     put_nullable_string,
 )
 
-_START = Struct(">hhih")
-_API_VERSIONS = REQUESTS["api_versions"].key
+_START: Final = Struct(">hhih")
+_API_VERSIONS: Final = REQUESTS["api_versions"].key
 
 
 class RequestHeader(NamedTuple):

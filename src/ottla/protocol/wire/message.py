@@ -1,14 +1,26 @@
 """The base class of all messages, and the errors that they raise."""
 
+from collections import defaultdict
+from enum import Enum
 from typing import Any, ClassVar, Final, Self
+
+from mypy_extensions import mypyc_attr
 
 from ottla.protocol.wire.primitives import Reader, UnsupportedVersion
 
-UNSET: Final[Any] = object()
-"""Placeholder default for parameters with mutable values, so that each instance creates its own value."""
+
+class Unset(Enum):
+    """The default of a parameter with a mutable value, so that each instance creates its own value."""
+
+    UNSET = 0
 
 
-class Message:
+UNSET: Final = Unset.UNSET
+
+
+# Most messages are interpreted even in the wide build. `serializable` lets `read` skip `__init__`.
+@mypyc_attr(allow_interpreted_subclasses=True, serializable=True)
+class Message:  # noqa: PLW1641  # defining `__eq__` makes it unhashable
     """A request, response or record, or a struct inside one, with the fields of all its versions.
 
     `read` leaves fields that don't exist in the given version at their defaults. Subclasses are plain classes
@@ -16,9 +28,10 @@ class Message:
     startup. Messages are mutable and not hashable. A uuid is represented as 16 `bytes`.
     """
 
-    __slots__: tuple[str, ...] = ()
-    __hash__ = None  # type: ignore[assignment]
+    __slots__ = ()
 
+    FIELDS: ClassVar[tuple[str, ...]] = ()
+    """The names of the fields, in the order of their definition."""
     KEY: ClassVar[int] = -1
     """The API key or record type, or -1 if the message has neither."""
     VERSIONS: ClassVar[tuple[int, int]] = (0, -1)
@@ -37,13 +50,25 @@ class Message:
         """
         raise NotImplementedError
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        """Add one to `errors` for each error code in a response, including those in its lists."""
+
+    # mypyc's own versions of these two methods would drop the fields of an interpreted subclass.
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {name: getattr(self, name) for name in self.FIELDS}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        for name, value in state.items():
+            setattr(self, name, value)
+
     def __eq__(self, other: object) -> bool:
         if other.__class__ is not self.__class__:
             return NotImplemented
-        return all(getattr(self, name) == getattr(other, name) for name in self.__slots__)
+        return all(getattr(self, name) == getattr(other, name) for name in self.FIELDS)
 
     def __repr__(self) -> str:
-        fields = ", ".join(f"{name}={getattr(self, name)!r}" for name in self.__slots__)
+        fields = ", ".join(f"{name}={getattr(self, name)!r}" for name in self.FIELDS)
         return f"{type(self).__name__}({fields})"
 
 

@@ -8,43 +8,51 @@ the common cases first.
 import struct
 from collections.abc import Callable
 from struct import Struct
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
+
+from mypy_extensions import mypyc_attr
 
 from ottla.protocol.errors import KafkaError
 
-pack_int8, pack_int16, pack_int32, pack_int64 = (Struct(code).pack for code in (">b", ">h", ">i", ">q"))
-pack_uint16, pack_uint32, pack_float64 = (Struct(code).pack for code in (">H", ">I", ">d"))
-pack_bool = Struct(">?").pack
-pack_uuid = Struct("16s").pack
+pack_int8: Final = Struct(">b").pack
+pack_int16: Final = Struct(">h").pack
+pack_int32: Final = Struct(">i").pack
+pack_int64: Final = Struct(">q").pack
+pack_uint16: Final = Struct(">H").pack
+pack_uint32: Final = Struct(">I").pack
+pack_float64: Final = Struct(">d").pack
+pack_bool: Final = Struct(">?").pack
+pack_uuid: Final = Struct("16s").pack
 _IntUnpacker = Callable[[memoryview, int], tuple[int]]
-_int16: _IntUnpacker = Struct(">h").unpack_from
-_int32: _IntUnpacker = Struct(">i").unpack_from
-_int64: _IntUnpacker = Struct(">q").unpack_from
-_uint16: _IntUnpacker = Struct(">H").unpack_from
-_uint32: _IntUnpacker = Struct(">I").unpack_from
-_float64: Callable[[memoryview, int], tuple[float]] = Struct(">d").unpack_from
+_int16: Final[_IntUnpacker] = Struct(">h").unpack_from
+_int32: Final[_IntUnpacker] = Struct(">i").unpack_from
+_int64: Final[_IntUnpacker] = Struct(">q").unpack_from
+_uint16: Final[_IntUnpacker] = Struct(">H").unpack_from
+_uint32: Final[_IntUnpacker] = Struct(">I").unpack_from
+_float64: Final[Callable[[memoryview, int], tuple[float]]] = Struct(">d").unpack_from
 
-_FEW = 9
+_FEW: Final = 9
 """int32 arrays shorter than this use precompiled structs. Most such arrays are short replica lists."""
-_few_int32s = tuple(Struct(f">{count}i").unpack_from for count in range(_FEW))
-_pack_few_int32s = tuple(Struct(f">i{count}i").pack for count in range(_FEW))
-_pack_few_compact_int32s = tuple(Struct(f">B{count}i").pack for count in range(_FEW))
+_few_int32s: Final = tuple(Struct(f">{count}i").unpack_from for count in range(_FEW))
+_pack_few_int32s: Final = tuple(Struct(f">i{count}i").pack for count in range(_FEW))
+_pack_few_compact_int32s: Final = tuple(Struct(f">B{count}i").pack for count in range(_FEW))
 
 Bytes: TypeAlias = bytes | bytearray | memoryview
 
-ZERO_UUID = bytes(16)
-ELEMENTS_MAX = 200_000
-_VARINT_BYTES_MAX = 5
-_UNKNOWN_TAG = 20
+ZERO_UUID: Final = bytes(16)
+ELEMENTS_MAX: Final = 200_000
+_VARINT_BYTES_MAX: Final = 5
+_UNKNOWN_TAG: Final = 20
 """The number of elements that each unknown tagged field is charged against the element limit. The charge is
 high because normal messages have few or no unknown fields."""
-_SHORT_STRING_MAX = 100
+_SHORT_STRING_MAX: Final = 100
 """Strings longer than this count against the element limit. A string is charged one element for each multiple
 of this size."""
-STRING_MAX = 0x7FFF
+STRING_MAX: Final = 0x7FFF
 """The maximum length of a string in bytes, which is the same in every version."""
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class ProtocolError(Exception):
     """The received data is not a valid message. The connection must be closed."""
 
@@ -75,6 +83,7 @@ def decode_lossy(data: bytes | bytearray | memoryview) -> str:
     return text
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class Reader:
     """Decodes a frame from start to end. All methods raise ProtocolError for invalid data.
 

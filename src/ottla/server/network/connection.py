@@ -14,7 +14,7 @@ import asyncio
 from collections.abc import Callable
 from functools import partial
 from struct import Struct
-from typing import cast
+from typing import Final, cast
 
 from ottla.java.inet_address import format_java_address
 from ottla.protocol.authorization import ANONYMOUS, Session
@@ -37,14 +37,14 @@ from ottla.server.network.waiting_requests import WaitingRequests, frame_size, i
 from ottla.server.network.waiting_responses import ResponseFrame, WaitingResponse, WaitingResponses
 from ottla.server.runtime.loop.deadlines import Deadline
 
-_SIZE = Struct(">i").unpack_from
-_GATHERED_BYTES_MAX = 4 * 1024
+_SIZE: Final = Struct(">i").unpack_from
+_GATHERED_BYTES_MAX: Final = 4 * 1024
 """The largest read whose requests are gathered.
 
 Gathered requests are handled together with other connections' requests. Gathering copies the bytes, so for
 larger reads it costs more than it saves.
 """
-_UNSENT_BYTES_MAX = 64 * 1024
+_UNSENT_BYTES_MAX: Final = 64 * 1024
 """Once this many bytes are unsent, flush before starting the next request, so that a slow reader is
 detected."""
 

@@ -7,14 +7,15 @@ is complete, and the client is within its memory limit.
 
 import asyncio
 from struct import Struct
+from typing import Final
 
 from ottla.protocol.authorization import Session
 from ottla.protocol.wire.index import REQUESTS
 from ottla.server.network.receive_buffers import SIZE_BYTES, ReceiveBuffers
 from ottla.server.network.request_memory import SMALL_BYTES_MAX, RequestMemory
 
-_SIZE = Struct(">i").unpack_from
-_PRODUCE_KEY = REQUESTS["produce"].key.to_bytes(2)
+_SIZE: Final = Struct(">i").unpack_from
+_PRODUCE_KEY: Final = REQUESTS["produce"].key.to_bytes(2)
 
 
 class WaitingRequests:

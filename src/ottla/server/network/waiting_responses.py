@@ -6,8 +6,9 @@ achieves this by muting the channel), except that produce requests may overlap.
 
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Final
+
+from mypy_extensions import mypyc_attr
 
 from ottla.protocol.wire.primitives import Bytes
 from ottla.server.core.state_machine.deferred import Deferred
@@ -19,16 +20,21 @@ _OVERLAPPING_MAX: Final = 1_000
 one."""
 
 
-@dataclass(slots=True)
 class WaitingResponse:
     """An entry in the response queue."""
 
-    deferred: Deferred[ResponseFrame] | None
-    """The pending response, or None once `frame` is ready."""
-    is_for_produce: bool
-    frame: ResponseFrame = None
+    __slots__ = ("deferred", "frame", "is_for_produce")
+
+    def __init__(
+        self, deferred: Deferred[ResponseFrame] | None, is_for_produce: bool, frame: ResponseFrame = None
+    ) -> None:
+        self.deferred = deferred
+        """The pending response, or None once `frame` is ready."""
+        self.is_for_produce = is_for_produce
+        self.frame = frame
 
 
+@mypyc_attr(native_class=False)  # a native class can't inherit from deque
 class WaitingResponses(deque[WaitingResponse]):
     """Responses in request order.
 

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
+from ottla.compiled import CompiledFinder
 from ottla.host.entropy import SystemEntropy
 from ottla.host.health_socket import serve_health_checks
 from ottla.host.signals import dump_stacks_on_sigquit
@@ -63,6 +64,8 @@ def run_node(
     dump_stacks_on_sigquit()
     check_node_supported(config)
     warn_about_ignored(config)
+    if CompiledFinder.wide_build is not None:
+        _log.info("The request path is compiled (the wide build). To interpret it, set OTTLA_INTERPRETED=1")
 
     config = _with_host_name(config)
     raise_open_files_limit()

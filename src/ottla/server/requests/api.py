@@ -65,7 +65,7 @@ class Api:
 
         This can't be used for APIs that only report errors per item.
         """
-        fields = self.response.__slots__
+        fields = self.response.FIELDS
         assert "error_code" in fields, f"{self.name} has errors per item, so its handler must not raise"
         response = self.response(error_code=error.code)
         if "error_message" in fields and error.message is not None:

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from ottla.host.ports import Entropy
 from ottla.protocol.authorization import Operation, Resource, ResourceType, Session
@@ -42,10 +42,10 @@ if TYPE_CHECKING:
 
 _groups_log = logging.getLogger("org.apache.kafka.coordinator.group.GroupMetadataManager")
 Response = TypeVar("Response")
-_new = tuple.__new__  # most requests need a `Resource`, and this builds one twice as fast
+_new: Final = tuple.__new__  # most requests need a `Resource`, and this builds one twice as fast
 # Aliases for the hot path, because looking up an enum member costs as much as a function call.
-_TOPIC = ResourceType.TOPIC
-_GROUP = ResourceType.GROUP
+_TOPIC: Final = ResourceType.TOPIC
+_GROUP: Final = ResourceType.GROUP
 
 
 class Services:

@@ -10,7 +10,7 @@ _KEPT_CHARACTERS: Final = 1_000
 
 def truncate_error_messages(message: Message) -> None:
     """Truncate, in place, any error message in a response that is too long to encode."""
-    for name in message.__slots__:
+    for name in message.FIELDS:
         value = getattr(message, name)
         if isinstance(value, str):
             if name.endswith(("error_message", "status_detail")) and len(value.encode()) > STRING_MAX:

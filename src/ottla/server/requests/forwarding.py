@@ -5,7 +5,6 @@ forwarded unchanged. If it is `handler`, the handler checks each request first, 
 hasn't handled itself.
 """
 
-from copy import copy
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final, NoReturn
@@ -21,10 +20,9 @@ from ottla.server.core.state_machine.decision import Command
 from ottla.server.core.state_machine.deferred import Deferred, settled_deferred
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.network.waiting_responses import ResponseFrame
-from ottla.server.requests.context import RequestContext
+from ottla.server.requests.context import RequestContext, Services
 from ottla.server.requests.controller import Controller
 from ottla.server.requests.request_limits import check_forwarded_size
-from ottla.server.requests.request_metrics import RequestMetrics
 
 _SIZE_BYTES = 4
 _ALLOWING: Final = StandardAuthorizer([], allows_without_acls=True)
@@ -90,11 +88,21 @@ def _response(frame: bytes, context: RequestContext, result: Bytes | ApiError) -
 def _refuse(frame: bytes, context: RequestContext, error: ApiError) -> Deferred[ResponseFrame]:
     """Build the response frame that a controller would send if it rejected the request with `error`."""
     pipeline = context.pipeline
-    services = copy(pipeline.services)
+    own = pipeline.services
+    services = Services(  # with no audit log, and with request metrics that nobody reads
+        node_id=own.node_id,
+        cluster_id=own.cluster_id,
+        clock=own.clock,
+        deadlines=own.deadlines,
+        entropy=own.entropy,
+        throttler=own.throttler,
+        tasks=own.tasks,
+        response_memory=own.response_memory,
+    )
+    services.broker = own.broker
+    services.configs = own.configs
     services.authorizer = _ALLOWING
-    services.audit_log = None
     services.controller = _RefusingController(error)
-    services.request_metrics = RequestMetrics(services.clock)
 
     controller = type(pipeline)(pipeline.apis, replace(pipeline.listener, kind="controller"), services)
     response = controller.handle_embedded(frame, context.session, context.connection)

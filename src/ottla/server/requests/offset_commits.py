@@ -35,12 +35,13 @@ class OffsetCommits:
         """The offsets that passed validation, for the group coordinator to accept or reject."""
         return tuple([offset for offset, _ in self._accepted])
 
-    def fill(self, errors: tuple[ErrorCode, ...] | CommandRefused) -> None:
-        """Write the coordinator's decision into the response."""
+    def fill(self, errors: tuple[ErrorCode, ...] | CommandRefused) -> list[Any]:
+        """Write the coordinator's decision into the response's topic entries, and return them."""
         if isinstance(errors, CommandRefused):
             errors = (errors.error,) * len(self._accepted)
         for (_, result), error in zip(self._accepted, errors, strict=True):
             result.error_code = error
+        return self.topics
 
     def _topic(self, topic: Any) -> Any:
         topics = self._context.image.topics

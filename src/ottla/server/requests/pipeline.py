@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from struct import Struct
 from types import GeneratorType
-from typing import Any
+from typing import Any, Final
 
 from ottla.protocol.authorization import Session
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -40,20 +40,20 @@ from ottla.server.requests.data.large_frame import UnreadableSlice
 from ottla.server.requests.error_texts import truncate_error_messages
 from ottla.server.requests.large_requests import LargeRequests
 from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
-from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_metric_name
+from ottla.server.requests.request_metrics import RequestCounts, fetch_metric_name
 from ottla.server.requests.steps import Item, Result, Steps
 from ottla.server.requests.throttler import QuotaUsage, is_charged
 from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("ottla.server")
-_PRODUCE = REQUESTS["produce"].key
-_FETCH = REQUESTS["fetch"].key
-_API_VERSIONS = REQUESTS["api_versions"].key
-_ENVELOPE = REQUESTS["envelope"].key
-_STEPS_AT_ONCE = range(100)
+_PRODUCE: Final = REQUESTS["produce"].key
+_FETCH: Final = REQUESTS["fetch"].key
+_API_VERSIONS: Final = REQUESTS["api_versions"].key
+_ENVELOPE: Final = REQUESTS["envelope"].key
+_STEPS_AT_ONCE: Final = range(100)
 """The steps that run immediately. A handler that needs more than this counts as a large request."""
-_HEAD = Struct(">ii")
-_SIZE = Struct(">i")
+_HEAD: Final = Struct(">ii")
+_SIZE: Final = Struct(">i")
 Response = Message | FileBackedResponse | None
 
 
@@ -263,7 +263,7 @@ class RequestPipeline:
                 counts.errors[error] += 1
             return counts.count_sent(*response.encode(header))
 
-        count_errors(response, counts.errors)
+        response.count_errors(counts.errors)
         out = frame_class(_HEAD.pack(0, header.correlation_id))
         if header.version >= api.entry.flexible_from and header.key != _API_VERSIONS:
             out.append(0)

@@ -3,7 +3,8 @@
 The more elements a request has, the more time and memory it costs.
 """
 
-from typing import Final
+from struct import Struct
+from typing import Any, Final
 
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.wire.index import REQUESTS
@@ -25,7 +26,10 @@ _OFFSET_METADATA_BYTES_MAX: Final = 20_000_000
 
 
 class LimitedReader(Reader):
-    """Decodes a large request. The first `free_text_bytes` of long strings don't count as elements."""
+    """Decodes a large request in a worker thread.
+
+    The first `free_text_bytes` of long strings don't count as elements.
+    """
 
     __slots__ = ("_free_text_bytes",)
 
@@ -37,6 +41,18 @@ class LimitedReader(Reader):
         free = min(size, self._free_text_bytes)
         self._free_text_bytes -= free
         super()._spend_on_text(size - free)
+
+    # A worker only gives up the GIL in interpreted code. Every array element of a compiled request is read
+    # with one of these methods, so overriding them lets the event loop run during a long decode.
+
+    def unpack(self, fixed: Struct) -> tuple[Any, ...]:
+        return super().unpack(fixed)
+
+    def int32(self) -> int:
+        return super().int32()
+
+    def unsigned_varint(self) -> int:
+        return super().unsigned_varint()
 
 
 def free_text_bytes(context: RequestContext) -> int:

@@ -1,18 +1,14 @@
 """Request counters and timings, which Kafka publishes as `kafka.network:type=RequestMetrics`."""
 
-import sys
 from collections import defaultdict
-from functools import cache
-from re import findall
-from typing import Any, NamedTuple
+from typing import Any, Final
 
-from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.primitives import Bytes
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.network.waiting_responses import ResponseFrame
 from ottla.server.runtime.loop.clock import Clock
 
-REQUESTS_PER_TIMING = 16
+REQUESTS_PER_TIMING: Final = 16
 """On the fast path, only one in this many requests is timed, because reading the clock costs more than
 counting."""
 
@@ -77,14 +73,15 @@ class RequestCounts:
         now_s = self._mono_s()
         self.requests += requests
         self.request_bytes += request_bytes
+        return response.then(lambda frame: self._record_settled(frame, started_s, now_s, requests))
 
-        def record_response(frame: ResponseFrame) -> ResponseFrame:
-            self._record_time(now_s - started_s, self._mono_s() - now_s, requests)
-            if frame is not None:
-                self.response_bytes += len(frame)
-            return frame
-
-        return response.then(record_response)
+    def _record_settled(
+        self, frame: ResponseFrame, started_s: float, waiting_since_s: float, requests: int
+    ) -> ResponseFrame:
+        self._record_time(waiting_since_s - started_s, self._mono_s() - waiting_since_s, requests)
+        if frame is not None:
+            self.response_bytes += len(frame)
+        return frame
 
     def count_sent(self, sent_bytes: int, rest: Bytes) -> Bytes:
         """Count the bytes of a response that were already sent, and return `rest` to be counted later."""
@@ -113,42 +110,3 @@ def fetch_metric_name(request: Any) -> str:
     """Return Kafka's metric name for a fetch request, which differs for followers and consumers."""
     is_from_follower = request.replica_id >= 0 or request.replica_state.replica_id >= 0
     return "FetchFollower" if is_from_follower else "FetchConsumer"
-
-
-def count_errors(response: Message, errors: defaultdict[int, int]) -> None:
-    """Add every error code in a response, including the nested ones, to `errors`."""
-    _count(response, _error_fields(type(response)), errors)  # type: ignore[arg-type]  # classes are hashable
-
-
-def _count(message: Any, fields: "_ErrorFields", errors: defaultdict[int, int]) -> None:
-    has_error_code, lists = fields
-    if has_error_code and message.error_code:
-        errors[message.error_code] += 1
-
-    for name, item_fields in lists:
-        items = getattr(message, name) or ()
-        if item_fields.lists:
-            for item in items:
-                _count(item, item_fields, errors)
-        else:
-            for item in items:  # avoid a call per item, since there may be thousands
-                if item.error_code:
-                    errors[item.error_code] += 1
-
-
-class _ErrorFields(NamedTuple):
-    """The fields in a message class that contain error codes."""
-
-    has_error_code: bool
-    lists: "tuple[tuple[str, _ErrorFields], ...]"
-
-
-@cache
-def _error_fields(message: type[Message]) -> _ErrorFields:
-    scope = vars(sys.modules[message.__module__])
-    lists = [
-        (name, _error_fields(scope[item]))
-        for name, annotation in message.__annotations__.items()
-        for item in findall(r"^list\[([A-Z]\w+)\]", annotation)
-    ]
-    return _ErrorFields("error_code" in message.__slots__, tuple(entry for entry in lists if any(entry[1])))

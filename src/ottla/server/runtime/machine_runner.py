@@ -13,7 +13,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Final, Generic, Protocol, TypeVar
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Ticket
@@ -46,8 +46,8 @@ class Machine(Protocol[State, SoftState, Record]):
         """Return `soft` with the rejected commands in `tickets` removed."""
 
 
-_COMMIT_CHECK_MS = 10
-_RETRY_MS = 500
+_COMMIT_CHECK_MS: Final = 10
+_RETRY_MS: Final = 500
 """How long to wait before retrying an event whose records couldn't be appended."""
 
 
@@ -227,7 +227,7 @@ class MachineRunner(Generic[State, SoftState, Record]):
             return self._discard({ticket})
 
         if not fits:
-            return self._discard({ticket, *(response.ticket for response in decision.responses)})
+            return self._discard({ticket, *[response.ticket for response in decision.responses]})
 
         responses = [(self._pending.pop(ticket), response) for ticket, response in decision.responses]
         if self._batch is None and not decision.records:
@@ -335,7 +335,7 @@ class MachineRunner(Generic[State, SoftState, Record]):
         self._set_timers({key: Timer(retry_ms, event) for key, event in batch.events.items()})
 
         waiting = [self._pending.pop(ticket) for ticket in batch.tickets if ticket in self._pending]
-        _reject([*(request for request, _ in batch.responses), *waiting], error)
+        _reject([request for request, _ in batch.responses] + waiting, error)
 
     # --- timers ---------------------------------------------------------------------------------
 

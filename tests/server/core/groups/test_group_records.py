@@ -19,7 +19,7 @@ OF_CONSUMER, OF_SHARE, OF_STREAMS = 3, 11, 17
 def replay(coordinator: Coordinator, type_: int, *, is_tombstone: bool = False) -> None:
     """Apply a record that another node has written."""
     key: Any = coordinator_key_class("group", type_)()
-    for field in key.__slots__:
+    for field in key.FIELDS:
         if field != "partition":
             setattr(key, field, "g")
     value = None if is_tombstone else coordinator_value_class("group", type_)()

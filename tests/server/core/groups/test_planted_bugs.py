@@ -92,6 +92,7 @@ PLANTS: list[Plant] = [
 ]
 
 
+@pytest.mark.interpreted
 @pytest.mark.integration
 @pytest.mark.parametrize("plant", PLANTS, ids=lambda plant: plant.__name__)
 def test_a_planted_bug_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -53,6 +53,7 @@ BUGS = (
 )
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("bug", BUGS, ids=str)
 def test_a_planted_bug_is_found(bug: PlantedBug) -> None:
     assert bug.is_found(run_history)

@@ -1,7 +1,5 @@
 """Tests for the cache of fetch sessions, and for when a session resends partition data."""
 
-from dataclasses import replace
-
 import pytest
 
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -20,10 +18,14 @@ def a_result(requested: RequestedPartition, diverging: tuple[int, int] | None = 
 
 @pytest.fixture
 def requested() -> RequestedPartition:
+    return a_partition(0)
+
+
+def a_partition(index: int) -> RequestedPartition:
     return RequestedPartition(
         "orders",
         b"o" * 16,
-        partition=0,
+        partition=index,
         max_bytes=1_000,
         fetch_offset=5,
         current_leader_epoch=3,
@@ -39,9 +41,7 @@ def session(requested: RequestedPartition) -> FetchSession:
     return session
 
 
-def test_partitions_of_an_out_of_sync_follower_are_rechecked_round_robin(
-    session: FetchSession, requested: RequestedPartition
-) -> None:
+def test_partitions_of_an_out_of_sync_follower_are_rechecked_round_robin(session: FetchSession) -> None:
     def read_by_next_request() -> list[int]:
         due = session.due_partitions()
         for each in due:
@@ -49,7 +49,7 @@ def test_partitions_of_an_out_of_sync_follower_are_rechecked_round_robin(
         session.start_rechecks()
         return [each.partition for each in session.due_partitions()]
 
-    many = [replace(requested, partition=index) for index in range(RECHECKS_PER_REQUEST_MAX + 1)]
+    many = [a_partition(index) for index in range(RECHECKS_PER_REQUEST_MAX + 1)]
     session.update({each.key: each for each in many}, [])
     assert read_by_next_request() == list(range(RECHECKS_PER_REQUEST_MAX))
     assert read_by_next_request()[:2] == [RECHECKS_PER_REQUEST_MAX, 0]

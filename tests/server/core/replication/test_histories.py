@@ -101,6 +101,7 @@ BUGS = (
 )
 
 
+@pytest.mark.interpreted
 @pytest.mark.integration
 @pytest.mark.parametrize("bug", BUGS, ids=str)
 def test_a_planted_bug_is_caught(bug: PlantedBug) -> None:

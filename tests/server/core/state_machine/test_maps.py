@@ -2,18 +2,25 @@
 
 import runpy
 import sys
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from ottla.server.core.state_machine import maps
+from ottla.compiled import source_of
+from ottla.server.core.state_machine import hash_trie, maps
 
 
 @pytest.fixture(params=["default", "rpds"])
 def persistent_map(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Any:
-    if request.param == "rpds":
-        monkeypatch.setitem(sys.modules, "immutables", None)
-    return runpy.run_path(maps.__file__)["PersistentMap"]
+    if request.param == "default":
+        return maps.PersistentMap
+
+    monkeypatch.setitem(sys.modules, "immutables", None)
+    monkeypatch.setitem(
+        sys.modules, hash_trie.__name__, SimpleNamespace(**runpy.run_path(hash_trie.__file__))
+    )
+    return runpy.run_path(source_of(maps.__name__))["PersistentMap"]
 
 
 def test_an_update_leaves_the_original_map_unchanged(persistent_map: Any) -> None:

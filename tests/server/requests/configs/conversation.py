@@ -117,10 +117,9 @@ def _plain(value: Any, hidden: Sequence[str]) -> Any:
 
 
 def _fields(message: Message) -> Iterator[str]:
-    for cls in type(message).__mro__:
-        for name in getattr(cls, "__slots__", ()):
-            if name not in ("throttle_time_ms", "documentation", "unknown_tagged_fields", "topic_id"):
-                yield name
+    for name in message.FIELDS:
+        if name not in ("throttle_time_ms", "documentation", "unknown_tagged_fields", "topic_id"):
+            yield name
 
 
 def _key(name: str) -> str:

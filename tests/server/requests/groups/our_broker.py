@@ -27,6 +27,8 @@ from ottla.server.core.metadata.replay import apply
 from ottla.server.core.quotas.quota_manager import QuotaManager
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.network.connection import Connection
+from ottla.server.network.connection_resources import ConnectionResources
 from ottla.server.network.listener import Listener
 from ottla.server.requests import apis
 from ottla.server.requests.api import served_apis
@@ -92,7 +94,14 @@ class OurConnection:
 
     def __init__(self, broker: OurBroker, client_id: str) -> None:
         self._broker, self._client_id = broker, client_id
-        self._connection = SimpleNamespace(session=Session(ANONYMOUS, "127.0.0.1"), repeated=None, sasl=None)
+        services = broker.pipeline.services
+        resources = ConnectionResources(
+            services.clock, services.deadlines, services.response_memory, lambda gathered: None
+        )
+        self._connection = Connection(
+            broker.pipeline, resources, identity=1, frame_bytes_max=0, on_close=lambda connection: None
+        )
+        self._connection.session = Session(ANONYMOUS, "127.0.0.1")
         self._waiting: deque[tuple[str, int, list[Any]]] = deque()
 
     def send(self, api: str, version: int, request: Message) -> None:
@@ -107,7 +116,7 @@ class OurConnection:
         put_request_header(frame, REQUESTS[api].key, version, 7, self._client_id)
         request.write(frame, version)
         self._waiting.append((api, version, response))
-        given = self._broker.pipeline.accept(memoryview(frame), cast("Any", self._connection))
+        given = self._broker.pipeline.accept(memoryview(frame), self._connection)
         if isinstance(given, Deferred):
             given.on_result(response.append)
         else:

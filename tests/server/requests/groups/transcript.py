@@ -97,7 +97,7 @@ class Transcript:
         """Return `value` as JSON: non-empty fields only, ids replaced by names, lists sorted."""
         if isinstance(value, Message):
             defaults = type(value)()
-            fields = {name: getattr(value, name) for name in value.__slots__}
+            fields = {name: getattr(value, name) for name in value.FIELDS}
             return {name: self._named(v) for name, v in fields.items() if v != getattr(defaults, name)}
         if isinstance(value, list):
             return sorted((self._named(each) for each in value), key=_order)

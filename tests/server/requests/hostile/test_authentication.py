@@ -60,6 +60,7 @@ async def _count_responses(settings: dict[str, str], frames: list[bytes]) -> int
         return count
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize(("valid_s", "responses"), [(600, 3), (-1, 2)])
 def test_a_request_pipelined_with_the_login_is_served_only_if_the_credentials_are_still_valid(
     valid_s: int, responses: int, settings: dict[str, str], monkeypatch: pytest.MonkeyPatch

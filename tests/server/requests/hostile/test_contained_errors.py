@@ -215,6 +215,7 @@ STAGES = {
 }
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("stage", STAGES)
 @pytest.mark.parametrize("role", ["broker", "controller"])
 def test_an_exception_at_any_stage_of_any_api_does_not_affect_other_connections(

@@ -73,7 +73,7 @@ def _errors(response: Any) -> Iterator[str]:
         code = getattr(response, "error_code", 0) or getattr(response, "partition_error_code", 0)
         if code:
             yield ErrorCode(code).name
-        for name in response.__slots__:
+        for name in response.FIELDS:
             yield from _errors(getattr(response, name))
     elif isinstance(response, list):
         for each in response:

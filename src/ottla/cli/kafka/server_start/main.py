@@ -3,6 +3,7 @@
 import os
 import sys
 
+from ottla.compiled import use_wide_build
 from ottla.config.config_exception import ConfigException
 from ottla.host.windows import require_unix
 
@@ -21,6 +22,7 @@ def run(arguments: list[str]) -> int:
         return 0
 
     require_unix("A node")
+    use_wide_build()
     from ottla.server.node.system.garbage_collection import freeze_new_objects
 
     with freeze_new_objects():

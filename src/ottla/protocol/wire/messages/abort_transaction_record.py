@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_nullable_string, put_tags
 
 
 class AbortTransactionRecord(Message):
-    __slots__ = ("reason",)
+    FIELDS: ClassVar = ("reason",)
+    __slots__ = FIELDS
 
-    KEY = 25
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 25
+    VERSIONS: ClassVar = (0, 0)
 
     reason: str | None
 

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_QQQQ = Struct(">qqqq")
+_QQQQ: Final = Struct(">qqqq")
 
 
 class AbortedTxn(Message):
-    __slots__ = ("producer_id", "first_offset", "last_offset", "last_stable_offset")
+    FIELDS: ClassVar = ("producer_id", "first_offset", "last_offset", "last_stable_offset")
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 0)
+    VERSIONS: ClassVar = (0, 0)
 
     producer_id: int
     first_offset: int

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_int8, put_compact_string
 
-_BBT = Struct(">bbB")
-_UB = Struct(">16sb")
+_BBT: Final = Struct(">bbB")
+_UB: Final = Struct(">16sb")
 
 
 class AccessControlEntryRecord(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "id",
         "resource_type",
         "resource_name",
@@ -23,9 +23,10 @@ class AccessControlEntryRecord(Message):
         "operation",
         "permission_type",
     )
+    __slots__ = FIELDS
 
-    KEY = 18
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 18
+    VERSIONS: ClassVar = (0, 0)
 
     id: bytes
     resource_type: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string, put_string
 
-_QH = Struct(">qh")
+_QH: Final = Struct(">qh")
 
 
 class AddOffsetsToTxnRequest(Message):
-    __slots__ = ("transactional_id", "producer_id", "producer_epoch", "group_id")
+    FIELDS: ClassVar = ("transactional_id", "producer_id", "producer_epoch", "group_id")
+    __slots__ = FIELDS
 
-    KEY = 25
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 25
+    VERSIONS: ClassVar = (0, 4)
 
     transactional_id: str
     producer_id: int

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IH = Struct(">ih")
-_IHT = Struct(">ihB")
+_IH: Final = Struct(">ih")
+_IHT: Final = Struct(">ihB")
 
 
 class AddOffsetsToTxnResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code")
+    __slots__ = FIELDS
 
-    KEY = 25
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 25
+    VERSIONS: ClassVar = (0, 4)
 
     throttle_time_ms: int
     error_code: int
@@ -50,3 +52,7 @@ class AddOffsetsToTxnResponse(Message):
             out += _IHT.pack(self.throttle_time_ms, self.error_code, 0)
         else:
             out += _IH.pack(self.throttle_time_ms, self.error_code)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,21 +16,22 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_QH = Struct(">qh")
-_QHZ = Struct(">qh?")
+_QH: Final = Struct(">qh")
+_QHZ: Final = Struct(">qh?")
 
 
 class AddPartitionsToTxnRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "transactions",
         "v3_and_below_transactional_id",
         "v3_and_below_producer_id",
         "v3_and_below_producer_epoch",
         "v3_and_below_topics",
     )
+    __slots__ = FIELDS
 
-    KEY = 24
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 24
+    VERSIONS: ClassVar = (0, 5)
 
     transactions: list[AddPartitionsToTxnTransaction]  # 4+
     v3_and_below_transactional_id: str  # 0-3
@@ -41,11 +42,11 @@ class AddPartitionsToTxnRequest(Message):
     def __init__(
         self,
         *,
-        transactions: list[AddPartitionsToTxnTransaction] = UNSET,
+        transactions: list[AddPartitionsToTxnTransaction] | Unset = UNSET,
         v3_and_below_transactional_id: str = "",
         v3_and_below_producer_id: int = 0,
         v3_and_below_producer_epoch: int = 0,
-        v3_and_below_topics: list[AddPartitionsToTxnTopic] = UNSET,
+        v3_and_below_topics: list[AddPartitionsToTxnTopic] | Unset = UNSET,
     ) -> None:
         self.transactions = [] if transactions is UNSET else transactions
         self.v3_and_below_transactional_id = v3_and_below_transactional_id
@@ -128,7 +129,8 @@ class AddPartitionsToTxnRequest(Message):
 
 
 class AddPartitionsToTxnTransaction(Message):
-    __slots__ = ("transactional_id", "producer_id", "producer_epoch", "verify_only", "topics")
+    FIELDS: ClassVar = ("transactional_id", "producer_id", "producer_epoch", "verify_only", "topics")
+    __slots__ = FIELDS
 
     transactional_id: str
     producer_id: int
@@ -143,7 +145,7 @@ class AddPartitionsToTxnTransaction(Message):
         producer_id: int = 0,
         producer_epoch: int = 0,
         verify_only: bool = False,
-        topics: list[AddPartitionsToTxnTopic] = UNSET,
+        topics: list[AddPartitionsToTxnTopic] | Unset = UNSET,
     ) -> None:
         self.transactional_id = transactional_id
         self.producer_id = producer_id
@@ -170,7 +172,8 @@ class AddPartitionsToTxnTransaction(Message):
 
 
 class AddPartitionsToTxnTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[int]
@@ -179,7 +182,7 @@ class AddPartitionsToTxnTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions

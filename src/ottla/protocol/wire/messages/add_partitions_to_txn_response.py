@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,15 +15,21 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH = Struct(">ih")
-_IHT = Struct(">ihB")
+_IH: Final = Struct(">ih")
+_IHT: Final = Struct(">ihB")
 
 
 class AddPartitionsToTxnResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "results_by_transaction", "results_by_topic_v3_and_below")
+    FIELDS: ClassVar = (
+        "throttle_time_ms",
+        "error_code",
+        "results_by_transaction",
+        "results_by_topic_v3_and_below",
+    )
+    __slots__ = FIELDS
 
-    KEY = 24
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 24
+    VERSIONS: ClassVar = (0, 5)
 
     throttle_time_ms: int
     error_code: int  # 4+
@@ -34,8 +41,8 @@ class AddPartitionsToTxnResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        results_by_transaction: list[AddPartitionsToTxnResult] = UNSET,
-        results_by_topic_v3_and_below: list[AddPartitionsToTxnTopicResult] = UNSET,
+        results_by_transaction: list[AddPartitionsToTxnResult] | Unset = UNSET,
+        results_by_topic_v3_and_below: list[AddPartitionsToTxnTopicResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -98,9 +105,14 @@ class AddPartitionsToTxnResponse(Message):
         if version >= 3:
             out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class AddPartitionsToTxnResult(Message):
-    __slots__ = ("transactional_id", "topic_results")
+    FIELDS: ClassVar = ("transactional_id", "topic_results")
+    __slots__ = FIELDS
 
     transactional_id: str
     topic_results: list[AddPartitionsToTxnTopicResult]
@@ -109,7 +121,7 @@ class AddPartitionsToTxnResult(Message):
         self,
         *,
         transactional_id: str = "",
-        topic_results: list[AddPartitionsToTxnTopicResult] = UNSET,
+        topic_results: list[AddPartitionsToTxnTopicResult] | Unset = UNSET,
     ) -> None:
         self.transactional_id = transactional_id
         self.topic_results = [] if topic_results is UNSET else topic_results
@@ -133,7 +145,8 @@ class AddPartitionsToTxnResult(Message):
 
 
 class AddPartitionsToTxnTopicResult(Message):
-    __slots__ = ("name", "results_by_partition")
+    FIELDS: ClassVar = ("name", "results_by_partition")
+    __slots__ = FIELDS
 
     name: str
     results_by_partition: list[AddPartitionsToTxnPartitionResult]
@@ -142,7 +155,7 @@ class AddPartitionsToTxnTopicResult(Message):
         self,
         *,
         name: str = "",
-        results_by_partition: list[AddPartitionsToTxnPartitionResult] = UNSET,
+        results_by_partition: list[AddPartitionsToTxnPartitionResult] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.results_by_partition = [] if results_by_partition is UNSET else results_by_partition
@@ -178,7 +191,8 @@ class AddPartitionsToTxnTopicResult(Message):
 
 
 class AddPartitionsToTxnPartitionResult(Message):
-    __slots__ = ("partition_index", "partition_error_code")
+    FIELDS: ClassVar = ("partition_index", "partition_error_code")
+    __slots__ = FIELDS
 
     partition_index: int
     partition_error_code: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,13 +14,13 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IIU = Struct(">ii16s")
-_WT = Struct(">HB")
-_ZT = Struct(">?B")
+_IIU: Final = Struct(">ii16s")
+_WT: Final = Struct(">HB")
+_ZT: Final = Struct(">?B")
 
 
 class AddRaftVoterRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "cluster_id",
         "timeout_ms",
         "voter_id",
@@ -28,9 +28,10 @@ class AddRaftVoterRequest(Message):
         "listeners",
         "ack_when_committed",
     )
+    __slots__ = FIELDS
 
-    KEY = 80
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 80
+    VERSIONS: ClassVar = (0, 1)
 
     cluster_id: str | None
     timeout_ms: int
@@ -46,7 +47,7 @@ class AddRaftVoterRequest(Message):
         timeout_ms: int = 0,
         voter_id: int = 0,
         voter_directory_id: bytes = ZERO_UUID,
-        listeners: list[Listener] = UNSET,
+        listeners: list[Listener] | Unset = UNSET,
         ack_when_committed: bool = True,
     ) -> None:
         self.cluster_id = cluster_id
@@ -90,7 +91,8 @@ class AddRaftVoterRequest(Message):
 
 
 class Listener(Message):
-    __slots__ = ("name", "host", "port")
+    FIELDS: ClassVar = ("name", "host", "port")
+    __slots__ = FIELDS
 
     name: str
     host: str

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IQT = Struct(">iqB")
+_IQT: Final = Struct(">iqB")
 
 
 class AllocateProducerIdsRequest(Message):
-    __slots__ = ("broker_id", "broker_epoch")
+    FIELDS: ClassVar = ("broker_id", "broker_epoch")
+    __slots__ = FIELDS
 
-    KEY = 67
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 67
+    VERSIONS: ClassVar = (0, 0)
 
     broker_id: int
     broker_epoch: int

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IHQIT = Struct(">ihqiB")
+_IHQIT: Final = Struct(">ihqiB")
 
 
 class AllocateProducerIdsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "producer_id_start", "producer_id_len")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "producer_id_start", "producer_id_len")
+    __slots__ = FIELDS
 
-    KEY = 67
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 67
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -61,3 +63,7 @@ class AllocateProducerIdsResponse(Message):
             self.producer_id_len,
             0,
         )
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -17,16 +17,17 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_DZ = Struct(">d?")
-_DZT = Struct(">d?B")
-_ZT = Struct(">?B")
+_DZ: Final = Struct(">d?")
+_DZT: Final = Struct(">d?B")
+_ZT: Final = Struct(">?B")
 
 
 class AlterClientQuotasRequest(Message):
-    __slots__ = ("entries", "validate_only")
+    FIELDS: ClassVar = ("entries", "validate_only")
+    __slots__ = FIELDS
 
-    KEY = 49
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 49
+    VERSIONS: ClassVar = (0, 1)
 
     entries: list[EntryData]
     validate_only: bool
@@ -34,7 +35,7 @@ class AlterClientQuotasRequest(Message):
     def __init__(
         self,
         *,
-        entries: list[EntryData] = UNSET,
+        entries: list[EntryData] | Unset = UNSET,
         validate_only: bool = False,
     ) -> None:
         self.entries = [] if entries is UNSET else entries
@@ -71,7 +72,8 @@ class AlterClientQuotasRequest(Message):
 
 
 class EntryData(Message):
-    __slots__ = ("entity", "ops")
+    FIELDS: ClassVar = ("entity", "ops")
+    __slots__ = FIELDS
 
     entity: list[EntityData]
     ops: list[OpData]
@@ -79,8 +81,8 @@ class EntryData(Message):
     def __init__(
         self,
         *,
-        entity: list[EntityData] = UNSET,
-        ops: list[OpData] = UNSET,
+        entity: list[EntityData] | Unset = UNSET,
+        ops: list[OpData] | Unset = UNSET,
     ) -> None:
         self.entity = [] if entity is UNSET else entity
         self.ops = [] if ops is UNSET else ops
@@ -116,7 +118,8 @@ class EntryData(Message):
 
 
 class EntityData(Message):
-    __slots__ = ("entity_type", "entity_name")
+    FIELDS: ClassVar = ("entity_type", "entity_name")
+    __slots__ = FIELDS
 
     entity_type: str
     entity_name: str | None
@@ -153,7 +156,8 @@ class EntityData(Message):
 
 
 class OpData(Message):
-    __slots__ = ("key", "value", "remove")
+    FIELDS: ClassVar = ("key", "value", "remove")
+    __slots__ = FIELDS
 
     key: str
     value: float

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Self
+from collections import defaultdict
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -18,10 +19,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class AlterClientQuotasResponse(Message):
-    __slots__ = ("throttle_time_ms", "entries")
+    FIELDS: ClassVar = ("throttle_time_ms", "entries")
+    __slots__ = FIELDS
 
-    KEY = 49
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 49
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     entries: list[EntryData]
@@ -30,7 +32,7 @@ class AlterClientQuotasResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        entries: list[EntryData] = UNSET,
+        entries: list[EntryData] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.entries = [] if entries is UNSET else entries
@@ -62,9 +64,15 @@ class AlterClientQuotasResponse(Message):
             for entry_data in self.entries:
                 entry_data.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for entry_data in self.entries:
+            if entry_data.error_code:
+                errors[entry_data.error_code] += 1
+
 
 class EntryData(Message):
-    __slots__ = ("error_code", "error_message", "entity")
+    FIELDS: ClassVar = ("error_code", "error_message", "entity")
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None
@@ -75,7 +83,7 @@ class EntryData(Message):
         *,
         error_code: int = 0,
         error_message: str | None = "",
-        entity: list[EntityData] = UNSET,
+        entity: list[EntityData] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.error_message = error_message
@@ -110,7 +118,8 @@ class EntryData(Message):
 
 
 class EntityData(Message):
-    __slots__ = ("entity_type", "entity_name")
+    FIELDS: ClassVar = ("entity_type", "entity_name")
+    __slots__ = FIELDS
 
     entity_type: str
     entity_name: str | None

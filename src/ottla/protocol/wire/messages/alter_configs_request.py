@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -18,14 +18,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZT = Struct(">?B")
+_ZT: Final = Struct(">?B")
 
 
 class AlterConfigsRequest(Message):
-    __slots__ = ("resources", "validate_only")
+    FIELDS: ClassVar = ("resources", "validate_only")
+    __slots__ = FIELDS
 
-    KEY = 33
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 33
+    VERSIONS: ClassVar = (0, 2)
 
     resources: list[AlterConfigsResource]
     validate_only: bool
@@ -33,7 +34,7 @@ class AlterConfigsRequest(Message):
     def __init__(
         self,
         *,
-        resources: list[AlterConfigsResource] = UNSET,
+        resources: list[AlterConfigsResource] | Unset = UNSET,
         validate_only: bool = False,
     ) -> None:
         self.resources = [] if resources is UNSET else resources
@@ -72,7 +73,8 @@ class AlterConfigsRequest(Message):
 
 
 class AlterConfigsResource(Message):
-    __slots__ = ("resource_type", "resource_name", "configs")
+    FIELDS: ClassVar = ("resource_type", "resource_name", "configs")
+    __slots__ = FIELDS
 
     resource_type: int
     resource_name: str
@@ -83,7 +85,7 @@ class AlterConfigsResource(Message):
         *,
         resource_type: int = 0,
         resource_name: str = "",
-        configs: list[AlterableConfig] = UNSET,
+        configs: list[AlterableConfig] | Unset = UNSET,
     ) -> None:
         self.resource_type = resource_type
         self.resource_name = resource_name
@@ -118,7 +120,8 @@ class AlterConfigsResource(Message):
 
 
 class AlterableConfig(Message):
-    __slots__ = ("name", "value")
+    FIELDS: ClassVar = ("name", "value")
+    __slots__ = FIELDS
 
     name: str
     value: str | None

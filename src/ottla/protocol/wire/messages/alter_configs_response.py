@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Self
+from collections import defaultdict
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -19,10 +20,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class AlterConfigsResponse(Message):
-    __slots__ = ("throttle_time_ms", "responses")
+    FIELDS: ClassVar = ("throttle_time_ms", "responses")
+    __slots__ = FIELDS
 
-    KEY = 33
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 33
+    VERSIONS: ClassVar = (0, 2)
 
     throttle_time_ms: int
     responses: list[AlterConfigsResourceResponse]
@@ -31,7 +33,7 @@ class AlterConfigsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        responses: list[AlterConfigsResourceResponse] = UNSET,
+        responses: list[AlterConfigsResourceResponse] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.responses = [] if responses is UNSET else responses
@@ -67,9 +69,15 @@ class AlterConfigsResponse(Message):
             for alter_configs_resource_response in self.responses:
                 alter_configs_resource_response.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for alter_configs_resource_response in self.responses:
+            if alter_configs_resource_response.error_code:
+                errors[alter_configs_resource_response.error_code] += 1
+
 
 class AlterConfigsResourceResponse(Message):
-    __slots__ = ("error_code", "error_message", "resource_type", "resource_name")
+    FIELDS: ClassVar = ("error_code", "error_message", "resource_type", "resource_name")
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None

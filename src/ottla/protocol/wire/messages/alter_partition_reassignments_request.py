@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,14 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IZ = Struct(">i?")
+_IZ: Final = Struct(">i?")
 
 
 class AlterPartitionReassignmentsRequest(Message):
-    __slots__ = ("timeout_ms", "allow_replication_factor_change", "topics")
+    FIELDS: ClassVar = ("timeout_ms", "allow_replication_factor_change", "topics")
+    __slots__ = FIELDS
 
-    KEY = 45
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 45
+    VERSIONS: ClassVar = (0, 1)
 
     timeout_ms: int
     allow_replication_factor_change: bool  # 1+
@@ -32,7 +33,7 @@ class AlterPartitionReassignmentsRequest(Message):
         *,
         timeout_ms: int = 60000,
         allow_replication_factor_change: bool = True,
-        topics: list[ReassignableTopic] = UNSET,
+        topics: list[ReassignableTopic] | Unset = UNSET,
     ) -> None:
         self.timeout_ms = timeout_ms
         self.allow_replication_factor_change = allow_replication_factor_change
@@ -68,7 +69,8 @@ class AlterPartitionReassignmentsRequest(Message):
 
 
 class ReassignableTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[ReassignablePartition]
@@ -77,7 +79,7 @@ class ReassignableTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[ReassignablePartition] = UNSET,
+        partitions: list[ReassignablePartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -99,7 +101,8 @@ class ReassignableTopic(Message):
 
 
 class ReassignablePartition(Message):
-    __slots__ = ("partition_index", "replicas")
+    FIELDS: ClassVar = ("partition_index", "replicas")
+    __slots__ = FIELDS
 
     partition_index: int
     replicas: list[int] | None

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     put_compact_array,
@@ -13,21 +14,22 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_IZH = Struct(">i?h")
+_IH: Final = Struct(">ih")
+_IZH: Final = Struct(">i?h")
 
 
 class AlterPartitionReassignmentsResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "allow_replication_factor_change",
         "error_code",
         "error_message",
         "responses",
     )
+    __slots__ = FIELDS
 
-    KEY = 45
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 45
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     allow_replication_factor_change: bool  # 1+
@@ -42,7 +44,7 @@ class AlterPartitionReassignmentsResponse(Message):
         allow_replication_factor_change: bool = True,
         error_code: int = 0,
         error_message: str | None = "",
-        responses: list[ReassignableTopicResponse] = UNSET,
+        responses: list[ReassignableTopicResponse] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.allow_replication_factor_change = allow_replication_factor_change
@@ -80,9 +82,18 @@ class AlterPartitionReassignmentsResponse(Message):
             reassignable_topic_response.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for reassignable_topic_response in self.responses:
+            for reassignable_partition_response in reassignable_topic_response.partitions:
+                if reassignable_partition_response.error_code:
+                    errors[reassignable_partition_response.error_code] += 1
+
 
 class ReassignableTopicResponse(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[ReassignablePartitionResponse]
@@ -91,7 +102,7 @@ class ReassignableTopicResponse(Message):
         self,
         *,
         name: str = "",
-        partitions: list[ReassignablePartitionResponse] = UNSET,
+        partitions: list[ReassignablePartitionResponse] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -115,7 +126,8 @@ class ReassignableTopicResponse(Message):
 
 
 class ReassignablePartitionResponse(Message):
-    __slots__ = ("partition_index", "error_code", "error_message")
+    FIELDS: ClassVar = ("partition_index", "error_code", "error_message")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

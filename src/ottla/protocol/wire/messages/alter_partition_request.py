@@ -3,22 +3,23 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_int32s
 
-_BIT = Struct(">biB")
-_II = Struct(">ii")
-_IQ = Struct(">iq")
-_IQT = Struct(">iqB")
+_BIT: Final = Struct(">biB")
+_II: Final = Struct(">ii")
+_IQ: Final = Struct(">iq")
+_IQT: Final = Struct(">iqB")
 
 
 class AlterPartitionRequest(Message):
-    __slots__ = ("broker_id", "broker_epoch", "topics")
+    FIELDS: ClassVar = ("broker_id", "broker_epoch", "topics")
+    __slots__ = FIELDS
 
-    KEY = 56
-    VERSIONS = (2, 3)
+    KEY: ClassVar = 56
+    VERSIONS: ClassVar = (2, 3)
 
     broker_id: int
     broker_epoch: int
@@ -29,7 +30,7 @@ class AlterPartitionRequest(Message):
         *,
         broker_id: int = 0,
         broker_epoch: int = -1,
-        topics: list[TopicData] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
     ) -> None:
         self.broker_id = broker_id
         self.broker_epoch = broker_epoch
@@ -56,7 +57,8 @@ class AlterPartitionRequest(Message):
 
 
 class TopicData(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -65,7 +67,7 @@ class TopicData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -87,7 +89,7 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_index",
         "leader_epoch",
         "new_isr",
@@ -95,6 +97,7 @@ class PartitionData(Message):
         "leader_recovery_state",
         "partition_epoch",
     )
+    __slots__ = FIELDS
 
     partition_index: int
     leader_epoch: int
@@ -108,8 +111,8 @@ class PartitionData(Message):
         *,
         partition_index: int = 0,
         leader_epoch: int = 0,
-        new_isr: list[int] = UNSET,
-        new_isr_with_epochs: list[BrokerState] = UNSET,
+        new_isr: list[int] | Unset = UNSET,
+        new_isr_with_epochs: list[BrokerState] | Unset = UNSET,
         leader_recovery_state: int = 0,
         partition_epoch: int = 0,
     ) -> None:
@@ -153,7 +156,8 @@ class PartitionData(Message):
 
 
 class BrokerState(Message):
-    __slots__ = ("broker_id", "broker_epoch")
+    FIELDS: ClassVar = ("broker_id", "broker_epoch")
+    __slots__ = FIELDS
 
     broker_id: int
     broker_epoch: int

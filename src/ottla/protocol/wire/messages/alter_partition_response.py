@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_int32s
 
-_BIT = Struct(">biB")
-_IH = Struct(">ih")
-_IHII = Struct(">ihii")
+_BIT: Final = Struct(">biB")
+_IH: Final = Struct(">ih")
+_IHII: Final = Struct(">ihii")
 
 
 class AlterPartitionResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "topics")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "topics")
+    __slots__ = FIELDS
 
-    KEY = 56
-    VERSIONS = (2, 3)
+    KEY: ClassVar = 56
+    VERSIONS: ClassVar = (2, 3)
 
     throttle_time_ms: int
     error_code: int
@@ -28,7 +30,7 @@ class AlterPartitionResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        topics: list[TopicData] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -53,9 +55,18 @@ class AlterPartitionResponse(Message):
             topic_data.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for topic_data in self.topics:
+            for partition_data in topic_data.partitions:
+                if partition_data.error_code:
+                    errors[partition_data.error_code] += 1
+
 
 class TopicData(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -64,7 +75,7 @@ class TopicData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -86,7 +97,7 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_index",
         "error_code",
         "leader_id",
@@ -95,6 +106,7 @@ class PartitionData(Message):
         "leader_recovery_state",
         "partition_epoch",
     )
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -111,7 +123,7 @@ class PartitionData(Message):
         error_code: int = 0,
         leader_id: int = 0,
         leader_epoch: int = 0,
-        isr: list[int] = UNSET,
+        isr: list[int] | Unset = UNSET,
         leader_recovery_state: int = 0,
         partition_epoch: int = 0,
     ) -> None:

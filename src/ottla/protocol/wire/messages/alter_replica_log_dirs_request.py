@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,17 +17,18 @@ from ottla.protocol.wire.primitives import (
 
 
 class AlterReplicaLogDirsRequest(Message):
-    __slots__ = ("dirs",)
+    FIELDS: ClassVar = ("dirs",)
+    __slots__ = FIELDS
 
-    KEY = 34
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 34
+    VERSIONS: ClassVar = (1, 2)
 
     dirs: list[AlterReplicaLogDir]
 
     def __init__(
         self,
         *,
-        dirs: list[AlterReplicaLogDir] = UNSET,
+        dirs: list[AlterReplicaLogDir] | Unset = UNSET,
     ) -> None:
         self.dirs = [] if dirs is UNSET else dirs
 
@@ -58,7 +59,8 @@ class AlterReplicaLogDirsRequest(Message):
 
 
 class AlterReplicaLogDir(Message):
-    __slots__ = ("path", "topics")
+    FIELDS: ClassVar = ("path", "topics")
+    __slots__ = FIELDS
 
     path: str
     topics: list[AlterReplicaLogDirTopic]
@@ -67,7 +69,7 @@ class AlterReplicaLogDir(Message):
         self,
         *,
         path: str = "",
-        topics: list[AlterReplicaLogDirTopic] = UNSET,
+        topics: list[AlterReplicaLogDirTopic] | Unset = UNSET,
     ) -> None:
         self.path = path
         self.topics = [] if topics is UNSET else topics
@@ -101,7 +103,8 @@ class AlterReplicaLogDir(Message):
 
 
 class AlterReplicaLogDirTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[int]
@@ -110,7 +113,7 @@ class AlterReplicaLogDirTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions

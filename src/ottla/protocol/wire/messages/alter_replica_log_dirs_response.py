@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,15 +15,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH = Struct(">ih")
-_IHT = Struct(">ihB")
+_IH: Final = Struct(">ih")
+_IHT: Final = Struct(">ihB")
 
 
 class AlterReplicaLogDirsResponse(Message):
-    __slots__ = ("throttle_time_ms", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "results")
+    __slots__ = FIELDS
 
-    KEY = 34
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 34
+    VERSIONS: ClassVar = (1, 2)
 
     throttle_time_ms: int
     results: list[AlterReplicaLogDirTopicResult]
@@ -31,7 +33,7 @@ class AlterReplicaLogDirsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        results: list[AlterReplicaLogDirTopicResult] = UNSET,
+        results: list[AlterReplicaLogDirTopicResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
@@ -65,9 +67,16 @@ class AlterReplicaLogDirsResponse(Message):
             for alter_replica_log_dir_topic_result in self.results:
                 alter_replica_log_dir_topic_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for alter_replica_log_dir_topic_result in self.results:
+            for alter_replica_log_dir_partition_result in alter_replica_log_dir_topic_result.partitions:
+                if alter_replica_log_dir_partition_result.error_code:
+                    errors[alter_replica_log_dir_partition_result.error_code] += 1
+
 
 class AlterReplicaLogDirTopicResult(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[AlterReplicaLogDirPartitionResult]
@@ -76,7 +85,7 @@ class AlterReplicaLogDirTopicResult(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[AlterReplicaLogDirPartitionResult] = UNSET,
+        partitions: list[AlterReplicaLogDirPartitionResult] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -112,7 +121,8 @@ class AlterReplicaLogDirTopicResult(Message):
 
 
 class AlterReplicaLogDirPartitionResult(Message):
-    __slots__ = ("partition_index", "error_code")
+    FIELDS: ClassVar = ("partition_index", "error_code")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_IQT = Struct(">iqB")
+_IQT: Final = Struct(">iqB")
 
 
 class AlterShareGroupOffsetsRequest(Message):
-    __slots__ = ("group_id", "topics")
+    FIELDS: ClassVar = ("group_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 91
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 91
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     topics: list[AlterShareGroupOffsetsRequestTopic]
@@ -24,7 +25,7 @@ class AlterShareGroupOffsetsRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[AlterShareGroupOffsetsRequestTopic] = UNSET,
+        topics: list[AlterShareGroupOffsetsRequestTopic] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -52,7 +53,8 @@ class AlterShareGroupOffsetsRequest(Message):
 
 
 class AlterShareGroupOffsetsRequestTopic(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[AlterShareGroupOffsetsRequestPartition]
@@ -61,7 +63,7 @@ class AlterShareGroupOffsetsRequestTopic(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[AlterShareGroupOffsetsRequestPartition] = UNSET,
+        partitions: list[AlterShareGroupOffsetsRequestPartition] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -85,7 +87,8 @@ class AlterShareGroupOffsetsRequestTopic(Message):
 
 
 class AlterShareGroupOffsetsRequestPartition(Message):
-    __slots__ = ("partition_index", "start_offset")
+    FIELDS: ClassVar = ("partition_index", "start_offset")
+    __slots__ = FIELDS
 
     partition_index: int
     start_offset: int

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,14 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class AlterShareGroupOffsetsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "error_message", "responses")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "responses")
+    __slots__ = FIELDS
 
-    KEY = 91
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 91
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -35,7 +37,7 @@ class AlterShareGroupOffsetsResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = None,
-        responses: list[AlterShareGroupOffsetsResponseTopic] = UNSET,
+        responses: list[AlterShareGroupOffsetsResponseTopic] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -65,9 +67,18 @@ class AlterShareGroupOffsetsResponse(Message):
             alter_share_group_offsets_response_topic.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for alter_share_group_offsets_response_topic in self.responses:
+            for alter_share_group_offsets_response_partition in alter_share_group_offsets_response_topic.partitions:
+                if alter_share_group_offsets_response_partition.error_code:
+                    errors[alter_share_group_offsets_response_partition.error_code] += 1
+
 
 class AlterShareGroupOffsetsResponseTopic(Message):
-    __slots__ = ("topic_name", "topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_name", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     topic_id: bytes
@@ -78,7 +89,7 @@ class AlterShareGroupOffsetsResponseTopic(Message):
         *,
         topic_name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[AlterShareGroupOffsetsResponsePartition] = UNSET,
+        partitions: list[AlterShareGroupOffsetsResponsePartition] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.topic_id = topic_id
@@ -105,7 +116,8 @@ class AlterShareGroupOffsetsResponseTopic(Message):
 
 
 class AlterShareGroupOffsetsResponsePartition(Message):
-    __slots__ = ("partition_index", "error_code", "error_message")
+    FIELDS: ClassVar = ("partition_index", "error_code", "error_message")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

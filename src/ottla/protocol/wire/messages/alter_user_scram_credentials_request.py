@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_bytes, put_compact_string
 
-_BI = Struct(">bi")
-_BT = Struct(">bB")
+_BI: Final = Struct(">bi")
+_BT: Final = Struct(">bB")
 
 
 class AlterUserScramCredentialsRequest(Message):
-    __slots__ = ("deletions", "upsertions")
+    FIELDS: ClassVar = ("deletions", "upsertions")
+    __slots__ = FIELDS
 
-    KEY = 51
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 51
+    VERSIONS: ClassVar = (0, 0)
 
     deletions: list[ScramCredentialDeletion]
     upsertions: list[ScramCredentialUpsertion]
@@ -24,8 +25,8 @@ class AlterUserScramCredentialsRequest(Message):
     def __init__(
         self,
         *,
-        deletions: list[ScramCredentialDeletion] = UNSET,
-        upsertions: list[ScramCredentialUpsertion] = UNSET,
+        deletions: list[ScramCredentialDeletion] | Unset = UNSET,
+        upsertions: list[ScramCredentialUpsertion] | Unset = UNSET,
     ) -> None:
         self.deletions = [] if deletions is UNSET else deletions
         self.upsertions = [] if upsertions is UNSET else upsertions
@@ -55,7 +56,8 @@ class AlterUserScramCredentialsRequest(Message):
 
 
 class ScramCredentialDeletion(Message):
-    __slots__ = ("name", "mechanism")
+    FIELDS: ClassVar = ("name", "mechanism")
+    __slots__ = FIELDS
 
     name: str
     mechanism: int
@@ -84,7 +86,8 @@ class ScramCredentialDeletion(Message):
 
 
 class ScramCredentialUpsertion(Message):
-    __slots__ = ("name", "mechanism", "iterations", "salt", "salted_password")
+    FIELDS: ClassVar = ("name", "mechanism", "iterations", "salt", "salted_password")
+    __slots__ = FIELDS
 
     name: str
     mechanism: int

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Self
+from collections import defaultdict
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -16,10 +17,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class AlterUserScramCredentialsResponse(Message):
-    __slots__ = ("throttle_time_ms", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "results")
+    __slots__ = FIELDS
 
-    KEY = 51
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 51
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     results: list[AlterUserScramCredentialsResult]
@@ -28,7 +30,7 @@ class AlterUserScramCredentialsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        results: list[AlterUserScramCredentialsResult] = UNSET,
+        results: list[AlterUserScramCredentialsResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
@@ -54,9 +56,15 @@ class AlterUserScramCredentialsResponse(Message):
             alter_user_scram_credentials_result.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for alter_user_scram_credentials_result in self.results:
+            if alter_user_scram_credentials_result.error_code:
+                errors[alter_user_scram_credentials_result.error_code] += 1
+
 
 class AlterUserScramCredentialsResult(Message):
-    __slots__ = ("user", "error_code", "error_message")
+    FIELDS: ClassVar = ("user", "error_code", "error_message")
+    __slots__ = FIELDS
 
     user: str
     error_code: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_nullable_string, put_compact_string
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class ApiVersionsRequest(Message):
-    __slots__ = ("client_software_name", "client_software_version", "cluster_id", "node_id")
+    FIELDS: ClassVar = ("client_software_name", "client_software_version", "cluster_id", "node_id")
+    __slots__ = FIELDS
 
-    KEY = 18
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 18
+    VERSIONS: ClassVar = (0, 5)
 
     client_software_name: str  # 3+
     client_software_version: str  # 3+

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -17,13 +18,13 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_HHH = Struct(">hhh")
-_HHHT = Struct(">hhhB")
-_HHT = Struct(">hhB")
+_HHH: Final = Struct(">hhh")
+_HHHT: Final = Struct(">hhhB")
+_HHT: Final = Struct(">hhB")
 
 
 class ApiVersionsResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "api_keys",
         "throttle_time_ms",
@@ -32,9 +33,10 @@ class ApiVersionsResponse(Message):
         "finalized_features",
         "zk_migration_ready",
     )
+    __slots__ = FIELDS
 
-    KEY = 18
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 18
+    VERSIONS: ClassVar = (0, 5)
 
     error_code: int
     api_keys: list[ApiVersion]
@@ -48,11 +50,11 @@ class ApiVersionsResponse(Message):
         self,
         *,
         error_code: int = 0,
-        api_keys: list[ApiVersion] = UNSET,
+        api_keys: list[ApiVersion] | Unset = UNSET,
         throttle_time_ms: int = 0,
-        supported_features: list[SupportedFeatureKey] = UNSET,
+        supported_features: list[SupportedFeatureKey] | Unset = UNSET,
         finalized_features_epoch: int = -1,
-        finalized_features: list[FinalizedFeatureKey] = UNSET,
+        finalized_features: list[FinalizedFeatureKey] | Unset = UNSET,
         zk_migration_ready: bool = False,
     ) -> None:
         self.error_code = error_code
@@ -144,9 +146,14 @@ class ApiVersionsResponse(Message):
             else:
                 out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class ApiVersion(Message):
-    __slots__ = ("api_key", "min_version", "max_version")
+    FIELDS: ClassVar = ("api_key", "min_version", "max_version")
+    __slots__ = FIELDS
 
     api_key: int
     min_version: int
@@ -182,7 +189,8 @@ class ApiVersion(Message):
 
 
 class SupportedFeatureKey(Message):
-    __slots__ = ("name", "min_version", "max_version")
+    FIELDS: ClassVar = ("name", "min_version", "max_version")
+    __slots__ = FIELDS
 
     name: str
     min_version: int
@@ -214,7 +222,8 @@ class SupportedFeatureKey(Message):
 
 
 class FinalizedFeatureKey(Message):
-    __slots__ = ("name", "max_version_level", "min_version_level")
+    FIELDS: ClassVar = ("name", "max_version_level", "min_version_level")
+    __slots__ = FIELDS
 
     name: str
     max_version_level: int

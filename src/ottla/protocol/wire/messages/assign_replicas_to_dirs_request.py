@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array
 
-_IQ = Struct(">iq")
-_IT = Struct(">iB")
+_IQ: Final = Struct(">iq")
+_IT: Final = Struct(">iB")
 
 
 class AssignReplicasToDirsRequest(Message):
-    __slots__ = ("broker_id", "broker_epoch", "directories")
+    FIELDS: ClassVar = ("broker_id", "broker_epoch", "directories")
+    __slots__ = FIELDS
 
-    KEY = 73
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 73
+    VERSIONS: ClassVar = (0, 0)
 
     broker_id: int
     broker_epoch: int
@@ -27,7 +28,7 @@ class AssignReplicasToDirsRequest(Message):
         *,
         broker_id: int = 0,
         broker_epoch: int = -1,
-        directories: list[DirectoryData] = UNSET,
+        directories: list[DirectoryData] | Unset = UNSET,
     ) -> None:
         self.broker_id = broker_id
         self.broker_epoch = broker_epoch
@@ -54,7 +55,8 @@ class AssignReplicasToDirsRequest(Message):
 
 
 class DirectoryData(Message):
-    __slots__ = ("id", "topics")
+    FIELDS: ClassVar = ("id", "topics")
+    __slots__ = FIELDS
 
     id: bytes
     topics: list[TopicData]
@@ -63,7 +65,7 @@ class DirectoryData(Message):
         self,
         *,
         id: bytes = ZERO_UUID,
-        topics: list[TopicData] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
     ) -> None:
         self.id = id
         self.topics = [] if topics is UNSET else topics
@@ -85,7 +87,8 @@ class DirectoryData(Message):
 
 
 class TopicData(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -94,7 +97,7 @@ class TopicData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -116,7 +119,8 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition_index",)
+    FIELDS: ClassVar = ("partition_index",)
+    __slots__ = FIELDS
 
     partition_index: int
 

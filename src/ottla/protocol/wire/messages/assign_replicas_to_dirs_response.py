@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array
 
-_IH = Struct(">ih")
-_IHT = Struct(">ihB")
+_IH: Final = Struct(">ih")
+_IHT: Final = Struct(">ihB")
 
 
 class AssignReplicasToDirsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "directories")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "directories")
+    __slots__ = FIELDS
 
-    KEY = 73
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 73
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -27,7 +29,7 @@ class AssignReplicasToDirsResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        directories: list[DirectoryData] = UNSET,
+        directories: list[DirectoryData] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -52,9 +54,19 @@ class AssignReplicasToDirsResponse(Message):
             directory_data.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for directory_data in self.directories:
+            for topic_data in directory_data.topics:
+                for partition_data in topic_data.partitions:
+                    if partition_data.error_code:
+                        errors[partition_data.error_code] += 1
+
 
 class DirectoryData(Message):
-    __slots__ = ("id", "topics")
+    FIELDS: ClassVar = ("id", "topics")
+    __slots__ = FIELDS
 
     id: bytes
     topics: list[TopicData]
@@ -63,7 +75,7 @@ class DirectoryData(Message):
         self,
         *,
         id: bytes = ZERO_UUID,
-        topics: list[TopicData] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
     ) -> None:
         self.id = id
         self.topics = [] if topics is UNSET else topics
@@ -85,7 +97,8 @@ class DirectoryData(Message):
 
 
 class TopicData(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -94,7 +107,7 @@ class TopicData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -116,7 +129,8 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition_index", "error_code")
+    FIELDS: ClassVar = ("partition_index", "error_code")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

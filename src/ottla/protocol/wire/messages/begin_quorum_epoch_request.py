@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,16 +17,17 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_III = Struct(">iii")
-_IUIIT = Struct(">i16siiB")
-_WT = Struct(">HB")
+_III: Final = Struct(">iii")
+_IUIIT: Final = Struct(">i16siiB")
+_WT: Final = Struct(">HB")
 
 
 class BeginQuorumEpochRequest(Message):
-    __slots__ = ("cluster_id", "voter_id", "topics", "leader_endpoints")
+    FIELDS: ClassVar = ("cluster_id", "voter_id", "topics", "leader_endpoints")
+    __slots__ = FIELDS
 
-    KEY = 53
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 53
+    VERSIONS: ClassVar = (0, 1)
 
     cluster_id: str | None
     voter_id: int  # 1+
@@ -38,8 +39,8 @@ class BeginQuorumEpochRequest(Message):
         *,
         cluster_id: str | None = None,
         voter_id: int = -1,
-        topics: list[TopicData] = UNSET,
-        leader_endpoints: list[LeaderEndpoint] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
+        leader_endpoints: list[LeaderEndpoint] | Unset = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.voter_id = voter_id
@@ -87,7 +88,8 @@ class BeginQuorumEpochRequest(Message):
 
 
 class TopicData(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[PartitionData]
@@ -96,7 +98,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -128,7 +130,8 @@ class TopicData(Message):
 
 
 class LeaderEndpoint(Message):
-    __slots__ = ("name", "host", "port")
+    FIELDS: ClassVar = ("name", "host", "port")
+    __slots__ = FIELDS
 
     name: str
     host: str
@@ -162,7 +165,8 @@ class LeaderEndpoint(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition_index", "voter_directory_id", "leader_id", "leader_epoch")
+    FIELDS: ClassVar = ("partition_index", "voter_directory_id", "leader_id", "leader_epoch")
+    __slots__ = FIELDS
 
     partition_index: int
     voter_directory_id: bytes  # 1+

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -16,16 +17,17 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IHII = Struct(">ihii")
-_IHIIT = Struct(">ihiiB")
-_WT = Struct(">HB")
+_IHII: Final = Struct(">ihii")
+_IHIIT: Final = Struct(">ihiiB")
+_WT: Final = Struct(">HB")
 
 
 class BeginQuorumEpochResponse(Message):
-    __slots__ = ("error_code", "topics", "node_endpoints")
+    FIELDS: ClassVar = ("error_code", "topics", "node_endpoints")
+    __slots__ = FIELDS
 
-    KEY = 53
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 53
+    VERSIONS: ClassVar = (0, 1)
 
     error_code: int
     topics: list[TopicData]
@@ -35,8 +37,8 @@ class BeginQuorumEpochResponse(Message):
         self,
         *,
         error_code: int = 0,
-        topics: list[TopicData] = UNSET,
-        node_endpoints: list[NodeEndpoint] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
+        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.topics = [] if topics is UNSET else topics
@@ -93,9 +95,18 @@ class BeginQuorumEpochResponse(Message):
             if self.node_endpoints:
                 raise cannot_carry("nodeEndpoints", version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for topic_data in self.topics:
+            for partition_data in topic_data.partitions:
+                if partition_data.error_code:
+                    errors[partition_data.error_code] += 1
+
 
 class TopicData(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[PartitionData]
@@ -104,7 +115,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -136,7 +147,8 @@ class TopicData(Message):
 
 
 class NodeEndpoint(Message):
-    __slots__ = ("node_id", "host", "port")
+    FIELDS: ClassVar = ("node_id", "host", "port")
+    __slots__ = FIELDS
 
     node_id: int
     host: str
@@ -170,7 +182,8 @@ class NodeEndpoint(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition_index", "error_code", "leader_id", "leader_epoch")
+    FIELDS: ClassVar = ("partition_index", "error_code", "leader_id", "leader_epoch")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_nullable_string, put_tags
 
 
 class BeginTransactionRecord(Message):
-    __slots__ = ("name",)
+    FIELDS: ClassVar = ("name",)
+    __slots__ = FIELDS
 
-    KEY = 23
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 23
+    VERSIONS: ClassVar = (0, 0)
 
     name: str | None
 

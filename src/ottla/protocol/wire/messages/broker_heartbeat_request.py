@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_uuid, put_compact_array, put_tags
 
-_IQQZZ = Struct(">iqq??")
-_IQQZZT = Struct(">iqq??B")
+_IQQZZ: Final = Struct(">iqq??")
+_IQQZZT: Final = Struct(">iqq??B")
 
 
 class BrokerHeartbeatRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "broker_id",
         "broker_epoch",
         "current_metadata_offset",
@@ -22,9 +22,10 @@ class BrokerHeartbeatRequest(Message):
         "offline_log_dirs",
         "cordoned_log_dirs",
     )
+    __slots__ = FIELDS
 
-    KEY = 63
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 63
+    VERSIONS: ClassVar = (0, 2)
 
     broker_id: int
     broker_epoch: int
@@ -42,7 +43,7 @@ class BrokerHeartbeatRequest(Message):
         current_metadata_offset: int = 0,
         want_fence: bool = False,
         want_shut_down: bool = False,
-        offline_log_dirs: list[bytes] = UNSET,
+        offline_log_dirs: list[bytes] | Unset = UNSET,
         cordoned_log_dirs: list[bytes] | None = None,
     ) -> None:
         self.broker_id = broker_id

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IHZZZT = Struct(">ih???B")
+_IHZZZT: Final = Struct(">ih???B")
 
 
 class BrokerHeartbeatResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "is_caught_up", "is_fenced", "should_shut_down")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "is_caught_up", "is_fenced", "should_shut_down")
+    __slots__ = FIELDS
 
-    KEY = 63
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 63
+    VERSIONS: ClassVar = (0, 2)
 
     throttle_time_ms: int
     error_code: int
@@ -66,3 +68,7 @@ class BrokerHeartbeatResponse(Message):
             self.should_shut_down,
             0,
         )
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int8, pack_uuid, put_compact_array, put_tags
 
-_IQ = Struct(">iq")
+_IQ: Final = Struct(">iq")
 
 
 class BrokerRegistrationChangeRecord(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "broker_id",
         "broker_epoch",
         "fenced",
@@ -20,9 +20,10 @@ class BrokerRegistrationChangeRecord(Message):
         "log_dirs",
         "cordoned_log_dirs",
     )
+    __slots__ = FIELDS
 
-    KEY = 17
-    VERSIONS = (0, 3)
+    KEY: ClassVar = 17
+    VERSIONS: ClassVar = (0, 3)
 
     broker_id: int
     broker_epoch: int
@@ -38,7 +39,7 @@ class BrokerRegistrationChangeRecord(Message):
         broker_epoch: int = 0,
         fenced: int = 0,
         in_controlled_shutdown: int = 0,
-        log_dirs: list[bytes] = UNSET,
+        log_dirs: list[bytes] | Unset = UNSET,
         cordoned_log_dirs: list[bytes] | None = None,
     ) -> None:
         self.broker_id = broker_id

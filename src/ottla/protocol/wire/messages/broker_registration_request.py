@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,13 +17,13 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_HHT = Struct(">hhB")
-_QT = Struct(">qB")
-_WHT = Struct(">HhB")
+_HHT: Final = Struct(">hhB")
+_QT: Final = Struct(">qB")
+_WHT: Final = Struct(">HhB")
 
 
 class BrokerRegistrationRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "broker_id",
         "cluster_id",
         "incarnation_id",
@@ -34,9 +34,10 @@ class BrokerRegistrationRequest(Message):
         "log_dirs",
         "previous_broker_epoch",
     )
+    __slots__ = FIELDS
 
-    KEY = 62
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 62
+    VERSIONS: ClassVar = (0, 4)
 
     broker_id: int
     cluster_id: str
@@ -54,11 +55,11 @@ class BrokerRegistrationRequest(Message):
         broker_id: int = 0,
         cluster_id: str = "",
         incarnation_id: bytes = ZERO_UUID,
-        listeners: list[Listener] = UNSET,
-        features: list[Feature] = UNSET,
+        listeners: list[Listener] | Unset = UNSET,
+        features: list[Feature] | Unset = UNSET,
         rack: str | None = "",
         is_migrating_zk_broker: bool = False,
-        log_dirs: list[bytes] = UNSET,
+        log_dirs: list[bytes] | Unset = UNSET,
         previous_broker_epoch: int = -1,
     ) -> None:
         self.broker_id = broker_id
@@ -127,7 +128,8 @@ class BrokerRegistrationRequest(Message):
 
 
 class Listener(Message):
-    __slots__ = ("name", "host", "port", "security_protocol")
+    FIELDS: ClassVar = ("name", "host", "port", "security_protocol")
+    __slots__ = FIELDS
 
     name: str
     host: str
@@ -164,7 +166,8 @@ class Listener(Message):
 
 
 class Feature(Message):
-    __slots__ = ("name", "min_supported_version", "max_supported_version")
+    FIELDS: ClassVar = ("name", "min_supported_version", "max_supported_version")
+    __slots__ = FIELDS
 
     name: str
     min_supported_version: int

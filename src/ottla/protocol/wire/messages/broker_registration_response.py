@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IHQT = Struct(">ihqB")
+_IHQT: Final = Struct(">ihqB")
 
 
 class BrokerRegistrationResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "broker_epoch")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "broker_epoch")
+    __slots__ = FIELDS
 
-    KEY = 62
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 62
+    VERSIONS: ClassVar = (0, 4)
 
     throttle_time_ms: int
     error_code: int
@@ -46,3 +48,7 @@ class BrokerRegistrationResponse(Message):
         if not 0 <= version <= 4:
             raise cannot_write(self, version)
         out += _IHQT.pack(self.throttle_time_ms, self.error_code, self.broker_epoch, 0)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

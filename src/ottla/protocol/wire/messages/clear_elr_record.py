@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
 
 class ClearElrRecord(Message):
-    __slots__ = ("topic_name",)
+    FIELDS: ClassVar = ("topic_name",)
+    __slots__ = FIELDS
 
-    KEY = 28
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 28
+    VERSIONS: ClassVar = (0, 0)
 
     topic_name: str
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     put_compact_array,
@@ -13,14 +13,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_DZT = Struct(">d?B")
+_DZT: Final = Struct(">d?B")
 
 
 class ClientQuotaRecord(Message):
-    __slots__ = ("entity", "key", "value", "remove")
+    FIELDS: ClassVar = ("entity", "key", "value", "remove")
+    __slots__ = FIELDS
 
-    KEY = 14
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 14
+    VERSIONS: ClassVar = (0, 0)
 
     entity: list[EntityData]
     key: str
@@ -30,7 +31,7 @@ class ClientQuotaRecord(Message):
     def __init__(
         self,
         *,
-        entity: list[EntityData] = UNSET,
+        entity: list[EntityData] | Unset = UNSET,
         key: str = "",
         value: float = 0.0,
         remove: bool = False,
@@ -63,7 +64,8 @@ class ClientQuotaRecord(Message):
 
 
 class EntityData(Message):
-    __slots__ = ("entity_type", "entity_name")
+    FIELDS: ClassVar = ("entity_type", "entity_name")
+    __slots__ = FIELDS
 
     entity_type: str
     entity_name: str | None

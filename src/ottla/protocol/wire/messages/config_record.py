@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int8, put_compact_nullable_string, put_compact_string
 
 
 class ConfigRecord(Message):
-    __slots__ = ("resource_type", "resource_name", "name", "value")
+    FIELDS: ClassVar = ("resource_type", "resource_name", "name", "value")
+    __slots__ = FIELDS
 
-    KEY = 4
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 4
+    VERSIONS: ClassVar = (0, 0)
 
     resource_type: int
     resource_name: str

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,20 +15,21 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IIB = Struct(">iib")
+_IIB: Final = Struct(">iib")
 
 
 class ConsumerGroupCurrentMemberAssignmentValue(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "member_epoch",
         "previous_member_epoch",
         "state",
         "assigned_partitions",
         "partitions_pending_revocation",
     )
+    __slots__ = FIELDS
 
-    KEY = 8
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 8
+    VERSIONS: ClassVar = (0, 0)
 
     member_epoch: int
     previous_member_epoch: int
@@ -42,8 +43,8 @@ class ConsumerGroupCurrentMemberAssignmentValue(Message):
         member_epoch: int = 0,
         previous_member_epoch: int = 0,
         state: int = 0,
-        assigned_partitions: list[TopicPartitions] = UNSET,
-        partitions_pending_revocation: list[TopicPartitions] = UNSET,
+        assigned_partitions: list[TopicPartitions] | Unset = UNSET,
+        partitions_pending_revocation: list[TopicPartitions] | Unset = UNSET,
     ) -> None:
         self.member_epoch = member_epoch
         self.previous_member_epoch = previous_member_epoch
@@ -82,7 +83,8 @@ class ConsumerGroupCurrentMemberAssignmentValue(Message):
 
 
 class TopicPartitions(Message):
-    __slots__ = ("topic_id", "partitions", "assignment_epochs")
+    FIELDS: ClassVar = ("topic_id", "partitions", "assignment_epochs")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[int]
@@ -92,8 +94,8 @@ class TopicPartitions(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] = UNSET,
-        assignment_epochs: list[int] | None = UNSET,
+        partitions: list[int] | Unset = UNSET,
+        assignment_epochs: list[int] | None | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,16 +19,17 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_BT = Struct(">bB")
-_II = Struct(">ii")
-_IT = Struct(">iB")
+_BT: Final = Struct(">bB")
+_II: Final = Struct(">ii")
+_IT: Final = Struct(">iB")
 
 
 class ConsumerGroupDescribeResponse(Message):
-    __slots__ = ("throttle_time_ms", "groups")
+    FIELDS: ClassVar = ("throttle_time_ms", "groups")
+    __slots__ = FIELDS
 
-    KEY = 69
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 69
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     groups: list[DescribedGroup]
@@ -36,7 +38,7 @@ class ConsumerGroupDescribeResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        groups: list[DescribedGroup] = UNSET,
+        groups: list[DescribedGroup] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.groups = [] if groups is UNSET else groups
@@ -60,9 +62,14 @@ class ConsumerGroupDescribeResponse(Message):
             described_group.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for described_group in self.groups:
+            if described_group.error_code:
+                errors[described_group.error_code] += 1
+
 
 class DescribedGroup(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "error_message",
         "group_id",
@@ -73,6 +80,7 @@ class DescribedGroup(Message):
         "members",
         "authorized_operations",
     )
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None
@@ -94,7 +102,7 @@ class DescribedGroup(Message):
         group_epoch: int = 0,
         assignment_epoch: int = 0,
         assignor_name: str = "",
-        members: list[Member] = UNSET,
+        members: list[Member] | Unset = UNSET,
         authorized_operations: int = -2147483648,
     ) -> None:
         self.error_code = error_code
@@ -136,7 +144,7 @@ class DescribedGroup(Message):
 
 
 class Member(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "member_id",
         "instance_id",
         "rack_id",
@@ -149,6 +157,7 @@ class Member(Message):
         "target_assignment",
         "member_type",
     )
+    __slots__ = FIELDS
 
     member_id: str
     instance_id: str | None
@@ -171,10 +180,10 @@ class Member(Message):
         member_epoch: int = 0,
         client_id: str = "",
         client_host: str = "",
-        subscribed_topic_names: list[str] = UNSET,
+        subscribed_topic_names: list[str] | Unset = UNSET,
         subscribed_topic_regex: str | None = None,
-        assignment: Assignment = UNSET,
-        target_assignment: Assignment = UNSET,
+        assignment: Assignment | Unset = UNSET,
+        target_assignment: Assignment | Unset = UNSET,
         member_type: int = -1,
     ) -> None:
         self.member_id = member_id
@@ -231,14 +240,15 @@ class Member(Message):
 
 
 class Assignment(Message):
-    __slots__ = ("topic_partitions",)
+    FIELDS: ClassVar = ("topic_partitions",)
+    __slots__ = FIELDS
 
     topic_partitions: list[TopicPartitions]
 
     def __init__(
         self,
         *,
-        topic_partitions: list[TopicPartitions] = UNSET,
+        topic_partitions: list[TopicPartitions] | Unset = UNSET,
     ) -> None:
         self.topic_partitions = [] if topic_partitions is UNSET else topic_partitions
 
@@ -257,7 +267,8 @@ class Assignment(Message):
 
 
 class TopicPartitions(Message):
-    __slots__ = ("topic_id", "topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_id", "topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     topic_name: str
@@ -268,7 +279,7 @@ class TopicPartitions(Message):
         *,
         topic_id: bytes = ZERO_UUID,
         topic_name: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.topic_name = topic_name

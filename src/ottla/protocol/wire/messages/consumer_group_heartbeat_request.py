@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,7 +18,7 @@ from ottla.protocol.wire.primitives import (
 
 
 class ConsumerGroupHeartbeatRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "group_id",
         "member_id",
         "member_epoch",
@@ -30,9 +30,10 @@ class ConsumerGroupHeartbeatRequest(Message):
         "server_assignor",
         "topic_partitions",
     )
+    __slots__ = FIELDS
 
-    KEY = 68
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 68
+    VERSIONS: ClassVar = (0, 1)
 
     group_id: str
     member_id: str
@@ -129,7 +130,8 @@ class ConsumerGroupHeartbeatRequest(Message):
 
 
 class TopicPartitions(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[int]
@@ -138,7 +140,7 @@ class TopicPartitions(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,12 +16,12 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH = Struct(">ih")
-_II = Struct(">ii")
+_IH: Final = Struct(">ih")
+_II: Final = Struct(">ii")
 
 
 class ConsumerGroupHeartbeatResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -29,9 +30,10 @@ class ConsumerGroupHeartbeatResponse(Message):
         "heartbeat_interval_ms",
         "assignment",
     )
+    __slots__ = FIELDS
 
-    KEY = 68
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 68
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     error_code: int
@@ -87,16 +89,21 @@ class ConsumerGroupHeartbeatResponse(Message):
             self.assignment.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class Assignment(Message):
-    __slots__ = ("topic_partitions",)
+    FIELDS: ClassVar = ("topic_partitions",)
+    __slots__ = FIELDS
 
     topic_partitions: list[TopicPartitions]
 
     def __init__(
         self,
         *,
-        topic_partitions: list[TopicPartitions] = UNSET,
+        topic_partitions: list[TopicPartitions] | Unset = UNSET,
     ) -> None:
         self.topic_partitions = [] if topic_partitions is UNSET else topic_partitions
 
@@ -115,7 +122,8 @@ class Assignment(Message):
 
 
 class TopicPartitions(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[int]
@@ -124,7 +132,7 @@ class TopicPartitions(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,7 +17,7 @@ from ottla.protocol.wire.primitives import (
 
 
 class ConsumerGroupMemberMetadataValue(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "instance_id",
         "rack_id",
         "client_id",
@@ -28,9 +28,10 @@ class ConsumerGroupMemberMetadataValue(Message):
         "server_assignor",
         "classic_member_metadata",
     )
+    __slots__ = FIELDS
 
-    KEY = 5
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 5
+    VERSIONS: ClassVar = (0, 0)
 
     instance_id: str | None
     rack_id: str | None
@@ -49,11 +50,11 @@ class ConsumerGroupMemberMetadataValue(Message):
         rack_id: str | None = "",
         client_id: str = "",
         client_host: str = "",
-        subscribed_topic_names: list[str] = UNSET,
+        subscribed_topic_names: list[str] | Unset = UNSET,
         subscribed_topic_regex: str | None = "",
         rebalance_timeout_ms: int = -1,
         server_assignor: str | None = "",
-        classic_member_metadata: ClassicMemberMetadata | None = UNSET,
+        classic_member_metadata: ClassicMemberMetadata | None | Unset = UNSET,
     ) -> None:
         self.instance_id = instance_id
         self.rack_id = rack_id
@@ -123,7 +124,8 @@ class ConsumerGroupMemberMetadataValue(Message):
 
 
 class ClassicMemberMetadata(Message):
-    __slots__ = ("session_timeout_ms", "supported_protocols")
+    FIELDS: ClassVar = ("session_timeout_ms", "supported_protocols")
+    __slots__ = FIELDS
 
     session_timeout_ms: int
     supported_protocols: list[ClassicProtocol]
@@ -132,7 +134,7 @@ class ClassicMemberMetadata(Message):
         self,
         *,
         session_timeout_ms: int = 0,
-        supported_protocols: list[ClassicProtocol] = UNSET,
+        supported_protocols: list[ClassicProtocol] | Unset = UNSET,
     ) -> None:
         self.session_timeout_ms = session_timeout_ms
         self.supported_protocols = [] if supported_protocols is UNSET else supported_protocols
@@ -156,7 +158,8 @@ class ClassicMemberMetadata(Message):
 
 
 class ClassicProtocol(Message):
-    __slots__ = ("name", "metadata")
+    FIELDS: ClassVar = ("name", "metadata")
+    __slots__ = FIELDS
 
     name: str
     metadata: bytes

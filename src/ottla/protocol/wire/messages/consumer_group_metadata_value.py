@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, pack_int64, put_tags
 
 
 class ConsumerGroupMetadataValue(Message):
-    __slots__ = ("epoch", "metadata_hash")
+    FIELDS: ClassVar = ("epoch", "metadata_hash")
+    __slots__ = FIELDS
 
-    KEY = 3
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 3
+    VERSIONS: ClassVar = (0, 0)
 
     epoch: int
     metadata_hash: int

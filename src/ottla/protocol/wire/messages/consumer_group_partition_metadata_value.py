@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,17 +16,18 @@ from ottla.protocol.wire.primitives import (
 
 
 class ConsumerGroupPartitionMetadataValue(Message):
-    __slots__ = ("topics",)
+    FIELDS: ClassVar = ("topics",)
+    __slots__ = FIELDS
 
-    KEY = 4
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 4
+    VERSIONS: ClassVar = (0, 0)
 
     topics: list[TopicMetadata]
 
     def __init__(
         self,
         *,
-        topics: list[TopicMetadata] = UNSET,
+        topics: list[TopicMetadata] | Unset = UNSET,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
 
@@ -49,7 +50,8 @@ class ConsumerGroupPartitionMetadataValue(Message):
 
 
 class TopicMetadata(Message):
-    __slots__ = ("topic_id", "topic_name", "num_partitions", "partition_metadata")
+    FIELDS: ClassVar = ("topic_id", "topic_name", "num_partitions", "partition_metadata")
+    __slots__ = FIELDS
 
     topic_id: bytes
     topic_name: str
@@ -62,7 +64,7 @@ class TopicMetadata(Message):
         topic_id: bytes = ZERO_UUID,
         topic_name: str = "",
         num_partitions: int = 0,
-        partition_metadata: list[PartitionMetadata] = UNSET,
+        partition_metadata: list[PartitionMetadata] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.topic_name = topic_name
@@ -92,7 +94,8 @@ class TopicMetadata(Message):
 
 
 class PartitionMetadata(Message):
-    __slots__ = ("partition", "racks")
+    FIELDS: ClassVar = ("partition", "racks")
+    __slots__ = FIELDS
 
     partition: int
     racks: list[str]
@@ -101,7 +104,7 @@ class PartitionMetadata(Message):
         self,
         *,
         partition: int = 0,
-        racks: list[str] = UNSET,
+        racks: list[str] | Unset = UNSET,
     ) -> None:
         self.partition = partition
         self.racks = [] if racks is UNSET else racks

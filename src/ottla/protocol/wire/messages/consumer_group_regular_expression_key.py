@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_string
 
 
 class ConsumerGroupRegularExpressionKey(Message):
-    __slots__ = ("group_id", "regular_expression")
+    FIELDS: ClassVar = ("group_id", "regular_expression")
+    __slots__ = FIELDS
 
-    KEY = 16
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 16
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     regular_expression: str

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_QQT = Struct(">qqB")
+_QQT: Final = Struct(">qqB")
 
 
 class ConsumerGroupRegularExpressionValue(Message):
-    __slots__ = ("topics", "version", "timestamp")
+    FIELDS: ClassVar = ("topics", "version", "timestamp")
+    __slots__ = FIELDS
 
-    KEY = 16
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 16
+    VERSIONS: ClassVar = (0, 0)
 
     topics: list[str]
     version: int
@@ -24,7 +25,7 @@ class ConsumerGroupRegularExpressionValue(Message):
     def __init__(
         self,
         *,
-        topics: list[str] = UNSET,
+        topics: list[str] | Unset = UNSET,
         version: int = 0,
         timestamp: int = 0,
     ) -> None:

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_int32s, put_nullable_bytes, put_string
 
 
 class ConsumerProtocolAssignment(Message):
-    __slots__ = ("assigned_partitions", "user_data")
+    FIELDS: ClassVar = ("assigned_partitions", "user_data")
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 3)
+    VERSIONS: ClassVar = (0, 3)
 
     assigned_partitions: list[TopicPartition]
     user_data: bytes | None
@@ -19,7 +20,7 @@ class ConsumerProtocolAssignment(Message):
     def __init__(
         self,
         *,
-        assigned_partitions: list[TopicPartition] = UNSET,
+        assigned_partitions: list[TopicPartition] | Unset = UNSET,
         user_data: bytes | None = None,
     ) -> None:
         self.assigned_partitions = [] if assigned_partitions is UNSET else assigned_partitions
@@ -44,7 +45,8 @@ class ConsumerProtocolAssignment(Message):
 
 
 class TopicPartition(Message):
-    __slots__ = ("topic", "partitions")
+    FIELDS: ClassVar = ("topic", "partitions")
+    __slots__ = FIELDS
 
     topic: str
     partitions: list[int]
@@ -53,7 +55,7 @@ class TopicPartition(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

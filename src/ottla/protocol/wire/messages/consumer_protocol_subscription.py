@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,9 +16,10 @@ from ottla.protocol.wire.primitives import (
 
 
 class ConsumerProtocolSubscription(Message):
-    __slots__ = ("topics", "user_data", "owned_partitions", "generation_id", "rack_id")
+    FIELDS: ClassVar = ("topics", "user_data", "owned_partitions", "generation_id", "rack_id")
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 3)
+    VERSIONS: ClassVar = (0, 3)
 
     topics: list[str]
     user_data: bytes | None
@@ -29,9 +30,9 @@ class ConsumerProtocolSubscription(Message):
     def __init__(
         self,
         *,
-        topics: list[str] = UNSET,
+        topics: list[str] | Unset = UNSET,
         user_data: bytes | None = None,
-        owned_partitions: list[TopicPartition] = UNSET,
+        owned_partitions: list[TopicPartition] | Unset = UNSET,
         generation_id: int = -1,
         rack_id: str | None = None,
     ) -> None:
@@ -80,7 +81,8 @@ class ConsumerProtocolSubscription(Message):
 
 
 class TopicPartition(Message):
-    __slots__ = ("topic", "partitions")
+    FIELDS: ClassVar = ("topic", "partitions")
+    __slots__ = FIELDS
 
     topic: str
     partitions: list[int]
@@ -89,7 +91,7 @@ class TopicPartition(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_nullable_string
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class ControllerRegistrationResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "error_message")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message")
+    __slots__ = FIELDS
 
-    KEY = 70
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 70
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -48,3 +50,7 @@ class ControllerRegistrationResponse(Message):
         out += _IH.pack(self.throttle_time_ms, self.error_code)
         put_compact_nullable_string(out, self.error_message)
         out.append(0)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,22 +15,23 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_BB = Struct(">bb")
-_BBT = Struct(">bbB")
+_BB: Final = Struct(">bb")
+_BBT: Final = Struct(">bbB")
 
 
 class CreateAclsRequest(Message):
-    __slots__ = ("creations",)
+    FIELDS: ClassVar = ("creations",)
+    __slots__ = FIELDS
 
-    KEY = 30
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 30
+    VERSIONS: ClassVar = (1, 3)
 
     creations: list[AclCreation]
 
     def __init__(
         self,
         *,
-        creations: list[AclCreation] = UNSET,
+        creations: list[AclCreation] | Unset = UNSET,
     ) -> None:
         self.creations = [] if creations is UNSET else creations
 
@@ -61,7 +62,7 @@ class CreateAclsRequest(Message):
 
 
 class AclCreation(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "resource_type",
         "resource_name",
         "resource_pattern_type",
@@ -70,6 +71,7 @@ class AclCreation(Message):
         "operation",
         "permission_type",
     )
+    __slots__ = FIELDS
 
     resource_type: int
     resource_name: str

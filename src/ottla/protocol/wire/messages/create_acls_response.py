@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Self
+from collections import defaultdict
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -16,10 +17,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class CreateAclsResponse(Message):
-    __slots__ = ("throttle_time_ms", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "results")
+    __slots__ = FIELDS
 
-    KEY = 30
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 30
+    VERSIONS: ClassVar = (1, 3)
 
     throttle_time_ms: int
     results: list[AclCreationResult]
@@ -28,7 +30,7 @@ class CreateAclsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        results: list[AclCreationResult] = UNSET,
+        results: list[AclCreationResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
@@ -60,9 +62,15 @@ class CreateAclsResponse(Message):
             for acl_creation_result in self.results:
                 acl_creation_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for acl_creation_result in self.results:
+            if acl_creation_result.error_code:
+                errors[acl_creation_result.error_code] += 1
+
 
 class AclCreationResult(Message):
-    __slots__ = ("error_code", "error_message")
+    FIELDS: ClassVar = ("error_code", "error_message")
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None

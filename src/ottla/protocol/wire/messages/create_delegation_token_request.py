@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,14 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_QT = Struct(">qB")
+_QT: Final = Struct(">qB")
 
 
 class CreateDelegationTokenRequest(Message):
-    __slots__ = ("owner_principal_type", "owner_principal_name", "renewers", "max_lifetime_ms")
+    FIELDS: ClassVar = ("owner_principal_type", "owner_principal_name", "renewers", "max_lifetime_ms")
+    __slots__ = FIELDS
 
-    KEY = 38
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 38
+    VERSIONS: ClassVar = (1, 3)
 
     owner_principal_type: str | None  # 3+
     owner_principal_name: str | None  # 3+
@@ -35,7 +36,7 @@ class CreateDelegationTokenRequest(Message):
         *,
         owner_principal_type: str | None = "",
         owner_principal_name: str | None = "",
-        renewers: list[CreatableRenewers] = UNSET,
+        renewers: list[CreatableRenewers] | Unset = UNSET,
         max_lifetime_ms: int = 0,
     ) -> None:
         self.owner_principal_type = owner_principal_type
@@ -88,7 +89,8 @@ class CreateDelegationTokenRequest(Message):
 
 
 class CreatableRenewers(Message):
-    __slots__ = ("principal_type", "principal_name")
+    FIELDS: ClassVar = ("principal_type", "principal_name")
+    __slots__ = FIELDS
 
     principal_type: str
     principal_name: str

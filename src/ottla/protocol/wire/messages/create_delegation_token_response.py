@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -16,12 +17,12 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IT = Struct(">iB")
-_QQQ = Struct(">qqq")
+_IT: Final = Struct(">iB")
+_QQQ: Final = Struct(">qqq")
 
 
 class CreateDelegationTokenResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "principal_type",
         "principal_name",
@@ -34,9 +35,10 @@ class CreateDelegationTokenResponse(Message):
         "hmac",
         "throttle_time_ms",
     )
+    __slots__ = FIELDS
 
-    KEY = 38
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 38
+    VERSIONS: ClassVar = (1, 3)
 
     error_code: int
     principal_type: str
@@ -135,3 +137,7 @@ class CreateDelegationTokenResponse(Message):
             put_string(out, self.token_id)
             put_bytes(out, self.hmac)
             out += pack_int32(self.throttle_time_ms)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

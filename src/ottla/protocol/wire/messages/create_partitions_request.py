@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,15 +16,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IZ = Struct(">i?")
-_IZT = Struct(">i?B")
+_IZ: Final = Struct(">i?")
+_IZT: Final = Struct(">i?B")
 
 
 class CreatePartitionsRequest(Message):
-    __slots__ = ("topics", "timeout_ms", "validate_only")
+    FIELDS: ClassVar = ("topics", "timeout_ms", "validate_only")
+    __slots__ = FIELDS
 
-    KEY = 37
-    VERSIONS = (0, 3)
+    KEY: ClassVar = 37
+    VERSIONS: ClassVar = (0, 3)
 
     topics: list[CreatePartitionsTopic]
     timeout_ms: int
@@ -33,7 +34,7 @@ class CreatePartitionsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[CreatePartitionsTopic] = UNSET,
+        topics: list[CreatePartitionsTopic] | Unset = UNSET,
         timeout_ms: int = 0,
         validate_only: bool = False,
     ) -> None:
@@ -72,7 +73,8 @@ class CreatePartitionsRequest(Message):
 
 
 class CreatePartitionsTopic(Message):
-    __slots__ = ("name", "count", "assignments")
+    FIELDS: ClassVar = ("name", "count", "assignments")
+    __slots__ = FIELDS
 
     name: str
     count: int
@@ -83,7 +85,7 @@ class CreatePartitionsTopic(Message):
         *,
         name: str = "",
         count: int = 0,
-        assignments: list[CreatePartitionsAssignment] | None = UNSET,
+        assignments: list[CreatePartitionsAssignment] | None | Unset = UNSET,
     ) -> None:
         self.name = name
         self.count = count
@@ -134,14 +136,15 @@ class CreatePartitionsTopic(Message):
 
 
 class CreatePartitionsAssignment(Message):
-    __slots__ = ("broker_ids",)
+    FIELDS: ClassVar = ("broker_ids",)
+    __slots__ = FIELDS
 
     broker_ids: list[int]
 
     def __init__(
         self,
         *,
-        broker_ids: list[int] = UNSET,
+        broker_ids: list[int] | Unset = UNSET,
     ) -> None:
         self.broker_ids = [] if broker_ids is UNSET else broker_ids
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Self
+from collections import defaultdict
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -18,10 +19,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class CreatePartitionsResponse(Message):
-    __slots__ = ("throttle_time_ms", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "results")
+    __slots__ = FIELDS
 
-    KEY = 37
-    VERSIONS = (0, 3)
+    KEY: ClassVar = 37
+    VERSIONS: ClassVar = (0, 3)
 
     throttle_time_ms: int
     results: list[CreatePartitionsTopicResult]
@@ -30,7 +32,7 @@ class CreatePartitionsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        results: list[CreatePartitionsTopicResult] = UNSET,
+        results: list[CreatePartitionsTopicResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
@@ -64,9 +66,15 @@ class CreatePartitionsResponse(Message):
             for create_partitions_topic_result in self.results:
                 create_partitions_topic_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for create_partitions_topic_result in self.results:
+            if create_partitions_topic_result.error_code:
+                errors[create_partitions_topic_result.error_code] += 1
+
 
 class CreatePartitionsTopicResult(Message):
-    __slots__ = ("name", "error_code", "error_message")
+    FIELDS: ClassVar = ("name", "error_code", "error_message")
+    __slots__ = FIELDS
 
     name: str
     error_code: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -18,16 +18,17 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH = Struct(">ih")
-_IZ = Struct(">i?")
-_IZT = Struct(">i?B")
+_IH: Final = Struct(">ih")
+_IZ: Final = Struct(">i?")
+_IZT: Final = Struct(">i?B")
 
 
 class CreateTopicsRequest(Message):
-    __slots__ = ("topics", "timeout_ms", "validate_only")
+    FIELDS: ClassVar = ("topics", "timeout_ms", "validate_only")
+    __slots__ = FIELDS
 
-    KEY = 19
-    VERSIONS = (2, 7)
+    KEY: ClassVar = 19
+    VERSIONS: ClassVar = (2, 7)
 
     topics: list[CreatableTopic]
     timeout_ms: int
@@ -36,7 +37,7 @@ class CreateTopicsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[CreatableTopic] = UNSET,
+        topics: list[CreatableTopic] | Unset = UNSET,
         timeout_ms: int = 60000,
         validate_only: bool = False,
     ) -> None:
@@ -75,7 +76,8 @@ class CreateTopicsRequest(Message):
 
 
 class CreatableTopic(Message):
-    __slots__ = ("name", "num_partitions", "replication_factor", "assignments", "configs")
+    FIELDS: ClassVar = ("name", "num_partitions", "replication_factor", "assignments", "configs")
+    __slots__ = FIELDS
 
     name: str
     num_partitions: int
@@ -89,8 +91,8 @@ class CreatableTopic(Message):
         name: str = "",
         num_partitions: int = 0,
         replication_factor: int = 0,
-        assignments: list[CreatableReplicaAssignment] = UNSET,
-        configs: list[CreatableTopicConfig] = UNSET,
+        assignments: list[CreatableReplicaAssignment] | Unset = UNSET,
+        configs: list[CreatableTopicConfig] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.num_partitions = num_partitions
@@ -141,7 +143,8 @@ class CreatableTopic(Message):
 
 
 class CreatableReplicaAssignment(Message):
-    __slots__ = ("partition_index", "broker_ids")
+    FIELDS: ClassVar = ("partition_index", "broker_ids")
+    __slots__ = FIELDS
 
     partition_index: int
     broker_ids: list[int]
@@ -150,7 +153,7 @@ class CreatableReplicaAssignment(Message):
         self,
         *,
         partition_index: int = 0,
-        broker_ids: list[int] = UNSET,
+        broker_ids: list[int] | Unset = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.broker_ids = [] if broker_ids is UNSET else broker_ids
@@ -176,7 +179,8 @@ class CreatableReplicaAssignment(Message):
 
 
 class CreatableTopicConfig(Message):
-    __slots__ = ("name", "value")
+    FIELDS: ClassVar = ("name", "value")
+    __slots__ = FIELDS
 
     name: str
     value: str | None

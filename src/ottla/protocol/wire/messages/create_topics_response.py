@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -19,16 +20,17 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IH = Struct(">ih")
-_UH = Struct(">16sh")
-_ZBZT = Struct(">?b?B")
+_IH: Final = Struct(">ih")
+_UH: Final = Struct(">16sh")
+_ZBZT: Final = Struct(">?b?B")
 
 
 class CreateTopicsResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 19
-    VERSIONS = (2, 7)
+    KEY: ClassVar = 19
+    VERSIONS: ClassVar = (2, 7)
 
     throttle_time_ms: int
     topics: list[CreatableTopicResult]
@@ -37,7 +39,7 @@ class CreateTopicsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[CreatableTopicResult] = UNSET,
+        topics: list[CreatableTopicResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -69,9 +71,14 @@ class CreateTopicsResponse(Message):
             for creatable_topic_result in self.topics:
                 creatable_topic_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for creatable_topic_result in self.topics:
+            if creatable_topic_result.error_code:
+                errors[creatable_topic_result.error_code] += 1
+
 
 class CreatableTopicResult(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "name",
         "topic_id",
         "error_code",
@@ -81,6 +88,7 @@ class CreatableTopicResult(Message):
         "replication_factor",
         "configs",
     )
+    __slots__ = FIELDS
 
     name: str
     topic_id: bytes  # 7+
@@ -101,7 +109,7 @@ class CreatableTopicResult(Message):
         topic_config_error_code: int = 0,
         num_partitions: int = -1,
         replication_factor: int = -1,
-        configs: list[CreatableTopicConfigs] | None = UNSET,
+        configs: list[CreatableTopicConfigs] | None | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -182,7 +190,8 @@ class CreatableTopicResult(Message):
 
 
 class CreatableTopicConfigs(Message):
-    __slots__ = ("name", "value", "read_only", "config_source", "is_sensitive")
+    FIELDS: ClassVar = ("name", "value", "read_only", "config_source", "is_sensitive")
+    __slots__ = FIELDS
 
     name: str
     value: str | None

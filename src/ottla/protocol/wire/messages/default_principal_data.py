@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
-_ZT = Struct(">?B")
+_ZT: Final = Struct(">?B")
 
 
 class DefaultPrincipalData(Message):
-    __slots__ = ("type", "name", "token_authenticated")
+    FIELDS: ClassVar = ("type", "name", "token_authenticated")
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 0)
+    VERSIONS: ClassVar = (0, 0)
 
     type: str
     name: str

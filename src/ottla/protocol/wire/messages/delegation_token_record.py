@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_QQQ = Struct(">qqq")
+_QQQ: Final = Struct(">qqq")
 
 
 class DelegationTokenRecord(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "owner",
         "requester",
         "renewers",
@@ -21,9 +21,10 @@ class DelegationTokenRecord(Message):
         "expiration_timestamp",
         "token_id",
     )
+    __slots__ = FIELDS
 
-    KEY = 10
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 10
+    VERSIONS: ClassVar = (0, 0)
 
     owner: str
     requester: str
@@ -38,7 +39,7 @@ class DelegationTokenRecord(Message):
         *,
         owner: str = "",
         requester: str = "",
-        renewers: list[str] = UNSET,
+        renewers: list[str] | Unset = UNSET,
         issue_timestamp: int = 0,
         max_timestamp: int = 0,
         expiration_timestamp: int = 0,

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,22 +15,23 @@ from ottla.protocol.wire.primitives import (
     put_nullable_string,
 )
 
-_BB = Struct(">bb")
-_BBT = Struct(">bbB")
+_BB: Final = Struct(">bb")
+_BBT: Final = Struct(">bbB")
 
 
 class DeleteAclsRequest(Message):
-    __slots__ = ("filters",)
+    FIELDS: ClassVar = ("filters",)
+    __slots__ = FIELDS
 
-    KEY = 31
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 31
+    VERSIONS: ClassVar = (1, 3)
 
     filters: list[DeleteAclsFilter]
 
     def __init__(
         self,
         *,
-        filters: list[DeleteAclsFilter] = UNSET,
+        filters: list[DeleteAclsFilter] | Unset = UNSET,
     ) -> None:
         self.filters = [] if filters is UNSET else filters
 
@@ -61,7 +62,7 @@ class DeleteAclsRequest(Message):
 
 
 class DeleteAclsFilter(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "resource_type_filter",
         "resource_name_filter",
         "pattern_type_filter",
@@ -70,6 +71,7 @@ class DeleteAclsFilter(Message):
         "operation",
         "permission_type",
     )
+    __slots__ = FIELDS
 
     resource_type_filter: int
     resource_name_filter: str | None

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -18,15 +19,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_BB = Struct(">bb")
-_BBT = Struct(">bbB")
+_BB: Final = Struct(">bb")
+_BBT: Final = Struct(">bbB")
 
 
 class DeleteAclsResponse(Message):
-    __slots__ = ("throttle_time_ms", "filter_results")
+    FIELDS: ClassVar = ("throttle_time_ms", "filter_results")
+    __slots__ = FIELDS
 
-    KEY = 31
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 31
+    VERSIONS: ClassVar = (1, 3)
 
     throttle_time_ms: int
     filter_results: list[DeleteAclsFilterResult]
@@ -35,7 +37,7 @@ class DeleteAclsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        filter_results: list[DeleteAclsFilterResult] = UNSET,
+        filter_results: list[DeleteAclsFilterResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.filter_results = [] if filter_results is UNSET else filter_results
@@ -69,9 +71,18 @@ class DeleteAclsResponse(Message):
             for delete_acls_filter_result in self.filter_results:
                 delete_acls_filter_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for delete_acls_filter_result in self.filter_results:
+            if delete_acls_filter_result.error_code:
+                errors[delete_acls_filter_result.error_code] += 1
+            for delete_acls_matching_acl in delete_acls_filter_result.matching_acls:
+                if delete_acls_matching_acl.error_code:
+                    errors[delete_acls_matching_acl.error_code] += 1
+
 
 class DeleteAclsFilterResult(Message):
-    __slots__ = ("error_code", "error_message", "matching_acls")
+    FIELDS: ClassVar = ("error_code", "error_message", "matching_acls")
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None
@@ -82,7 +93,7 @@ class DeleteAclsFilterResult(Message):
         *,
         error_code: int = 0,
         error_message: str | None = "",
-        matching_acls: list[DeleteAclsMatchingAcl] = UNSET,
+        matching_acls: list[DeleteAclsMatchingAcl] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.error_message = error_message
@@ -119,7 +130,7 @@ class DeleteAclsFilterResult(Message):
 
 
 class DeleteAclsMatchingAcl(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "error_message",
         "resource_type",
@@ -130,6 +141,7 @@ class DeleteAclsMatchingAcl(Message):
         "operation",
         "permission_type",
     )
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None

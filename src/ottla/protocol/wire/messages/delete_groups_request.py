@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,17 +15,18 @@ from ottla.protocol.wire.primitives import (
 
 
 class DeleteGroupsRequest(Message):
-    __slots__ = ("groups_names",)
+    FIELDS: ClassVar = ("groups_names",)
+    __slots__ = FIELDS
 
-    KEY = 42
-    VERSIONS = (0, 3)
+    KEY: ClassVar = 42
+    VERSIONS: ClassVar = (0, 3)
 
     groups_names: list[str]
 
     def __init__(
         self,
         *,
-        groups_names: list[str] = UNSET,
+        groups_names: list[str] | Unset = UNSET,
     ) -> None:
         self.groups_names = [] if groups_names is UNSET else groups_names
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Self
+from collections import defaultdict
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -17,10 +18,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class DeleteGroupsResponse(Message):
-    __slots__ = ("throttle_time_ms", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "results")
+    __slots__ = FIELDS
 
-    KEY = 42
-    VERSIONS = (0, 3)
+    KEY: ClassVar = 42
+    VERSIONS: ClassVar = (0, 3)
 
     throttle_time_ms: int
     results: list[DeletableGroupResult]
@@ -29,7 +31,7 @@ class DeleteGroupsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        results: list[DeletableGroupResult] = UNSET,
+        results: list[DeletableGroupResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
@@ -61,9 +63,15 @@ class DeleteGroupsResponse(Message):
             for deletable_group_result in self.results:
                 deletable_group_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for deletable_group_result in self.results:
+            if deletable_group_result.error_code:
+                errors[deletable_group_result.error_code] += 1
+
 
 class DeletableGroupResult(Message):
-    __slots__ = ("group_id", "error_code", "error_message")
+    FIELDS: ClassVar = ("group_id", "error_code", "error_message")
+    __slots__ = FIELDS
 
     group_id: str
     error_code: int

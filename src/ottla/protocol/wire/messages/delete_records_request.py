@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,16 +14,17 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IQ = Struct(">iq")
-_IQT = Struct(">iqB")
-_IT = Struct(">iB")
+_IQ: Final = Struct(">iq")
+_IQT: Final = Struct(">iqB")
+_IT: Final = Struct(">iB")
 
 
 class DeleteRecordsRequest(Message):
-    __slots__ = ("topics", "timeout_ms")
+    FIELDS: ClassVar = ("topics", "timeout_ms")
+    __slots__ = FIELDS
 
-    KEY = 21
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 21
+    VERSIONS: ClassVar = (0, 2)
 
     topics: list[DeleteRecordsTopic]
     timeout_ms: int
@@ -31,7 +32,7 @@ class DeleteRecordsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[DeleteRecordsTopic] = UNSET,
+        topics: list[DeleteRecordsTopic] | Unset = UNSET,
         timeout_ms: int = 0,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
@@ -68,7 +69,8 @@ class DeleteRecordsRequest(Message):
 
 
 class DeleteRecordsTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[DeleteRecordsPartition]
@@ -77,7 +79,7 @@ class DeleteRecordsTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[DeleteRecordsPartition] = UNSET,
+        partitions: list[DeleteRecordsPartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -111,7 +113,8 @@ class DeleteRecordsTopic(Message):
 
 
 class DeleteRecordsPartition(Message):
-    __slots__ = ("partition_index", "offset")
+    FIELDS: ClassVar = ("partition_index", "offset")
+    __slots__ = FIELDS
 
     partition_index: int
     offset: int

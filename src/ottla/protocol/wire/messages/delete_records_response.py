@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,15 +15,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IQH = Struct(">iqh")
-_IQHT = Struct(">iqhB")
+_IQH: Final = Struct(">iqh")
+_IQHT: Final = Struct(">iqhB")
 
 
 class DeleteRecordsResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 21
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 21
+    VERSIONS: ClassVar = (0, 2)
 
     throttle_time_ms: int
     topics: list[DeleteRecordsTopicResult]
@@ -31,7 +33,7 @@ class DeleteRecordsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[DeleteRecordsTopicResult] = UNSET,
+        topics: list[DeleteRecordsTopicResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -65,9 +67,16 @@ class DeleteRecordsResponse(Message):
             for delete_records_topic_result in self.topics:
                 delete_records_topic_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for delete_records_topic_result in self.topics:
+            for delete_records_partition_result in delete_records_topic_result.partitions:
+                if delete_records_partition_result.error_code:
+                    errors[delete_records_partition_result.error_code] += 1
+
 
 class DeleteRecordsTopicResult(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[DeleteRecordsPartitionResult]
@@ -76,7 +85,7 @@ class DeleteRecordsTopicResult(Message):
         self,
         *,
         name: str = "",
-        partitions: list[DeleteRecordsPartitionResult] = UNSET,
+        partitions: list[DeleteRecordsPartitionResult] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -112,7 +121,8 @@ class DeleteRecordsTopicResult(Message):
 
 
 class DeleteRecordsPartitionResult(Message):
-    __slots__ = ("partition_index", "low_watermark", "error_code")
+    FIELDS: ClassVar = ("partition_index", "low_watermark", "error_code")
+    __slots__ = FIELDS
 
     partition_index: int
     low_watermark: int

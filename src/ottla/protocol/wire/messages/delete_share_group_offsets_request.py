@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
 
 class DeleteShareGroupOffsetsRequest(Message):
-    __slots__ = ("group_id", "topics")
+    FIELDS: ClassVar = ("group_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 92
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 92
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     topics: list[DeleteShareGroupOffsetsRequestTopic]
@@ -21,7 +22,7 @@ class DeleteShareGroupOffsetsRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[DeleteShareGroupOffsetsRequestTopic] = UNSET,
+        topics: list[DeleteShareGroupOffsetsRequestTopic] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -49,7 +50,8 @@ class DeleteShareGroupOffsetsRequest(Message):
 
 
 class DeleteShareGroupOffsetsRequestTopic(Message):
-    __slots__ = ("topic_name",)
+    FIELDS: ClassVar = ("topic_name",)
+    __slots__ = FIELDS
 
     topic_name: str
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,15 +15,16 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_UH = Struct(">16sh")
+_IH: Final = Struct(">ih")
+_UH: Final = Struct(">16sh")
 
 
 class DeleteShareGroupOffsetsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "error_message", "responses")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "responses")
+    __slots__ = FIELDS
 
-    KEY = 92
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 92
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -35,7 +37,7 @@ class DeleteShareGroupOffsetsResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = None,
-        responses: list[DeleteShareGroupOffsetsResponseTopic] = UNSET,
+        responses: list[DeleteShareGroupOffsetsResponseTopic] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -65,9 +67,17 @@ class DeleteShareGroupOffsetsResponse(Message):
             delete_share_group_offsets_response_topic.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for delete_share_group_offsets_response_topic in self.responses:
+            if delete_share_group_offsets_response_topic.error_code:
+                errors[delete_share_group_offsets_response_topic.error_code] += 1
+
 
 class DeleteShareGroupOffsetsResponseTopic(Message):
-    __slots__ = ("topic_name", "topic_id", "error_code", "error_message")
+    FIELDS: ClassVar = ("topic_name", "topic_id", "error_code", "error_message")
+    __slots__ = FIELDS
 
     topic_name: str
     topic_id: bytes

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_string
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class DeleteShareGroupStateRequest(Message):
-    __slots__ = ("group_id", "topics")
+    FIELDS: ClassVar = ("group_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 86
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 86
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     topics: list[DeleteStateData]
@@ -24,7 +25,7 @@ class DeleteShareGroupStateRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[DeleteStateData] = UNSET,
+        topics: list[DeleteStateData] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -50,7 +51,8 @@ class DeleteShareGroupStateRequest(Message):
 
 
 class DeleteStateData(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -59,7 +61,7 @@ class DeleteStateData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -81,7 +83,8 @@ class DeleteStateData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition",)
+    FIELDS: ClassVar = ("partition",)
+    __slots__ = FIELDS
 
     partition: int
 

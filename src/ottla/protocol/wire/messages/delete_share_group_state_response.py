@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,21 +15,22 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class DeleteShareGroupStateResponse(Message):
-    __slots__ = ("results",)
+    FIELDS: ClassVar = ("results",)
+    __slots__ = FIELDS
 
-    KEY = 86
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 86
+    VERSIONS: ClassVar = (0, 0)
 
     results: list[DeleteStateResult]
 
     def __init__(
         self,
         *,
-        results: list[DeleteStateResult] = UNSET,
+        results: list[DeleteStateResult] | Unset = UNSET,
     ) -> None:
         self.results = [] if results is UNSET else results
 
@@ -49,9 +51,16 @@ class DeleteShareGroupStateResponse(Message):
             delete_state_result.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for delete_state_result in self.results:
+            for partition_result in delete_state_result.partitions:
+                if partition_result.error_code:
+                    errors[partition_result.error_code] += 1
+
 
 class DeleteStateResult(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionResult]
@@ -60,7 +69,7 @@ class DeleteStateResult(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionResult] = UNSET,
+        partitions: list[PartitionResult] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -82,7 +91,8 @@ class DeleteStateResult(Message):
 
 
 class PartitionResult(Message):
-    __slots__ = ("partition", "error_code", "error_message")
+    FIELDS: ClassVar = ("partition", "error_code", "error_message")
+    __slots__ = FIELDS
 
     partition: int
     error_code: int

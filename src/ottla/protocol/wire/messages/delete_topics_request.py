@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,15 +16,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IT = Struct(">iB")
-_UT = Struct(">16sB")
+_IT: Final = Struct(">iB")
+_UT: Final = Struct(">16sB")
 
 
 class DeleteTopicsRequest(Message):
-    __slots__ = ("topics", "topic_names", "timeout_ms")
+    FIELDS: ClassVar = ("topics", "topic_names", "timeout_ms")
+    __slots__ = FIELDS
 
-    KEY = 20
-    VERSIONS = (1, 6)
+    KEY: ClassVar = 20
+    VERSIONS: ClassVar = (1, 6)
 
     topics: list[DeleteTopicState]  # 6+
     topic_names: list[str]  # 1-5
@@ -33,8 +34,8 @@ class DeleteTopicsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[DeleteTopicState] = UNSET,
-        topic_names: list[str] = UNSET,
+        topics: list[DeleteTopicState] | Unset = UNSET,
+        topic_names: list[str] | Unset = UNSET,
         timeout_ms: int = 0,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
@@ -88,7 +89,8 @@ class DeleteTopicsRequest(Message):
 
 
 class DeleteTopicState(Message):
-    __slots__ = ("name", "topic_id")
+    FIELDS: ClassVar = ("name", "topic_id")
+    __slots__ = FIELDS
 
     name: str | None
     topic_id: bytes

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_be_null, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_be_null, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,14 +18,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_UH = Struct(">16sh")
+_UH: Final = Struct(">16sh")
 
 
 class DeleteTopicsResponse(Message):
-    __slots__ = ("throttle_time_ms", "responses")
+    FIELDS: ClassVar = ("throttle_time_ms", "responses")
+    __slots__ = FIELDS
 
-    KEY = 20
-    VERSIONS = (1, 6)
+    KEY: ClassVar = 20
+    VERSIONS: ClassVar = (1, 6)
 
     throttle_time_ms: int
     responses: list[DeletableTopicResult]
@@ -33,7 +35,7 @@ class DeleteTopicsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        responses: list[DeletableTopicResult] = UNSET,
+        responses: list[DeletableTopicResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.responses = [] if responses is UNSET else responses
@@ -67,9 +69,15 @@ class DeleteTopicsResponse(Message):
             for deletable_topic_result in self.responses:
                 deletable_topic_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for deletable_topic_result in self.responses:
+            if deletable_topic_result.error_code:
+                errors[deletable_topic_result.error_code] += 1
+
 
 class DeletableTopicResult(Message):
-    __slots__ = ("name", "topic_id", "error_code", "error_message")
+    FIELDS: ClassVar = ("name", "topic_id", "error_code", "error_message")
+    __slots__ = FIELDS
 
     name: str | None
     topic_id: bytes  # 6+

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int8, put_compact_nullable_string, put_nullable_string
 
-_BB = Struct(">bb")
-_BBT = Struct(">bbB")
+_BB: Final = Struct(">bb")
+_BBT: Final = Struct(">bbB")
 
 
 class DescribeAclsRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "resource_type_filter",
         "resource_name_filter",
         "pattern_type_filter",
@@ -22,9 +22,10 @@ class DescribeAclsRequest(Message):
         "operation",
         "permission_type",
     )
+    __slots__ = FIELDS
 
-    KEY = 29
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 29
+    VERSIONS: ClassVar = (1, 3)
 
     resource_type_filter: int
     resource_name_filter: str | None

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,16 +18,17 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_BB = Struct(">bb")
-_BBT = Struct(">bbB")
-_IH = Struct(">ih")
+_BB: Final = Struct(">bb")
+_BBT: Final = Struct(">bbB")
+_IH: Final = Struct(">ih")
 
 
 class DescribeAclsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "error_message", "resources")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "resources")
+    __slots__ = FIELDS
 
-    KEY = 29
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 29
+    VERSIONS: ClassVar = (1, 3)
 
     throttle_time_ms: int
     error_code: int
@@ -39,7 +41,7 @@ class DescribeAclsResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = "",
-        resources: list[DescribeAclsResource] = UNSET,
+        resources: list[DescribeAclsResource] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -79,9 +81,14 @@ class DescribeAclsResponse(Message):
             for describe_acls_resource in self.resources:
                 describe_acls_resource.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class DescribeAclsResource(Message):
-    __slots__ = ("resource_type", "resource_name", "pattern_type", "acls")
+    FIELDS: ClassVar = ("resource_type", "resource_name", "pattern_type", "acls")
+    __slots__ = FIELDS
 
     resource_type: int
     resource_name: str
@@ -94,7 +101,7 @@ class DescribeAclsResource(Message):
         resource_type: int = 0,
         resource_name: str = "",
         pattern_type: int = 3,
-        acls: list[AclDescription] = UNSET,
+        acls: list[AclDescription] | Unset = UNSET,
     ) -> None:
         self.resource_type = resource_type
         self.resource_name = resource_name
@@ -134,7 +141,8 @@ class DescribeAclsResource(Message):
 
 
 class AclDescription(Message):
-    __slots__ = ("principal", "host", "operation", "permission_type")
+    FIELDS: ClassVar = ("principal", "host", "operation", "permission_type")
+    __slots__ = FIELDS
 
     principal: str
     host: str

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -18,14 +18,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZT = Struct(">?B")
+_ZT: Final = Struct(">?B")
 
 
 class DescribeClientQuotasRequest(Message):
-    __slots__ = ("components", "strict")
+    FIELDS: ClassVar = ("components", "strict")
+    __slots__ = FIELDS
 
-    KEY = 48
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 48
+    VERSIONS: ClassVar = (0, 1)
 
     components: list[ComponentData]
     strict: bool
@@ -33,7 +34,7 @@ class DescribeClientQuotasRequest(Message):
     def __init__(
         self,
         *,
-        components: list[ComponentData] = UNSET,
+        components: list[ComponentData] | Unset = UNSET,
         strict: bool = False,
     ) -> None:
         self.components = [] if components is UNSET else components
@@ -70,7 +71,8 @@ class DescribeClientQuotasRequest(Message):
 
 
 class ComponentData(Message):
-    __slots__ = ("entity_type", "match_type", "match")
+    FIELDS: ClassVar = ("entity_type", "match_type", "match")
+    __slots__ = FIELDS
 
     entity_type: str
     match_type: int

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_float64,
@@ -17,15 +18,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_DT = Struct(">dB")
-_IH = Struct(">ih")
+_DT: Final = Struct(">dB")
+_IH: Final = Struct(">ih")
 
 
 class DescribeClientQuotasResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "error_message", "entries")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "entries")
+    __slots__ = FIELDS
 
-    KEY = 48
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 48
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     error_code: int
@@ -38,7 +40,7 @@ class DescribeClientQuotasResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = "",
-        entries: list[EntryData] | None = UNSET,
+        entries: list[EntryData] | None | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -90,9 +92,14 @@ class DescribeClientQuotasResponse(Message):
                 for entry_data in self.entries:
                     entry_data.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class EntryData(Message):
-    __slots__ = ("entity", "values")
+    FIELDS: ClassVar = ("entity", "values")
+    __slots__ = FIELDS
 
     entity: list[EntityData]
     values: list[ValueData]
@@ -100,8 +107,8 @@ class EntryData(Message):
     def __init__(
         self,
         *,
-        entity: list[EntityData] = UNSET,
-        values: list[ValueData] = UNSET,
+        entity: list[EntityData] | Unset = UNSET,
+        values: list[ValueData] | Unset = UNSET,
     ) -> None:
         self.entity = [] if entity is UNSET else entity
         self.values = [] if values is UNSET else values
@@ -137,7 +144,8 @@ class EntryData(Message):
 
 
 class EntityData(Message):
-    __slots__ = ("entity_type", "entity_name")
+    FIELDS: ClassVar = ("entity_type", "entity_name")
+    __slots__ = FIELDS
 
     entity_type: str
     entity_name: str | None
@@ -174,7 +182,8 @@ class EntityData(Message):
 
 
 class ValueData(Message):
-    __slots__ = ("key", "value")
+    FIELDS: ClassVar = ("key", "value")
+    __slots__ = FIELDS
 
     key: str
     value: float

@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_ZBT = Struct(">?bB")
-_ZBZT = Struct(">?b?B")
-_ZT = Struct(">?B")
+_ZBT: Final = Struct(">?bB")
+_ZBZT: Final = Struct(">?b?B")
+_ZT: Final = Struct(">?B")
 
 
 class DescribeClusterRequest(Message):
-    __slots__ = ("include_cluster_authorized_operations", "endpoint_type", "include_fenced_brokers")
+    FIELDS: ClassVar = ("include_cluster_authorized_operations", "endpoint_type", "include_fenced_brokers")
+    __slots__ = FIELDS
 
-    KEY = 60
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 60
+    VERSIONS: ClassVar = (0, 2)
 
     include_cluster_authorized_operations: bool
     endpoint_type: int  # 1+

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,13 +16,13 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_IT = Struct(">iB")
-_ZT = Struct(">?B")
+_IH: Final = Struct(">ih")
+_IT: Final = Struct(">iB")
+_ZT: Final = Struct(">?B")
 
 
 class DescribeClusterResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -31,9 +32,10 @@ class DescribeClusterResponse(Message):
         "brokers",
         "cluster_authorized_operations",
     )
+    __slots__ = FIELDS
 
-    KEY = 60
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 60
+    VERSIONS: ClassVar = (0, 2)
 
     throttle_time_ms: int
     error_code: int
@@ -53,7 +55,7 @@ class DescribeClusterResponse(Message):
         endpoint_type: int = 1,
         cluster_id: str = "",
         controller_id: int = -1,
-        brokers: list[DescribeClusterBroker] = UNSET,
+        brokers: list[DescribeClusterBroker] | Unset = UNSET,
         cluster_authorized_operations: int = -2147483648,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
@@ -100,9 +102,14 @@ class DescribeClusterResponse(Message):
             describe_cluster_broker.write(out, version)
         out += _IT.pack(self.cluster_authorized_operations, 0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class DescribeClusterBroker(Message):
-    __slots__ = ("broker_id", "host", "port", "rack", "is_fenced")
+    FIELDS: ClassVar = ("broker_id", "host", "port", "rack", "is_fenced")
+    __slots__ = FIELDS
 
     broker_id: int
     host: str

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -16,15 +16,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZZ = Struct(">??")
-_ZZT = Struct(">??B")
+_ZZ: Final = Struct(">??")
+_ZZT: Final = Struct(">??B")
 
 
 class DescribeConfigsRequest(Message):
-    __slots__ = ("resources", "include_synonyms", "include_documentation")
+    FIELDS: ClassVar = ("resources", "include_synonyms", "include_documentation")
+    __slots__ = FIELDS
 
-    KEY = 32
-    VERSIONS = (1, 4)
+    KEY: ClassVar = 32
+    VERSIONS: ClassVar = (1, 4)
 
     resources: list[DescribeConfigsResource]
     include_synonyms: bool
@@ -33,7 +34,7 @@ class DescribeConfigsRequest(Message):
     def __init__(
         self,
         *,
-        resources: list[DescribeConfigsResource] = UNSET,
+        resources: list[DescribeConfigsResource] | Unset = UNSET,
         include_synonyms: bool = False,
         include_documentation: bool = False,
     ) -> None:
@@ -85,7 +86,8 @@ class DescribeConfigsRequest(Message):
 
 
 class DescribeConfigsResource(Message):
-    __slots__ = ("resource_type", "resource_name", "configuration_keys")
+    FIELDS: ClassVar = ("resource_type", "resource_name", "configuration_keys")
+    __slots__ = FIELDS
 
     resource_type: int
     resource_name: str
@@ -96,7 +98,7 @@ class DescribeConfigsResource(Message):
         *,
         resource_type: int = 0,
         resource_name: str = "",
-        configuration_keys: list[str] | None = UNSET,
+        configuration_keys: list[str] | None | Unset = UNSET,
     ) -> None:
         self.resource_type = resource_type
         self.resource_name = resource_name

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -18,15 +19,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_BT = Struct(">bB")
-_ZBZ = Struct(">?b?")
+_BT: Final = Struct(">bB")
+_ZBZ: Final = Struct(">?b?")
 
 
 class DescribeConfigsResponse(Message):
-    __slots__ = ("throttle_time_ms", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "results")
+    __slots__ = FIELDS
 
-    KEY = 32
-    VERSIONS = (1, 4)
+    KEY: ClassVar = 32
+    VERSIONS: ClassVar = (1, 4)
 
     throttle_time_ms: int
     results: list[DescribeConfigsResult]
@@ -35,7 +37,7 @@ class DescribeConfigsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        results: list[DescribeConfigsResult] = UNSET,
+        results: list[DescribeConfigsResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.results = [] if results is UNSET else results
@@ -67,9 +69,15 @@ class DescribeConfigsResponse(Message):
             for describe_configs_result in self.results:
                 describe_configs_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for describe_configs_result in self.results:
+            if describe_configs_result.error_code:
+                errors[describe_configs_result.error_code] += 1
+
 
 class DescribeConfigsResult(Message):
-    __slots__ = ("error_code", "error_message", "resource_type", "resource_name", "configs")
+    FIELDS: ClassVar = ("error_code", "error_message", "resource_type", "resource_name", "configs")
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None
@@ -84,7 +92,7 @@ class DescribeConfigsResult(Message):
         error_message: str | None = "",
         resource_type: int = 0,
         resource_name: str = "",
-        configs: list[DescribeConfigsResourceResult] = UNSET,
+        configs: list[DescribeConfigsResourceResult] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.error_message = error_message
@@ -131,7 +139,7 @@ class DescribeConfigsResult(Message):
 
 
 class DescribeConfigsResourceResult(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "name",
         "value",
         "read_only",
@@ -141,6 +149,7 @@ class DescribeConfigsResourceResult(Message):
         "config_type",
         "documentation",
     )
+    __slots__ = FIELDS
 
     name: str
     value: str | None
@@ -159,7 +168,7 @@ class DescribeConfigsResourceResult(Message):
         read_only: bool = False,
         config_source: int = -1,
         is_sensitive: bool = False,
-        synonyms: list[DescribeConfigsSynonym] = UNSET,
+        synonyms: list[DescribeConfigsSynonym] | Unset = UNSET,
         config_type: int = 0,
         documentation: str | None = "",
     ) -> None:
@@ -227,7 +236,8 @@ class DescribeConfigsResourceResult(Message):
 
 
 class DescribeConfigsSynonym(Message):
-    __slots__ = ("name", "value", "source")
+    FIELDS: ClassVar = ("name", "value", "source")
+    __slots__ = FIELDS
 
     name: str
     value: str | None

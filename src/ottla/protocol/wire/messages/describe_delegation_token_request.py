@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,17 +15,18 @@ from ottla.protocol.wire.primitives import (
 
 
 class DescribeDelegationTokenRequest(Message):
-    __slots__ = ("owners",)
+    FIELDS: ClassVar = ("owners",)
+    __slots__ = FIELDS
 
-    KEY = 41
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 41
+    VERSIONS: ClassVar = (1, 3)
 
     owners: list[DescribeDelegationTokenOwner] | None
 
     def __init__(
         self,
         *,
-        owners: list[DescribeDelegationTokenOwner] | None = UNSET,
+        owners: list[DescribeDelegationTokenOwner] | None | Unset = UNSET,
     ) -> None:
         self.owners = [] if owners is UNSET else owners
 
@@ -70,7 +71,8 @@ class DescribeDelegationTokenRequest(Message):
 
 
 class DescribeDelegationTokenOwner(Message):
-    __slots__ = ("principal_type", "principal_name")
+    FIELDS: ClassVar = ("principal_type", "principal_name")
+    __slots__ = FIELDS
 
     principal_type: str
     principal_name: str

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -17,15 +18,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IT = Struct(">iB")
-_QQQ = Struct(">qqq")
+_IT: Final = Struct(">iB")
+_QQQ: Final = Struct(">qqq")
 
 
 class DescribeDelegationTokenResponse(Message):
-    __slots__ = ("error_code", "tokens", "throttle_time_ms")
+    FIELDS: ClassVar = ("error_code", "tokens", "throttle_time_ms")
+    __slots__ = FIELDS
 
-    KEY = 41
-    VERSIONS = (1, 3)
+    KEY: ClassVar = 41
+    VERSIONS: ClassVar = (1, 3)
 
     error_code: int
     tokens: list[DescribedDelegationToken]
@@ -35,7 +37,7 @@ class DescribeDelegationTokenResponse(Message):
         self,
         *,
         error_code: int = 0,
-        tokens: list[DescribedDelegationToken] = UNSET,
+        tokens: list[DescribedDelegationToken] | Unset = UNSET,
         throttle_time_ms: int = 0,
     ) -> None:
         self.error_code = error_code
@@ -75,9 +77,13 @@ class DescribeDelegationTokenResponse(Message):
                 described_delegation_token.write(out, version)
             out += pack_int32(self.throttle_time_ms)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class DescribedDelegationToken(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "principal_type",
         "principal_name",
         "token_requester_principal_type",
@@ -89,6 +95,7 @@ class DescribedDelegationToken(Message):
         "hmac",
         "renewers",
     )
+    __slots__ = FIELDS
 
     principal_type: str
     principal_name: str
@@ -113,7 +120,7 @@ class DescribedDelegationToken(Message):
         max_timestamp: int = 0,
         token_id: str = "",
         hmac: bytes = b"",
-        renewers: list[DescribedDelegationTokenRenewer] = UNSET,
+        renewers: list[DescribedDelegationTokenRenewer] | Unset = UNSET,
     ) -> None:
         self.principal_type = principal_type
         self.principal_name = principal_name
@@ -189,7 +196,8 @@ class DescribedDelegationToken(Message):
 
 
 class DescribedDelegationTokenRenewer(Message):
-    __slots__ = ("principal_type", "principal_name")
+    FIELDS: ClassVar = ("principal_type", "principal_name")
+    __slots__ = FIELDS
 
     principal_type: str
     principal_name: str

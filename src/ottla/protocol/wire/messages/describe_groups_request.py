@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -15,14 +15,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZT = Struct(">?B")
+_ZT: Final = Struct(">?B")
 
 
 class DescribeGroupsRequest(Message):
-    __slots__ = ("groups", "include_authorized_operations")
+    FIELDS: ClassVar = ("groups", "include_authorized_operations")
+    __slots__ = FIELDS
 
-    KEY = 15
-    VERSIONS = (0, 6)
+    KEY: ClassVar = 15
+    VERSIONS: ClassVar = (0, 6)
 
     groups: list[str]
     include_authorized_operations: bool  # 3+
@@ -30,7 +31,7 @@ class DescribeGroupsRequest(Message):
     def __init__(
         self,
         *,
-        groups: list[str] = UNSET,
+        groups: list[str] | Unset = UNSET,
         include_authorized_operations: bool = False,
     ) -> None:
         self.groups = [] if groups is UNSET else groups

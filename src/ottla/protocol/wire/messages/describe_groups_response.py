@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -19,14 +20,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class DescribeGroupsResponse(Message):
-    __slots__ = ("throttle_time_ms", "groups")
+    FIELDS: ClassVar = ("throttle_time_ms", "groups")
+    __slots__ = FIELDS
 
-    KEY = 15
-    VERSIONS = (0, 6)
+    KEY: ClassVar = 15
+    VERSIONS: ClassVar = (0, 6)
 
     throttle_time_ms: int  # 1+
     groups: list[DescribedGroup]
@@ -35,7 +37,7 @@ class DescribeGroupsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        groups: list[DescribedGroup] = UNSET,
+        groups: list[DescribedGroup] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.groups = [] if groups is UNSET else groups
@@ -71,9 +73,14 @@ class DescribeGroupsResponse(Message):
             for described_group in self.groups:
                 described_group.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for described_group in self.groups:
+            if described_group.error_code:
+                errors[described_group.error_code] += 1
+
 
 class DescribedGroup(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "error_message",
         "group_id",
@@ -83,6 +90,7 @@ class DescribedGroup(Message):
         "members",
         "authorized_operations",
     )
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None  # 6+
@@ -102,7 +110,7 @@ class DescribedGroup(Message):
         group_state: str = "",
         protocol_type: str = "",
         protocol_data: str = "",
-        members: list[DescribedGroupMember] = UNSET,
+        members: list[DescribedGroupMember] | Unset = UNSET,
         authorized_operations: int = -2147483648,
     ) -> None:
         self.error_code = error_code
@@ -175,7 +183,7 @@ class DescribedGroup(Message):
 
 
 class DescribedGroupMember(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "member_id",
         "group_instance_id",
         "client_id",
@@ -183,6 +191,7 @@ class DescribedGroupMember(Message):
         "member_metadata",
         "member_assignment",
     )
+    __slots__ = FIELDS
 
     member_id: str
     group_instance_id: str | None  # 4+

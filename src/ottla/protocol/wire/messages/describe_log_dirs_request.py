@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -19,10 +19,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class DescribeLogDirsRequest(Message):
-    __slots__ = ("topics", "include_damage")
+    FIELDS: ClassVar = ("topics", "include_damage")
+    __slots__ = FIELDS
 
-    KEY = 35
-    VERSIONS = (1, 5)
+    KEY: ClassVar = 35
+    VERSIONS: ClassVar = (1, 5)
 
     topics: list[DescribableLogDirTopic] | None
     include_damage: bool  # 2+
@@ -30,7 +31,7 @@ class DescribeLogDirsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[DescribableLogDirTopic] | None = UNSET,
+        topics: list[DescribableLogDirTopic] | None | Unset = UNSET,
         include_damage: bool = False,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
@@ -95,7 +96,8 @@ class DescribeLogDirsRequest(Message):
 
 
 class DescribableLogDirTopic(Message):
-    __slots__ = ("topic", "partitions")
+    FIELDS: ClassVar = ("topic", "partitions")
+    __slots__ = FIELDS
 
     topic: str
     partitions: list[int]
@@ -104,7 +106,7 @@ class DescribableLogDirTopic(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

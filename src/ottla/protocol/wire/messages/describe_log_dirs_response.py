@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -17,17 +18,18 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IH = Struct(">ih")
-_IQQZ = Struct(">iqq?")
-_QQT = Struct(">qqB")
-_QQZT = Struct(">qq?B")
+_IH: Final = Struct(">ih")
+_IQQZ: Final = Struct(">iqq?")
+_QQT: Final = Struct(">qqB")
+_QQZT: Final = Struct(">qq?B")
 
 
 class DescribeLogDirsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "results")
+    __slots__ = FIELDS
 
-    KEY = 35
-    VERSIONS = (1, 5)
+    KEY: ClassVar = 35
+    VERSIONS: ClassVar = (1, 5)
 
     throttle_time_ms: int
     error_code: int  # 3+
@@ -38,7 +40,7 @@ class DescribeLogDirsResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        results: list[DescribeLogDirsResult] = UNSET,
+        results: list[DescribeLogDirsResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -78,9 +80,17 @@ class DescribeLogDirsResponse(Message):
             for describe_log_dirs_result in self.results:
                 describe_log_dirs_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for describe_log_dirs_result in self.results:
+            if describe_log_dirs_result.error_code:
+                errors[describe_log_dirs_result.error_code] += 1
+
 
 class DescribeLogDirsResult(Message):
-    __slots__ = ("error_code", "log_dir", "topics", "total_bytes", "usable_bytes", "is_cordoned")
+    FIELDS: ClassVar = ("error_code", "log_dir", "topics", "total_bytes", "usable_bytes", "is_cordoned")
+    __slots__ = FIELDS
 
     error_code: int
     log_dir: str
@@ -94,7 +104,7 @@ class DescribeLogDirsResult(Message):
         *,
         error_code: int = 0,
         log_dir: str = "",
-        topics: list[DescribeLogDirsTopic] = UNSET,
+        topics: list[DescribeLogDirsTopic] | Unset = UNSET,
         total_bytes: int = -1,
         usable_bytes: int = -1,
         is_cordoned: bool = False,
@@ -157,7 +167,8 @@ class DescribeLogDirsResult(Message):
 
 
 class DescribeLogDirsTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[DescribeLogDirsPartition]
@@ -166,7 +177,7 @@ class DescribeLogDirsTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[DescribeLogDirsPartition] = UNSET,
+        partitions: list[DescribeLogDirsPartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -200,7 +211,8 @@ class DescribeLogDirsTopic(Message):
 
 
 class DescribeLogDirsPartition(Message):
-    __slots__ = ("partition_index", "partition_size", "offset_lag", "is_future_key", "damaged_offset")
+    FIELDS: ClassVar = ("partition_index", "partition_size", "offset_lag", "is_future_key", "damaged_offset")
+    __slots__ = FIELDS
 
     partition_index: int
     partition_size: int

@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string
 
 
 class DescribeProducersRequest(Message):
-    __slots__ = ("topics",)
+    FIELDS: ClassVar = ("topics",)
+    __slots__ = FIELDS
 
-    KEY = 61
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 61
+    VERSIONS: ClassVar = (0, 0)
 
     topics: list[TopicRequest]
 
     def __init__(
         self,
         *,
-        topics: list[TopicRequest] = UNSET,
+        topics: list[TopicRequest] | Unset = UNSET,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
 
@@ -42,7 +43,8 @@ class DescribeProducersRequest(Message):
 
 
 class TopicRequest(Message):
-    __slots__ = ("name", "partition_indexes")
+    FIELDS: ClassVar = ("name", "partition_indexes")
+    __slots__ = FIELDS
 
     name: str
     partition_indexes: list[int]
@@ -51,7 +53,7 @@ class TopicRequest(Message):
         self,
         *,
         name: str = "",
-        partition_indexes: list[int] = UNSET,
+        partition_indexes: list[int] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partition_indexes = [] if partition_indexes is UNSET else partition_indexes

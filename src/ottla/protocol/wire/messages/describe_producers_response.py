@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,15 +15,16 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_QIIQIQT = Struct(">qiiqiqB")
+_IH: Final = Struct(">ih")
+_QIIQIQT: Final = Struct(">qiiqiqB")
 
 
 class DescribeProducersResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 61
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 61
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     topics: list[TopicResponse]
@@ -31,7 +33,7 @@ class DescribeProducersResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[TopicResponse] = UNSET,
+        topics: list[TopicResponse] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -55,9 +57,16 @@ class DescribeProducersResponse(Message):
             topic_response.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for topic_response in self.topics:
+            for partition_response in topic_response.partitions:
+                if partition_response.error_code:
+                    errors[partition_response.error_code] += 1
+
 
 class TopicResponse(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[PartitionResponse]
@@ -66,7 +75,7 @@ class TopicResponse(Message):
         self,
         *,
         name: str = "",
-        partitions: list[PartitionResponse] = UNSET,
+        partitions: list[PartitionResponse] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -88,7 +97,8 @@ class TopicResponse(Message):
 
 
 class PartitionResponse(Message):
-    __slots__ = ("partition_index", "error_code", "error_message", "active_producers")
+    FIELDS: ClassVar = ("partition_index", "error_code", "error_message", "active_producers")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -101,7 +111,7 @@ class PartitionResponse(Message):
         partition_index: int = 0,
         error_code: int = 0,
         error_message: str | None = None,
-        active_producers: list[ProducerState] = UNSET,
+        active_producers: list[ProducerState] | Unset = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
@@ -127,7 +137,7 @@ class PartitionResponse(Message):
 
 
 class ProducerState(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "producer_id",
         "producer_epoch",
         "last_sequence",
@@ -135,6 +145,7 @@ class ProducerState(Message):
         "coordinator_epoch",
         "current_txn_start_offset",
     )
+    __slots__ = FIELDS
 
     producer_id: int
     producer_epoch: int

@@ -3,26 +3,27 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class DescribeQuorumRequest(Message):
-    __slots__ = ("topics",)
+    FIELDS: ClassVar = ("topics",)
+    __slots__ = FIELDS
 
-    KEY = 55
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 55
+    VERSIONS: ClassVar = (0, 2)
 
     topics: list[TopicData]
 
     def __init__(
         self,
         *,
-        topics: list[TopicData] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
     ) -> None:
         self.topics = [] if topics is UNSET else topics
 
@@ -45,7 +46,8 @@ class DescribeQuorumRequest(Message):
 
 
 class TopicData(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[PartitionData]
@@ -54,7 +56,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -76,7 +78,8 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition_index",)
+    FIELDS: ClassVar = ("partition_index",)
+    __slots__ = FIELDS
 
     partition_index: int
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,19 +17,20 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_IIQ = Struct(">iiq")
-_IQQQT = Struct(">iqqqB")
-_IQT = Struct(">iqB")
-_IUQQQT = Struct(">i16sqqqB")
-_WT = Struct(">HB")
+_IH: Final = Struct(">ih")
+_IIQ: Final = Struct(">iiq")
+_IQQQT: Final = Struct(">iqqqB")
+_IQT: Final = Struct(">iqB")
+_IUQQQT: Final = Struct(">i16sqqqB")
+_WT: Final = Struct(">HB")
 
 
 class DescribeQuorumResponse(Message):
-    __slots__ = ("error_code", "error_message", "topics", "nodes")
+    FIELDS: ClassVar = ("error_code", "error_message", "topics", "nodes")
+    __slots__ = FIELDS
 
-    KEY = 55
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 55
+    VERSIONS: ClassVar = (0, 2)
 
     error_code: int
     error_message: str | None  # 2+
@@ -40,8 +42,8 @@ class DescribeQuorumResponse(Message):
         *,
         error_code: int = 0,
         error_message: str | None = "",
-        topics: list[TopicData] = UNSET,
-        nodes: list[Node] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
+        nodes: list[Node] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.error_message = error_message
@@ -85,9 +87,18 @@ class DescribeQuorumResponse(Message):
                 raise cannot_carry("nodes", version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for topic_data in self.topics:
+            for partition_data in topic_data.partitions:
+                if partition_data.error_code:
+                    errors[partition_data.error_code] += 1
+
 
 class TopicData(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[PartitionData]
@@ -96,7 +107,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -118,7 +129,8 @@ class TopicData(Message):
 
 
 class Node(Message):
-    __slots__ = ("node_id", "listeners")
+    FIELDS: ClassVar = ("node_id", "listeners")
+    __slots__ = FIELDS
 
     node_id: int
     listeners: list[Listener]
@@ -127,7 +139,7 @@ class Node(Message):
         self,
         *,
         node_id: int = 0,
-        listeners: list[Listener] = UNSET,
+        listeners: list[Listener] | Unset = UNSET,
     ) -> None:
         self.node_id = node_id
         self.listeners = [] if listeners is UNSET else listeners
@@ -149,7 +161,7 @@ class Node(Message):
 
 
 class PartitionData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_index",
         "error_code",
         "error_message",
@@ -159,6 +171,7 @@ class PartitionData(Message):
         "current_voters",
         "observers",
     )
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -178,8 +191,8 @@ class PartitionData(Message):
         leader_id: int = 0,
         leader_epoch: int = 0,
         high_watermark: int = 0,
-        current_voters: list[ReplicaState] = UNSET,
-        observers: list[ReplicaState] = UNSET,
+        current_voters: list[ReplicaState] | Unset = UNSET,
+        observers: list[ReplicaState] | Unset = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
@@ -219,7 +232,8 @@ class PartitionData(Message):
 
 
 class Listener(Message):
-    __slots__ = ("name", "host", "port")
+    FIELDS: ClassVar = ("name", "host", "port")
+    __slots__ = FIELDS
 
     name: str
     host: str
@@ -253,13 +267,14 @@ class Listener(Message):
 
 
 class ReplicaState(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "replica_id",
         "replica_directory_id",
         "log_end_offset",
         "last_fetch_timestamp",
         "last_caught_up_timestamp",
     )
+    __slots__ = FIELDS
 
     replica_id: int
     replica_directory_id: bytes  # 2+

@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string
 
 
 class DescribeShareGroupOffsetsRequest(Message):
-    __slots__ = ("groups",)
+    FIELDS: ClassVar = ("groups",)
+    __slots__ = FIELDS
 
-    KEY = 90
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 90
+    VERSIONS: ClassVar = (0, 1)
 
     groups: list[DescribeShareGroupOffsetsRequestGroup]
 
     def __init__(
         self,
         *,
-        groups: list[DescribeShareGroupOffsetsRequestGroup] = UNSET,
+        groups: list[DescribeShareGroupOffsetsRequestGroup] | Unset = UNSET,
     ) -> None:
         self.groups = [] if groups is UNSET else groups
 
@@ -44,7 +45,8 @@ class DescribeShareGroupOffsetsRequest(Message):
 
 
 class DescribeShareGroupOffsetsRequestGroup(Message):
-    __slots__ = ("group_id", "topics")
+    FIELDS: ClassVar = ("group_id", "topics")
+    __slots__ = FIELDS
 
     group_id: str
     topics: list[DescribeShareGroupOffsetsRequestTopic] | None
@@ -53,7 +55,7 @@ class DescribeShareGroupOffsetsRequestGroup(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[DescribeShareGroupOffsetsRequestTopic] | None = UNSET,
+        topics: list[DescribeShareGroupOffsetsRequestTopic] | None | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -82,7 +84,8 @@ class DescribeShareGroupOffsetsRequestGroup(Message):
 
 
 class DescribeShareGroupOffsetsRequestTopic(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[int]
@@ -91,7 +94,7 @@ class DescribeShareGroupOffsetsRequestTopic(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions

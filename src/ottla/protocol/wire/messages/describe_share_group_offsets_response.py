@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,15 +18,16 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IQIH = Struct(">iqih")
-_IQIQH = Struct(">iqiqh")
+_IQIH: Final = Struct(">iqih")
+_IQIQH: Final = Struct(">iqiqh")
 
 
 class DescribeShareGroupOffsetsResponse(Message):
-    __slots__ = ("throttle_time_ms", "groups")
+    FIELDS: ClassVar = ("throttle_time_ms", "groups")
+    __slots__ = FIELDS
 
-    KEY = 90
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 90
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     groups: list[DescribeShareGroupOffsetsResponseGroup]
@@ -34,7 +36,7 @@ class DescribeShareGroupOffsetsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        groups: list[DescribeShareGroupOffsetsResponseGroup] = UNSET,
+        groups: list[DescribeShareGroupOffsetsResponseGroup] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.groups = [] if groups is UNSET else groups
@@ -60,9 +62,19 @@ class DescribeShareGroupOffsetsResponse(Message):
             describe_share_group_offsets_response_group.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for describe_share_group_offsets_response_group in self.groups:
+            if describe_share_group_offsets_response_group.error_code:
+                errors[describe_share_group_offsets_response_group.error_code] += 1
+            for describe_share_group_offsets_response_topic in describe_share_group_offsets_response_group.topics:
+                for describe_share_group_offsets_response_partition in describe_share_group_offsets_response_topic.partitions:
+                    if describe_share_group_offsets_response_partition.error_code:
+                        errors[describe_share_group_offsets_response_partition.error_code] += 1
+
 
 class DescribeShareGroupOffsetsResponseGroup(Message):
-    __slots__ = ("group_id", "topics", "error_code", "error_message")
+    FIELDS: ClassVar = ("group_id", "topics", "error_code", "error_message")
+    __slots__ = FIELDS
 
     group_id: str
     topics: list[DescribeShareGroupOffsetsResponseTopic]
@@ -73,7 +85,7 @@ class DescribeShareGroupOffsetsResponseGroup(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[DescribeShareGroupOffsetsResponseTopic] = UNSET,
+        topics: list[DescribeShareGroupOffsetsResponseTopic] | Unset = UNSET,
         error_code: int = 0,
         error_message: str | None = None,
     ) -> None:
@@ -105,7 +117,8 @@ class DescribeShareGroupOffsetsResponseGroup(Message):
 
 
 class DescribeShareGroupOffsetsResponseTopic(Message):
-    __slots__ = ("topic_name", "topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_name", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     topic_id: bytes
@@ -116,7 +129,7 @@ class DescribeShareGroupOffsetsResponseTopic(Message):
         *,
         topic_name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[DescribeShareGroupOffsetsResponsePartition] = UNSET,
+        partitions: list[DescribeShareGroupOffsetsResponsePartition] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.topic_id = topic_id
@@ -143,7 +156,15 @@ class DescribeShareGroupOffsetsResponseTopic(Message):
 
 
 class DescribeShareGroupOffsetsResponsePartition(Message):
-    __slots__ = ("partition_index", "start_offset", "leader_epoch", "lag", "error_code", "error_message")
+    FIELDS: ClassVar = (
+        "partition_index",
+        "start_offset",
+        "leader_epoch",
+        "lag",
+        "error_code",
+        "error_message",
+    )
+    __slots__ = FIELDS
 
     partition_index: int
     start_offset: int

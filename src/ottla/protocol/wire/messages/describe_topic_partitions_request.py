@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_compact_string
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class DescribeTopicPartitionsRequest(Message):
-    __slots__ = ("topics", "response_partition_limit", "cursor")
+    FIELDS: ClassVar = ("topics", "response_partition_limit", "cursor")
+    __slots__ = FIELDS
 
-    KEY = 75
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 75
+    VERSIONS: ClassVar = (0, 0)
 
     topics: list[TopicRequest]
     response_partition_limit: int
@@ -24,7 +25,7 @@ class DescribeTopicPartitionsRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[TopicRequest] = UNSET,
+        topics: list[TopicRequest] | Unset = UNSET,
         response_partition_limit: int = 2000,
         cursor: Cursor | None = None,
     ) -> None:
@@ -59,7 +60,8 @@ class DescribeTopicPartitionsRequest(Message):
 
 
 class TopicRequest(Message):
-    __slots__ = ("name",)
+    FIELDS: ClassVar = ("name",)
+    __slots__ = FIELDS
 
     name: str
 
@@ -83,7 +85,8 @@ class TopicRequest(Message):
 
 
 class Cursor(Message):
-    __slots__ = ("topic_name", "partition_index")
+    FIELDS: ClassVar = ("topic_name", "partition_index")
+    __slots__ = FIELDS
 
     topic_name: str
     partition_index: int

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,16 +18,17 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_HIII = Struct(">hiii")
-_IT = Struct(">iB")
-_UZ = Struct(">16s?")
+_HIII: Final = Struct(">hiii")
+_IT: Final = Struct(">iB")
+_UZ: Final = Struct(">16s?")
 
 
 class DescribeTopicPartitionsResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics", "next_cursor")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics", "next_cursor")
+    __slots__ = FIELDS
 
-    KEY = 75
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 75
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     topics: list[DescribeTopicPartitionsResponseTopic]
@@ -36,7 +38,7 @@ class DescribeTopicPartitionsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[DescribeTopicPartitionsResponseTopic] = UNSET,
+        topics: list[DescribeTopicPartitionsResponseTopic] | Unset = UNSET,
         next_cursor: Cursor | None = None,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
@@ -70,9 +72,25 @@ class DescribeTopicPartitionsResponse(Message):
             self.next_cursor.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for describe_topic_partitions_response_topic in self.topics:
+            if describe_topic_partitions_response_topic.error_code:
+                errors[describe_topic_partitions_response_topic.error_code] += 1
+            for describe_topic_partitions_response_partition in describe_topic_partitions_response_topic.partitions:
+                if describe_topic_partitions_response_partition.error_code:
+                    errors[describe_topic_partitions_response_partition.error_code] += 1
+
 
 class DescribeTopicPartitionsResponseTopic(Message):
-    __slots__ = ("error_code", "name", "topic_id", "is_internal", "partitions", "topic_authorized_operations")
+    FIELDS: ClassVar = (
+        "error_code",
+        "name",
+        "topic_id",
+        "is_internal",
+        "partitions",
+        "topic_authorized_operations",
+    )
+    __slots__ = FIELDS
 
     error_code: int
     name: str | None
@@ -88,7 +106,7 @@ class DescribeTopicPartitionsResponseTopic(Message):
         name: str | None = "",
         topic_id: bytes = ZERO_UUID,
         is_internal: bool = False,
-        partitions: list[DescribeTopicPartitionsResponsePartition] = UNSET,
+        partitions: list[DescribeTopicPartitionsResponsePartition] | Unset = UNSET,
         topic_authorized_operations: int = -2147483648,
     ) -> None:
         self.error_code = error_code
@@ -123,7 +141,8 @@ class DescribeTopicPartitionsResponseTopic(Message):
 
 
 class Cursor(Message):
-    __slots__ = ("topic_name", "partition_index")
+    FIELDS: ClassVar = ("topic_name", "partition_index")
+    __slots__ = FIELDS
 
     topic_name: str
     partition_index: int
@@ -152,7 +171,7 @@ class Cursor(Message):
 
 
 class DescribeTopicPartitionsResponsePartition(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "partition_index",
         "leader_id",
@@ -163,6 +182,7 @@ class DescribeTopicPartitionsResponsePartition(Message):
         "last_known_elr",
         "offline_replicas",
     )
+    __slots__ = FIELDS
 
     error_code: int
     partition_index: int
@@ -181,11 +201,11 @@ class DescribeTopicPartitionsResponsePartition(Message):
         partition_index: int = 0,
         leader_id: int = 0,
         leader_epoch: int = -1,
-        replica_nodes: list[int] = UNSET,
-        isr_nodes: list[int] = UNSET,
+        replica_nodes: list[int] | Unset = UNSET,
+        isr_nodes: list[int] | Unset = UNSET,
         eligible_leader_replicas: list[int] | None = None,
         last_known_elr: list[int] | None = None,
-        offline_replicas: list[int] = UNSET,
+        offline_replicas: list[int] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.partition_index = partition_index

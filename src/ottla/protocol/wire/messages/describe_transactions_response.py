@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -15,14 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IQQH = Struct(">iqqh")
+_IQQH: Final = Struct(">iqqh")
 
 
 class DescribeTransactionsResponse(Message):
-    __slots__ = ("throttle_time_ms", "transaction_states")
+    FIELDS: ClassVar = ("throttle_time_ms", "transaction_states")
+    __slots__ = FIELDS
 
-    KEY = 65
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 65
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     transaction_states: list[TransactionState]
@@ -31,7 +33,7 @@ class DescribeTransactionsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        transaction_states: list[TransactionState] = UNSET,
+        transaction_states: list[TransactionState] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.transaction_states = [] if transaction_states is UNSET else transaction_states
@@ -57,9 +59,14 @@ class DescribeTransactionsResponse(Message):
             transaction_state.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for transaction_state in self.transaction_states:
+            if transaction_state.error_code:
+                errors[transaction_state.error_code] += 1
+
 
 class TransactionState(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "transactional_id",
         "transaction_state",
@@ -69,6 +76,7 @@ class TransactionState(Message):
         "producer_epoch",
         "topics",
     )
+    __slots__ = FIELDS
 
     error_code: int
     transactional_id: str
@@ -89,7 +97,7 @@ class TransactionState(Message):
         transaction_start_time_ms: int = 0,
         producer_id: int = 0,
         producer_epoch: int = 0,
-        topics: list[TopicData] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.transactional_id = transactional_id
@@ -133,7 +141,8 @@ class TransactionState(Message):
 
 
 class TopicData(Message):
-    __slots__ = ("topic", "partitions")
+    FIELDS: ClassVar = ("topic", "partitions")
+    __slots__ = FIELDS
 
     topic: str
     partitions: list[int]
@@ -142,7 +151,7 @@ class TopicData(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
 
 class DescribeUserScramCredentialsRequest(Message):
-    __slots__ = ("users",)
+    FIELDS: ClassVar = ("users",)
+    __slots__ = FIELDS
 
-    KEY = 50
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 50
+    VERSIONS: ClassVar = (0, 0)
 
     users: list[UserName] | None
 
     def __init__(
         self,
         *,
-        users: list[UserName] | None = UNSET,
+        users: list[UserName] | None | Unset = UNSET,
     ) -> None:
         self.users = [] if users is UNSET else users
 
@@ -49,7 +50,8 @@ class DescribeUserScramCredentialsRequest(Message):
 
 
 class UserName(Message):
-    __slots__ = ("name",)
+    FIELDS: ClassVar = ("name",)
+    __slots__ = FIELDS
 
     name: str
 

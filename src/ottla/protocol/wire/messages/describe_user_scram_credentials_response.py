@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -14,15 +15,16 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_BIT = Struct(">biB")
-_IH = Struct(">ih")
+_BIT: Final = Struct(">biB")
+_IH: Final = Struct(">ih")
 
 
 class DescribeUserScramCredentialsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "error_message", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "results")
+    __slots__ = FIELDS
 
-    KEY = 50
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 50
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -35,7 +37,7 @@ class DescribeUserScramCredentialsResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = "",
-        results: list[DescribeUserScramCredentialsResult] = UNSET,
+        results: list[DescribeUserScramCredentialsResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -65,9 +67,17 @@ class DescribeUserScramCredentialsResponse(Message):
             describe_user_scram_credentials_result.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for describe_user_scram_credentials_result in self.results:
+            if describe_user_scram_credentials_result.error_code:
+                errors[describe_user_scram_credentials_result.error_code] += 1
+
 
 class DescribeUserScramCredentialsResult(Message):
-    __slots__ = ("user", "error_code", "error_message", "credential_infos")
+    FIELDS: ClassVar = ("user", "error_code", "error_message", "credential_infos")
+    __slots__ = FIELDS
 
     user: str
     error_code: int
@@ -80,7 +90,7 @@ class DescribeUserScramCredentialsResult(Message):
         user: str = "",
         error_code: int = 0,
         error_message: str | None = "",
-        credential_infos: list[CredentialInfo] = UNSET,
+        credential_infos: list[CredentialInfo] | Unset = UNSET,
     ) -> None:
         self.user = user
         self.error_code = error_code
@@ -108,7 +118,8 @@ class DescribeUserScramCredentialsResult(Message):
 
 
 class CredentialInfo(Message):
-    __slots__ = ("mechanism", "iterations")
+    FIELDS: ClassVar = ("mechanism", "iterations")
+    __slots__ = FIELDS
 
     mechanism: int
     iterations: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,14 +17,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class ElectLeadersRequest(Message):
-    __slots__ = ("election_type", "topic_partitions", "timeout_ms")
+    FIELDS: ClassVar = ("election_type", "topic_partitions", "timeout_ms")
+    __slots__ = FIELDS
 
-    KEY = 43
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 43
+    VERSIONS: ClassVar = (0, 2)
 
     election_type: int  # 1+
     topic_partitions: list[TopicPartitions] | None
@@ -34,7 +35,7 @@ class ElectLeadersRequest(Message):
         self,
         *,
         election_type: int = 0,
-        topic_partitions: list[TopicPartitions] | None = UNSET,
+        topic_partitions: list[TopicPartitions] | None | Unset = UNSET,
         timeout_ms: int = 60000,
     ) -> None:
         self.election_type = election_type
@@ -94,7 +95,8 @@ class ElectLeadersRequest(Message):
 
 
 class TopicPartitions(Message):
-    __slots__ = ("topic", "partitions")
+    FIELDS: ClassVar = ("topic", "partitions")
+    __slots__ = FIELDS
 
     topic: str
     partitions: list[int]
@@ -103,7 +105,7 @@ class TopicPartitions(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,14 +17,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class ElectLeadersResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "replica_election_results")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "replica_election_results")
+    __slots__ = FIELDS
 
-    KEY = 43
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 43
+    VERSIONS: ClassVar = (0, 2)
 
     throttle_time_ms: int
     error_code: int  # 1+
@@ -34,7 +36,7 @@ class ElectLeadersResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        replica_election_results: list[ReplicaElectionResult] = UNSET,
+        replica_election_results: list[ReplicaElectionResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -80,9 +82,18 @@ class ElectLeadersResponse(Message):
             for replica_election_result in self.replica_election_results:
                 replica_election_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for replica_election_result in self.replica_election_results:
+            for partition_result in replica_election_result.partition_result:
+                if partition_result.error_code:
+                    errors[partition_result.error_code] += 1
+
 
 class ReplicaElectionResult(Message):
-    __slots__ = ("topic", "partition_result")
+    FIELDS: ClassVar = ("topic", "partition_result")
+    __slots__ = FIELDS
 
     topic: str
     partition_result: list[PartitionResult]
@@ -91,7 +102,7 @@ class ReplicaElectionResult(Message):
         self,
         *,
         topic: str = "",
-        partition_result: list[PartitionResult] = UNSET,
+        partition_result: list[PartitionResult] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partition_result = [] if partition_result is UNSET else partition_result
@@ -125,7 +136,8 @@ class ReplicaElectionResult(Message):
 
 
 class PartitionResult(Message):
-    __slots__ = ("partition_id", "error_code", "error_message")
+    FIELDS: ClassVar = ("partition_id", "error_code", "error_message")
+    __slots__ = FIELDS
 
     partition_id: int
     error_code: int

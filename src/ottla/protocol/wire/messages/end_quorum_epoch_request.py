@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,16 +18,17 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_III = Struct(">iii")
-_IUT = Struct(">i16sB")
-_WT = Struct(">HB")
+_III: Final = Struct(">iii")
+_IUT: Final = Struct(">i16sB")
+_WT: Final = Struct(">HB")
 
 
 class EndQuorumEpochRequest(Message):
-    __slots__ = ("cluster_id", "topics", "leader_endpoints")
+    FIELDS: ClassVar = ("cluster_id", "topics", "leader_endpoints")
+    __slots__ = FIELDS
 
-    KEY = 54
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 54
+    VERSIONS: ClassVar = (0, 1)
 
     cluster_id: str | None
     topics: list[TopicData]
@@ -37,8 +38,8 @@ class EndQuorumEpochRequest(Message):
         self,
         *,
         cluster_id: str | None = None,
-        topics: list[TopicData] = UNSET,
-        leader_endpoints: list[LeaderEndpoint] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
+        leader_endpoints: list[LeaderEndpoint] | Unset = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.topics = [] if topics is UNSET else topics
@@ -82,7 +83,8 @@ class EndQuorumEpochRequest(Message):
 
 
 class TopicData(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[PartitionData]
@@ -91,7 +93,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -123,7 +125,8 @@ class TopicData(Message):
 
 
 class LeaderEndpoint(Message):
-    __slots__ = ("name", "host", "port")
+    FIELDS: ClassVar = ("name", "host", "port")
+    __slots__ = FIELDS
 
     name: str
     host: str
@@ -157,13 +160,14 @@ class LeaderEndpoint(Message):
 
 
 class PartitionData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_index",
         "leader_id",
         "leader_epoch",
         "preferred_successors",
         "preferred_candidates",
     )
+    __slots__ = FIELDS
 
     partition_index: int
     leader_id: int
@@ -177,8 +181,8 @@ class PartitionData(Message):
         partition_index: int = 0,
         leader_id: int = 0,
         leader_epoch: int = 0,
-        preferred_successors: list[int] = UNSET,
-        preferred_candidates: list[ReplicaInfo] = UNSET,
+        preferred_successors: list[int] | Unset = UNSET,
+        preferred_candidates: list[ReplicaInfo] | Unset = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.leader_id = leader_id
@@ -213,7 +217,8 @@ class PartitionData(Message):
 
 
 class ReplicaInfo(Message):
-    __slots__ = ("candidate_id", "candidate_directory_id")
+    FIELDS: ClassVar = ("candidate_id", "candidate_directory_id")
+    __slots__ = FIELDS
 
     candidate_id: int
     candidate_directory_id: bytes

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32
 
 
 class EndTxnMarker(Message):
-    __slots__ = ("coordinator_epoch",)
+    FIELDS: ClassVar = ("coordinator_epoch",)
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 0)
+    VERSIONS: ClassVar = (0, 0)
 
     coordinator_epoch: int
 

@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string, put_string
 
-_QHZ = Struct(">qh?")
-_QHZT = Struct(">qh?B")
+_QHZ: Final = Struct(">qh?")
+_QHZT: Final = Struct(">qh?B")
 
 
 class EndTxnRequest(Message):
-    __slots__ = ("transactional_id", "producer_id", "producer_epoch", "committed")
+    FIELDS: ClassVar = ("transactional_id", "producer_id", "producer_epoch", "committed")
+    __slots__ = FIELDS
 
-    KEY = 26
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 26
+    VERSIONS: ClassVar = (0, 5)
 
     transactional_id: str
     producer_id: int

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IH = Struct(">ih")
-_IHQHT = Struct(">ihqhB")
-_IHT = Struct(">ihB")
+_IH: Final = Struct(">ih")
+_IHQHT: Final = Struct(">ihqhB")
+_IHT: Final = Struct(">ihB")
 
 
 class EndTxnResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "producer_id", "producer_epoch")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "producer_id", "producer_epoch")
+    __slots__ = FIELDS
 
-    KEY = 26
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 26
+    VERSIONS: ClassVar = (0, 5)
 
     throttle_time_ms: int
     error_code: int
@@ -79,3 +81,7 @@ class EndTxnResponse(Message):
             out += _IHT.pack(self.throttle_time_ms, self.error_code, 0)
         else:
             out += _IH.pack(self.throttle_time_ms, self.error_code)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

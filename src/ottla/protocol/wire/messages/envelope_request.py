@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_bytes, put_compact_nullable_bytes
 
 
 class EnvelopeRequest(Message):
-    __slots__ = ("request_data", "request_principal", "client_host_address")
+    FIELDS: ClassVar = ("request_data", "request_principal", "client_host_address")
+    __slots__ = FIELDS
 
-    KEY = 58
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 58
+    VERSIONS: ClassVar = (0, 0)
 
     request_data: bytes
     request_principal: bytes | None

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_nullable_bytes
 
-_HT = Struct(">hB")
+_HT: Final = Struct(">hB")
 
 
 class EnvelopeResponse(Message):
-    __slots__ = ("response_data", "error_code")
+    FIELDS: ClassVar = ("response_data", "error_code")
+    __slots__ = FIELDS
 
-    KEY = 58
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 58
+    VERSIONS: ClassVar = (0, 0)
 
     response_data: bytes | None
     error_code: int
@@ -45,3 +47,7 @@ class EnvelopeResponse(Message):
             raise cannot_write(self, version)
         put_compact_nullable_bytes(out, self.response_data)
         out += _HT.pack(self.error_code, 0)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int64, put_bytes, put_compact_bytes
 
-_QT = Struct(">qB")
+_QT: Final = Struct(">qB")
 
 
 class ExpireDelegationTokenRequest(Message):
-    __slots__ = ("hmac", "expiry_time_period_ms")
+    FIELDS: ClassVar = ("hmac", "expiry_time_period_ms")
+    __slots__ = FIELDS
 
-    KEY = 40
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 40
+    VERSIONS: ClassVar = (1, 2)
 
     hmac: bytes
     expiry_time_period_ms: int

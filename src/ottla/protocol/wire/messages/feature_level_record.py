@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
-_HT = Struct(">hB")
+_HT: Final = Struct(">hB")
 
 
 class FeatureLevelRecord(Message):
-    __slots__ = ("name", "feature_level")
+    FIELDS: ClassVar = ("name", "feature_level")
+    __slots__ = FIELDS
 
-    KEY = 12
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 12
+    VERSIONS: ClassVar = (0, 0)
 
     name: str
     feature_level: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -21,19 +21,19 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IIIBII = Struct(">iiibii")
-_IIIIB = Struct(">iiiib")
-_IIIIBII = Struct(">iiiibii")
-_IIQIQI = Struct(">iiqiqi")
-_IIQIQIT = Struct(">iiqiqiB")
-_IIQQI = Struct(">iiqqi")
-_IQI = Struct(">iqi")
-_IQQI = Struct(">iqqi")
-_IQT = Struct(">iqB")
+_IIIBII: Final = Struct(">iiibii")
+_IIIIB: Final = Struct(">iiiib")
+_IIIIBII: Final = Struct(">iiiibii")
+_IIQIQI: Final = Struct(">iiqiqi")
+_IIQIQIT: Final = Struct(">iiqiqiB")
+_IIQQI: Final = Struct(">iiqqi")
+_IQI: Final = Struct(">iqi")
+_IQQI: Final = Struct(">iqqi")
+_IQT: Final = Struct(">iqB")
 
 
 class FetchRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "cluster_id",
         "replica_id",
         "replica_state",
@@ -47,9 +47,10 @@ class FetchRequest(Message):
         "forgotten_topics_data",
         "rack_id",
     )
+    __slots__ = FIELDS
 
-    KEY = 1
-    VERSIONS = (4, 18)
+    KEY: ClassVar = 1
+    VERSIONS: ClassVar = (4, 18)
 
     cluster_id: str | None  # 12+
     replica_id: int  # 4-14
@@ -69,15 +70,15 @@ class FetchRequest(Message):
         *,
         cluster_id: str | None = None,
         replica_id: int = -1,
-        replica_state: ReplicaState = UNSET,
+        replica_state: ReplicaState | Unset = UNSET,
         max_wait_ms: int = 0,
         min_bytes: int = 0,
         max_bytes: int = 2147483647,
         isolation_level: int = 0,
         session_id: int = 0,
         session_epoch: int = -1,
-        topics: list[FetchTopic] = UNSET,
-        forgotten_topics_data: list[ForgottenTopic] = UNSET,
+        topics: list[FetchTopic] | Unset = UNSET,
+        forgotten_topics_data: list[ForgottenTopic] | Unset = UNSET,
         rack_id: str = '',
     ) -> None:
         self.cluster_id = cluster_id
@@ -257,7 +258,8 @@ class FetchRequest(Message):
 
 
 class ReplicaState(Message):
-    __slots__ = ("replica_id", "replica_epoch")
+    FIELDS: ClassVar = ("replica_id", "replica_epoch")
+    __slots__ = FIELDS
 
     replica_id: int
     replica_epoch: int
@@ -284,7 +286,8 @@ class ReplicaState(Message):
 
 
 class FetchTopic(Message):
-    __slots__ = ("topic", "topic_id", "partitions")
+    FIELDS: ClassVar = ("topic", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic: str  # 4-12
     topic_id: bytes  # 13+
@@ -295,7 +298,7 @@ class FetchTopic(Message):
         *,
         topic: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[FetchPartition] = UNSET,
+        partitions: list[FetchPartition] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.topic_id = topic_id
@@ -340,7 +343,8 @@ class FetchTopic(Message):
 
 
 class ForgottenTopic(Message):
-    __slots__ = ("topic", "topic_id", "partitions")
+    FIELDS: ClassVar = ("topic", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic: str  # 7-12
     topic_id: bytes  # 13+
@@ -351,7 +355,7 @@ class ForgottenTopic(Message):
         *,
         topic: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.topic_id = topic_id
@@ -392,7 +396,7 @@ class ForgottenTopic(Message):
 
 
 class FetchPartition(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition",
         "current_leader_epoch",
         "fetch_offset",
@@ -402,6 +406,7 @@ class FetchPartition(Message):
         "replica_directory_id",
         "high_watermark",
     )
+    __slots__ = FIELDS
 
     partition: int
     current_leader_epoch: int  # 9+

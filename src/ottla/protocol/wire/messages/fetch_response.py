@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -20,21 +21,22 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IHI = Struct(">ihi")
-_IHQQ = Struct(">ihqq")
-_IHQQQ = Struct(">ihqqq")
-_IIT = Struct(">iiB")
-_IQT = Struct(">iqB")
-_QIT = Struct(">qiB")
-_QQ = Struct(">qq")
-_QQT = Struct(">qqB")
+_IHI: Final = Struct(">ihi")
+_IHQQ: Final = Struct(">ihqq")
+_IHQQQ: Final = Struct(">ihqqq")
+_IIT: Final = Struct(">iiB")
+_IQT: Final = Struct(">iqB")
+_QIT: Final = Struct(">qiB")
+_QQ: Final = Struct(">qq")
+_QQT: Final = Struct(">qqB")
 
 
 class FetchResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "session_id", "responses", "node_endpoints")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "session_id", "responses", "node_endpoints")
+    __slots__ = FIELDS
 
-    KEY = 1
-    VERSIONS = (4, 18)
+    KEY: ClassVar = 1
+    VERSIONS: ClassVar = (4, 18)
 
     throttle_time_ms: int
     error_code: int  # 7+
@@ -48,8 +50,8 @@ class FetchResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         session_id: int = 0,
-        responses: list[FetchableTopicResponse] = UNSET,
-        node_endpoints: list[NodeEndpoint] = UNSET,
+        responses: list[FetchableTopicResponse] | Unset = UNSET,
+        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -125,9 +127,18 @@ class FetchResponse(Message):
         elif self.node_endpoints:
             raise cannot_carry("nodeEndpoints", version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for fetchable_topic_response in self.responses:
+            for partition_data in fetchable_topic_response.partitions:
+                if partition_data.error_code:
+                    errors[partition_data.error_code] += 1
+
 
 class FetchableTopicResponse(Message):
-    __slots__ = ("topic", "topic_id", "partitions")
+    FIELDS: ClassVar = ("topic", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic: str  # 4-12
     topic_id: bytes  # 13+
@@ -138,7 +149,7 @@ class FetchableTopicResponse(Message):
         *,
         topic: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.topic_id = topic_id
@@ -183,7 +194,8 @@ class FetchableTopicResponse(Message):
 
 
 class NodeEndpoint(Message):
-    __slots__ = ("node_id", "host", "port", "rack")
+    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
+    __slots__ = FIELDS
 
     node_id: int
     host: str
@@ -222,7 +234,7 @@ class NodeEndpoint(Message):
 
 
 class PartitionData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_index",
         "error_code",
         "high_watermark",
@@ -235,6 +247,7 @@ class PartitionData(Message):
         "preferred_read_replica",
         "records",
     )
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -256,10 +269,10 @@ class PartitionData(Message):
         high_watermark: int = 0,
         last_stable_offset: int = -1,
         log_start_offset: int = -1,
-        diverging_epoch: EpochEndOffset = UNSET,
-        current_leader: LeaderIdAndEpoch = UNSET,
-        snapshot_id: SnapshotId = UNSET,
-        aborted_transactions: list[AbortedTransaction] | None = UNSET,
+        diverging_epoch: EpochEndOffset | Unset = UNSET,
+        current_leader: LeaderIdAndEpoch | Unset = UNSET,
+        snapshot_id: SnapshotId | Unset = UNSET,
+        aborted_transactions: list[AbortedTransaction] | None | Unset = UNSET,
         preferred_read_replica: int = -1,
         records: bytes | bytearray | memoryview | None = b"",
     ) -> None:
@@ -394,7 +407,8 @@ class PartitionData(Message):
 
 
 class EpochEndOffset(Message):
-    __slots__ = ("epoch", "end_offset")
+    FIELDS: ClassVar = ("epoch", "end_offset")
+    __slots__ = FIELDS
 
     epoch: int
     end_offset: int
@@ -421,7 +435,8 @@ class EpochEndOffset(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    __slots__ = ("leader_id", "leader_epoch")
+    FIELDS: ClassVar = ("leader_id", "leader_epoch")
+    __slots__ = FIELDS
 
     leader_id: int
     leader_epoch: int
@@ -448,7 +463,8 @@ class LeaderIdAndEpoch(Message):
 
 
 class SnapshotId(Message):
-    __slots__ = ("end_offset", "epoch")
+    FIELDS: ClassVar = ("end_offset", "epoch")
+    __slots__ = FIELDS
 
     end_offset: int
     epoch: int
@@ -475,7 +491,8 @@ class SnapshotId(Message):
 
 
 class AbortedTransaction(Message):
-    __slots__ = ("producer_id", "first_offset")
+    FIELDS: ClassVar = ("producer_id", "first_offset")
+    __slots__ = FIELDS
 
     producer_id: int
     first_offset: int

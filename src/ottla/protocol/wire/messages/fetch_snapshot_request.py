@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,16 +17,17 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_II = Struct(">ii")
-_QIT = Struct(">qiB")
-_QT = Struct(">qB")
+_II: Final = Struct(">ii")
+_QIT: Final = Struct(">qiB")
+_QT: Final = Struct(">qB")
 
 
 class FetchSnapshotRequest(Message):
-    __slots__ = ("cluster_id", "replica_id", "max_bytes", "topics")
+    FIELDS: ClassVar = ("cluster_id", "replica_id", "max_bytes", "topics")
+    __slots__ = FIELDS
 
-    KEY = 59
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 59
+    VERSIONS: ClassVar = (0, 1)
 
     cluster_id: str | None
     replica_id: int
@@ -39,7 +40,7 @@ class FetchSnapshotRequest(Message):
         cluster_id: str | None = None,
         replica_id: int = -1,
         max_bytes: int = 2147483647,
-        topics: list[TopicSnapshot] = UNSET,
+        topics: list[TopicSnapshot] | Unset = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.replica_id = replica_id
@@ -84,7 +85,8 @@ class FetchSnapshotRequest(Message):
 
 
 class TopicSnapshot(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[PartitionSnapshot]
@@ -93,7 +95,7 @@ class TopicSnapshot(Message):
         self,
         *,
         name: str = "",
-        partitions: list[PartitionSnapshot] = UNSET,
+        partitions: list[PartitionSnapshot] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -115,7 +117,14 @@ class TopicSnapshot(Message):
 
 
 class PartitionSnapshot(Message):
-    __slots__ = ("partition", "current_leader_epoch", "snapshot_id", "position", "replica_directory_id")
+    FIELDS: ClassVar = (
+        "partition",
+        "current_leader_epoch",
+        "snapshot_id",
+        "position",
+        "replica_directory_id",
+    )
+    __slots__ = FIELDS
 
     partition: int
     current_leader_epoch: int
@@ -128,7 +137,7 @@ class PartitionSnapshot(Message):
         *,
         partition: int = 0,
         current_leader_epoch: int = 0,
-        snapshot_id: SnapshotId = UNSET,
+        snapshot_id: SnapshotId | Unset = UNSET,
         position: int = 0,
         replica_directory_id: bytes = ZERO_UUID,
     ) -> None:
@@ -181,7 +190,8 @@ class PartitionSnapshot(Message):
 
 
 class SnapshotId(Message):
-    __slots__ = ("end_offset", "epoch")
+    FIELDS: ClassVar = ("end_offset", "epoch")
+    __slots__ = FIELDS
 
     end_offset: int
     epoch: int

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,18 +16,19 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IH = Struct(">ih")
-_IIT = Struct(">iiB")
-_QIT = Struct(">qiB")
-_QQ = Struct(">qq")
-_WT = Struct(">HB")
+_IH: Final = Struct(">ih")
+_IIT: Final = Struct(">iiB")
+_QIT: Final = Struct(">qiB")
+_QQ: Final = Struct(">qq")
+_WT: Final = Struct(">HB")
 
 
 class FetchSnapshotResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "topics", "node_endpoints")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "topics", "node_endpoints")
+    __slots__ = FIELDS
 
-    KEY = 59
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 59
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     error_code: int
@@ -38,8 +40,8 @@ class FetchSnapshotResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        topics: list[TopicSnapshot] = UNSET,
-        node_endpoints: list[NodeEndpoint] = UNSET,
+        topics: list[TopicSnapshot] | Unset = UNSET,
+        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -95,9 +97,18 @@ class FetchSnapshotResponse(Message):
             if self.node_endpoints:
                 raise cannot_carry("nodeEndpoints", version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for topic_snapshot in self.topics:
+            for partition_snapshot in topic_snapshot.partitions:
+                if partition_snapshot.error_code:
+                    errors[partition_snapshot.error_code] += 1
+
 
 class TopicSnapshot(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[PartitionSnapshot]
@@ -106,7 +117,7 @@ class TopicSnapshot(Message):
         self,
         *,
         name: str = "",
-        partitions: list[PartitionSnapshot] = UNSET,
+        partitions: list[PartitionSnapshot] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -128,7 +139,8 @@ class TopicSnapshot(Message):
 
 
 class NodeEndpoint(Message):
-    __slots__ = ("node_id", "host", "port")
+    FIELDS: ClassVar = ("node_id", "host", "port")
+    __slots__ = FIELDS
 
     node_id: int
     host: str
@@ -162,7 +174,7 @@ class NodeEndpoint(Message):
 
 
 class PartitionSnapshot(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "index",
         "error_code",
         "snapshot_id",
@@ -171,6 +183,7 @@ class PartitionSnapshot(Message):
         "position",
         "unaligned_records",
     )
+    __slots__ = FIELDS
 
     index: int
     error_code: int
@@ -185,8 +198,8 @@ class PartitionSnapshot(Message):
         *,
         index: int = 0,
         error_code: int = 0,
-        snapshot_id: SnapshotId = UNSET,
-        current_leader: LeaderIdAndEpoch = UNSET,
+        snapshot_id: SnapshotId | Unset = UNSET,
+        current_leader: LeaderIdAndEpoch | Unset = UNSET,
         size: int = 0,
         position: int = 0,
         unaligned_records: bytes | bytearray | memoryview = b"",
@@ -235,7 +248,8 @@ class PartitionSnapshot(Message):
 
 
 class SnapshotId(Message):
-    __slots__ = ("end_offset", "epoch")
+    FIELDS: ClassVar = ("end_offset", "epoch")
+    __slots__ = FIELDS
 
     end_offset: int
     epoch: int
@@ -262,7 +276,8 @@ class SnapshotId(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    __slots__ = ("leader_id", "leader_epoch")
+    FIELDS: ClassVar = ("leader_id", "leader_epoch")
+    __slots__ = FIELDS
 
     leader_id: int
     leader_epoch: int

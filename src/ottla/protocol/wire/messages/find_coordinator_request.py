@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int8,
@@ -15,10 +15,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class FindCoordinatorRequest(Message):
-    __slots__ = ("key", "key_type", "coordinator_keys")
+    FIELDS: ClassVar = ("key", "key_type", "coordinator_keys")
+    __slots__ = FIELDS
 
-    KEY = 10
-    VERSIONS = (0, 6)
+    KEY: ClassVar = 10
+    VERSIONS: ClassVar = (0, 6)
 
     key: str  # 0-3
     key_type: int  # 1+
@@ -29,7 +30,7 @@ class FindCoordinatorRequest(Message):
         *,
         key: str = "",
         key_type: int = 0,
-        coordinator_keys: list[str] = UNSET,
+        coordinator_keys: list[str] | Unset = UNSET,
     ) -> None:
         self.key = key
         self.key_type = key_type

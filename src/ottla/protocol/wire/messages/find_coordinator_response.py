@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -17,14 +18,23 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class FindCoordinatorResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "error_message", "node_id", "host", "port", "coordinators")
+    FIELDS: ClassVar = (
+        "throttle_time_ms",
+        "error_code",
+        "error_message",
+        "node_id",
+        "host",
+        "port",
+        "coordinators",
+    )
+    __slots__ = FIELDS
 
-    KEY = 10
-    VERSIONS = (0, 6)
+    KEY: ClassVar = 10
+    VERSIONS: ClassVar = (0, 6)
 
     throttle_time_ms: int  # 1+
     error_code: int  # 0-3
@@ -43,7 +53,7 @@ class FindCoordinatorResponse(Message):
         node_id: int = 0,
         host: str = "",
         port: int = 0,
-        coordinators: list[Coordinator] = UNSET,
+        coordinators: list[Coordinator] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -134,9 +144,17 @@ class FindCoordinatorResponse(Message):
         if version >= 3:
             out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for coordinator in self.coordinators:
+            if coordinator.error_code:
+                errors[coordinator.error_code] += 1
+
 
 class Coordinator(Message):
-    __slots__ = ("key", "node_id", "host", "port", "error_code", "error_message")
+    FIELDS: ClassVar = ("key", "node_id", "host", "port", "error_code", "error_message")
+    __slots__ = FIELDS
 
     key: str
     node_id: int

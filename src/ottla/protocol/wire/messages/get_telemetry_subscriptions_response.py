@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,12 +15,12 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IHUI = Struct(">ih16si")
-_IIZ = Struct(">ii?")
+_IHUI: Final = Struct(">ih16si")
+_IIZ: Final = Struct(">ii?")
 
 
 class GetTelemetrySubscriptionsResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "error_code",
         "client_instance_id",
@@ -30,9 +31,10 @@ class GetTelemetrySubscriptionsResponse(Message):
         "delta_temporality",
         "requested_metrics",
     )
+    __slots__ = FIELDS
 
-    KEY = 71
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 71
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -51,11 +53,11 @@ class GetTelemetrySubscriptionsResponse(Message):
         error_code: int = 0,
         client_instance_id: bytes = ZERO_UUID,
         subscription_id: int = 0,
-        accepted_compression_types: list[int] = UNSET,
+        accepted_compression_types: list[int] | Unset = UNSET,
         push_interval_ms: int = 0,
         telemetry_max_bytes: int = 0,
         delta_temporality: bool = False,
-        requested_metrics: list[str] = UNSET,
+        requested_metrics: list[str] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -97,3 +99,7 @@ class GetTelemetrySubscriptionsResponse(Message):
         for string in self.requested_metrics:
             put_compact_string(out, string)
         out.append(0)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_string
 
 
 class GroupMetadataKey(Message):
-    __slots__ = ("group",)
+    FIELDS: ClassVar = ("group",)
+    __slots__ = FIELDS
 
-    KEY = 2
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 2
+    VERSIONS: ClassVar = (0, 0)
 
     group: str
 

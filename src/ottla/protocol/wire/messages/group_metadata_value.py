@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -19,14 +19,22 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_II = Struct(">ii")
+_II: Final = Struct(">ii")
 
 
 class GroupMetadataValue(Message):
-    __slots__ = ("protocol_type", "generation", "protocol", "leader", "current_state_timestamp", "members")
+    FIELDS: ClassVar = (
+        "protocol_type",
+        "generation",
+        "protocol",
+        "leader",
+        "current_state_timestamp",
+        "members",
+    )
+    __slots__ = FIELDS
 
-    KEY = 2
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 2
+    VERSIONS: ClassVar = (0, 4)
 
     protocol_type: str
     generation: int
@@ -43,7 +51,7 @@ class GroupMetadataValue(Message):
         protocol: str | None = "",
         leader: str | None = "",
         current_state_timestamp: int = -1,
-        members: list[MemberMetadata] = UNSET,
+        members: list[MemberMetadata] | Unset = UNSET,
     ) -> None:
         self.protocol_type = protocol_type
         self.generation = generation
@@ -105,7 +113,7 @@ class GroupMetadataValue(Message):
 
 
 class MemberMetadata(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "member_id",
         "group_instance_id",
         "client_id",
@@ -115,6 +123,7 @@ class MemberMetadata(Message):
         "subscription",
         "assignment",
     )
+    __slots__ = FIELDS
 
     member_id: str
     group_instance_id: str | None  # 3+

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -16,10 +16,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class HeartbeatRequest(Message):
-    __slots__ = ("group_id", "generation_id", "member_id", "group_instance_id")
+    FIELDS: ClassVar = ("group_id", "generation_id", "member_id", "group_instance_id")
+    __slots__ = FIELDS
 
-    KEY = 12
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 12
+    VERSIONS: ClassVar = (0, 4)
 
     group_id: str
     generation_id: int

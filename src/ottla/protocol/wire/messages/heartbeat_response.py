@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int16
 
-_IH = Struct(">ih")
-_IHT = Struct(">ihB")
+_IH: Final = Struct(">ih")
+_IHT: Final = Struct(">ihB")
 
 
 class HeartbeatResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code")
+    __slots__ = FIELDS
 
-    KEY = 12
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 12
+    VERSIONS: ClassVar = (0, 4)
 
     throttle_time_ms: int  # 1+
     error_code: int
@@ -55,3 +57,7 @@ class HeartbeatResponse(Message):
             out += _IH.pack(self.throttle_time_ms, self.error_code)
         else:
             out += pack_int16(self.error_code)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

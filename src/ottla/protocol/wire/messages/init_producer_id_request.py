@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -13,13 +13,13 @@ from ottla.protocol.wire.primitives import (
     put_nullable_string,
 )
 
-_IQHT = Struct(">iqhB")
-_IQHZZT = Struct(">iqh??B")
-_IT = Struct(">iB")
+_IQHT: Final = Struct(">iqhB")
+_IQHZZT: Final = Struct(">iqh??B")
+_IT: Final = Struct(">iB")
 
 
 class InitProducerIdRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "transactional_id",
         "transaction_timeout_ms",
         "producer_id",
@@ -27,9 +27,10 @@ class InitProducerIdRequest(Message):
         "enable2_pc",
         "keep_prepared_txn",
     )
+    __slots__ = FIELDS
 
-    KEY = 22
-    VERSIONS = (0, 6)
+    KEY: ClassVar = 22
+    VERSIONS: ClassVar = (0, 6)
 
     transactional_id: str | None
     transaction_timeout_ms: int

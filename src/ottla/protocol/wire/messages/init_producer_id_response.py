@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IHQH = Struct(">ihqh")
-_IHQHQHT = Struct(">ihqhqhB")
-_IHQHT = Struct(">ihqhB")
+_IHQH: Final = Struct(">ihqh")
+_IHQHQHT: Final = Struct(">ihqhqhB")
+_IHQHT: Final = Struct(">ihqhB")
 
 
 class InitProducerIdResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "error_code",
         "producer_id",
@@ -22,9 +23,10 @@ class InitProducerIdResponse(Message):
         "ongoing_txn_producer_id",
         "ongoing_txn_producer_epoch",
     )
+    __slots__ = FIELDS
 
-    KEY = 22
-    VERSIONS = (0, 6)
+    KEY: ClassVar = 22
+    VERSIONS: ClassVar = (0, 6)
 
     throttle_time_ms: int
     error_code: int
@@ -116,3 +118,7 @@ class InitProducerIdResponse(Message):
             if self.ongoing_txn_producer_epoch != -1:
                 raise cannot_carry("ongoingTxnProducerEpoch", version)
             out += _IHQH.pack(self.throttle_time_ms, self.error_code, self.producer_id, self.producer_epoch)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_string
 
-_IIQT = Struct(">iiqB")
+_IIQT: Final = Struct(">iiqB")
 
 
 class InitializeShareGroupStateRequest(Message):
-    __slots__ = ("group_id", "topics")
+    FIELDS: ClassVar = ("group_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 83
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 83
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     topics: list[InitializeStateData]
@@ -24,7 +25,7 @@ class InitializeShareGroupStateRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[InitializeStateData] = UNSET,
+        topics: list[InitializeStateData] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -50,7 +51,8 @@ class InitializeShareGroupStateRequest(Message):
 
 
 class InitializeStateData(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -59,7 +61,7 @@ class InitializeStateData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -81,7 +83,8 @@ class InitializeStateData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition", "state_epoch", "start_offset")
+    FIELDS: ClassVar = ("partition", "state_epoch", "start_offset")
+    __slots__ = FIELDS
 
     partition: int
     state_epoch: int

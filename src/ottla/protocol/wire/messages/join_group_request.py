@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -18,11 +18,11 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_II = Struct(">ii")
+_II: Final = Struct(">ii")
 
 
 class JoinGroupRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "group_id",
         "session_timeout_ms",
         "rebalance_timeout_ms",
@@ -32,9 +32,10 @@ class JoinGroupRequest(Message):
         "protocols",
         "reason",
     )
+    __slots__ = FIELDS
 
-    KEY = 11
-    VERSIONS = (0, 9)
+    KEY: ClassVar = 11
+    VERSIONS: ClassVar = (0, 9)
 
     group_id: str
     session_timeout_ms: int
@@ -54,7 +55,7 @@ class JoinGroupRequest(Message):
         member_id: str = "",
         group_instance_id: str | None = None,
         protocol_type: str = "",
-        protocols: list[JoinGroupRequestProtocol] = UNSET,
+        protocols: list[JoinGroupRequestProtocol] | Unset = UNSET,
         reason: str | None = None,
     ) -> None:
         self.group_id = group_id
@@ -144,7 +145,8 @@ class JoinGroupRequest(Message):
 
 
 class JoinGroupRequestProtocol(Message):
-    __slots__ = ("name", "metadata")
+    FIELDS: ClassVar = ("name", "metadata")
+    __slots__ = FIELDS
 
     name: str
     metadata: bytes

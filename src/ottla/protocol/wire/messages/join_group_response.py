@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import (
     UNSET,
     Message,
+    Unset,
     cannot_be_null,
     cannot_carry,
     cannot_read,
@@ -26,12 +28,12 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HI = Struct(">hi")
-_IHI = Struct(">ihi")
+_HI: Final = Struct(">hi")
+_IHI: Final = Struct(">ihi")
 
 
 class JoinGroupResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "error_code",
         "generation_id",
@@ -42,9 +44,10 @@ class JoinGroupResponse(Message):
         "member_id",
         "members",
     )
+    __slots__ = FIELDS
 
-    KEY = 11
-    VERSIONS = (0, 9)
+    KEY: ClassVar = 11
+    VERSIONS: ClassVar = (0, 9)
 
     throttle_time_ms: int  # 2+
     error_code: int
@@ -67,7 +70,7 @@ class JoinGroupResponse(Message):
         leader: str = "",
         skip_assignment: bool = False,
         member_id: str = "",
-        members: list[JoinGroupResponseMember] = UNSET,
+        members: list[JoinGroupResponseMember] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -157,9 +160,14 @@ class JoinGroupResponse(Message):
             for join_group_response_member in self.members:
                 join_group_response_member.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class JoinGroupResponseMember(Message):
-    __slots__ = ("member_id", "group_instance_id", "metadata")
+    FIELDS: ClassVar = ("member_id", "group_instance_id", "metadata")
+    __slots__ = FIELDS
 
     member_id: str
     group_instance_id: str | None  # 5+

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_HHT = Struct(">hhB")
+_HHT: Final = Struct(">hhB")
 
 
 class KRaftVersionRecord(Message):
-    __slots__ = ("version", "kraft_version")
+    FIELDS: ClassVar = ("version", "kraft_version")
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 0)
+    VERSIONS: ClassVar = (0, 0)
 
     version: int
     kraft_version: int

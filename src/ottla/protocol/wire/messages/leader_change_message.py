@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_array
 
-_HI = Struct(">hi")
-_IT = Struct(">iB")
-_IUT = Struct(">i16sB")
+_HI: Final = Struct(">hi")
+_IT: Final = Struct(">iB")
+_IUT: Final = Struct(">i16sB")
 
 
 class LeaderChangeMessage(Message):
-    __slots__ = ("version", "leader_id", "voters", "granting_voters")
+    FIELDS: ClassVar = ("version", "leader_id", "voters", "granting_voters")
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 1)
+    VERSIONS: ClassVar = (0, 1)
 
     version: int
     leader_id: int
@@ -28,8 +29,8 @@ class LeaderChangeMessage(Message):
         *,
         version: int = 0,
         leader_id: int = 0,
-        voters: list[Voter] = UNSET,
-        granting_voters: list[Voter] = UNSET,
+        voters: list[Voter] | Unset = UNSET,
+        granting_voters: list[Voter] | Unset = UNSET,
     ) -> None:
         self.version = version
         self.leader_id = leader_id
@@ -61,7 +62,8 @@ class LeaderChangeMessage(Message):
 
 
 class Voter(Message):
-    __slots__ = ("voter_id", "voter_directory_id")
+    FIELDS: ClassVar = ("voter_id", "voter_directory_id")
+    __slots__ = FIELDS
 
     voter_id: int
     voter_directory_id: bytes  # 1+

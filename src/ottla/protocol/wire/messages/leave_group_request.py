@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -17,10 +17,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class LeaveGroupRequest(Message):
-    __slots__ = ("group_id", "member_id", "members")
+    FIELDS: ClassVar = ("group_id", "member_id", "members")
+    __slots__ = FIELDS
 
-    KEY = 13
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 13
+    VERSIONS: ClassVar = (0, 5)
 
     group_id: str
     member_id: str  # 0-2
@@ -31,7 +32,7 @@ class LeaveGroupRequest(Message):
         *,
         group_id: str = "",
         member_id: str = "",
-        members: list[MemberIdentity] = UNSET,
+        members: list[MemberIdentity] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -87,7 +88,8 @@ class LeaveGroupRequest(Message):
 
 
 class MemberIdentity(Message):
-    __slots__ = ("member_id", "group_instance_id", "reason")
+    FIELDS: ClassVar = ("member_id", "group_instance_id", "reason")
+    __slots__ = FIELDS
 
     member_id: str
     group_instance_id: str | None

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -17,15 +18,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HT = Struct(">hB")
-_IH = Struct(">ih")
+_HT: Final = Struct(">hB")
+_IH: Final = Struct(">ih")
 
 
 class LeaveGroupResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "members")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "members")
+    __slots__ = FIELDS
 
-    KEY = 13
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 13
+    VERSIONS: ClassVar = (0, 5)
 
     throttle_time_ms: int  # 1+
     error_code: int
@@ -36,7 +38,7 @@ class LeaveGroupResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        members: list[MemberResponse] = UNSET,
+        members: list[MemberResponse] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -82,9 +84,17 @@ class LeaveGroupResponse(Message):
         if version >= 4:
             out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for member_response in self.members:
+            if member_response.error_code:
+                errors[member_response.error_code] += 1
+
 
 class MemberResponse(Message):
-    __slots__ = ("member_id", "group_instance_id", "error_code")
+    FIELDS: ClassVar = ("member_id", "group_instance_id", "error_code")
+    __slots__ = FIELDS
 
     member_id: str
     group_instance_id: str | None

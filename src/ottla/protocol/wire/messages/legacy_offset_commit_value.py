@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int64, put_string
 
 
 class LegacyOffsetCommitValue(Message):
-    __slots__ = ("offset", "metadata", "commit_timestamp")
+    FIELDS: ClassVar = ("offset", "metadata", "commit_timestamp")
+    __slots__ = FIELDS
 
-    KEY = 0
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 0
+    VERSIONS: ClassVar = (0, 0)
 
     offset: int
     metadata: str

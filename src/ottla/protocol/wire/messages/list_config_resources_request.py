@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_numbers
 
 
 class ListConfigResourcesRequest(Message):
-    __slots__ = ("resource_types",)
+    FIELDS: ClassVar = ("resource_types",)
+    __slots__ = FIELDS
 
-    KEY = 74
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 74
+    VERSIONS: ClassVar = (0, 1)
 
     resource_types: list[int]  # 1+
 
     def __init__(
         self,
         *,
-        resource_types: list[int] = UNSET,
+        resource_types: list[int] | Unset = UNSET,
     ) -> None:
         self.resource_types = [] if resource_types is UNSET else resource_types
 

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_BT = Struct(">bB")
-_IH = Struct(">ih")
+_BT: Final = Struct(">bB")
+_IH: Final = Struct(">ih")
 
 
 class ListConfigResourcesResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "config_resources")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "config_resources")
+    __slots__ = FIELDS
 
-    KEY = 74
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 74
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     error_code: int
@@ -27,7 +29,7 @@ class ListConfigResourcesResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        config_resources: list[ConfigResource] = UNSET,
+        config_resources: list[ConfigResource] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -52,9 +54,14 @@ class ListConfigResourcesResponse(Message):
             config_resource.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class ConfigResource(Message):
-    __slots__ = ("resource_name", "resource_type")
+    FIELDS: ClassVar = ("resource_name", "resource_type")
+    __slots__ = FIELDS
 
     resource_name: str
     resource_type: int  # 1+

@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_bool, put_compact_array, put_compact_string, put_tags
 
 
 class ListGroupsRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "states_filter",
         "types_filter",
         "include_last_rebalance",
         "include_earlier_rebalances_of",
         "include_abandoned",
     )
+    __slots__ = FIELDS
 
-    KEY = 16
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 16
+    VERSIONS: ClassVar = (0, 5)
 
     states_filter: list[str]  # 4+
     types_filter: list[str]  # 5+
@@ -29,10 +30,10 @@ class ListGroupsRequest(Message):
     def __init__(
         self,
         *,
-        states_filter: list[str] = UNSET,
-        types_filter: list[str] = UNSET,
+        states_filter: list[str] | Unset = UNSET,
+        types_filter: list[str] | Unset = UNSET,
         include_last_rebalance: bool = False,
-        include_earlier_rebalances_of: list[str] = UNSET,
+        include_earlier_rebalances_of: list[str] | Unset = UNSET,
         include_abandoned: bool = False,
     ) -> None:
         self.states_filter = [] if states_filter is UNSET else states_filter

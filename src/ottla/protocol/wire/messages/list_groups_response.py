@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -19,14 +20,15 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class ListGroupsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "groups")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "groups")
+    __slots__ = FIELDS
 
-    KEY = 16
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 16
+    VERSIONS: ClassVar = (0, 5)
 
     throttle_time_ms: int  # 1+
     error_code: int
@@ -37,7 +39,7 @@ class ListGroupsResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        groups: list[ListedGroup] = UNSET,
+        groups: list[ListedGroup] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -77,9 +79,13 @@ class ListGroupsResponse(Message):
             for listed_group in self.groups:
                 listed_group.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class ListedGroup(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "group_id",
         "protocol_type",
         "group_state",
@@ -91,6 +97,7 @@ class ListedGroup(Message):
         "is_abandoned",
         "abandoned_topics",
     )
+    __slots__ = FIELDS
 
     group_id: str
     protocol_type: str
@@ -112,10 +119,10 @@ class ListedGroup(Message):
         group_type: str = "",
         last_rebalance_ms: int = -1,
         last_rebalance_reason: str = "",
-        earlier_rebalances_ms: list[int] = UNSET,
-        earlier_rebalance_reasons: list[str] = UNSET,
+        earlier_rebalances_ms: list[int] | Unset = UNSET,
+        earlier_rebalance_reasons: list[str] | Unset = UNSET,
         is_abandoned: bool = False,
-        abandoned_topics: list[str] = UNSET,
+        abandoned_topics: list[str] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.protocol_type = protocol_type

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -16,17 +16,18 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IB = Struct(">ib")
-_IIQ = Struct(">iiq")
-_IIQT = Struct(">iiqB")
-_IQ = Struct(">iq")
+_IB: Final = Struct(">ib")
+_IIQ: Final = Struct(">iiq")
+_IIQT: Final = Struct(">iiqB")
+_IQ: Final = Struct(">iq")
 
 
 class ListOffsetsRequest(Message):
-    __slots__ = ("replica_id", "isolation_level", "topics", "timeout_ms", "include_history_check")
+    FIELDS: ClassVar = ("replica_id", "isolation_level", "topics", "timeout_ms", "include_history_check")
+    __slots__ = FIELDS
 
-    KEY = 2
-    VERSIONS = (1, 11)
+    KEY: ClassVar = 2
+    VERSIONS: ClassVar = (1, 11)
 
     replica_id: int
     isolation_level: int  # 2+
@@ -39,7 +40,7 @@ class ListOffsetsRequest(Message):
         *,
         replica_id: int = 0,
         isolation_level: int = 0,
-        topics: list[ListOffsetsTopic] = UNSET,
+        topics: list[ListOffsetsTopic] | Unset = UNSET,
         timeout_ms: int = 0,
         include_history_check: bool = False,
     ) -> None:
@@ -119,7 +120,8 @@ class ListOffsetsRequest(Message):
 
 
 class ListOffsetsTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[ListOffsetsPartition]
@@ -128,7 +130,7 @@ class ListOffsetsTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[ListOffsetsPartition] = UNSET,
+        partitions: list[ListOffsetsPartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -162,7 +164,8 @@ class ListOffsetsTopic(Message):
 
 
 class ListOffsetsPartition(Message):
-    __slots__ = ("partition_index", "current_leader_epoch", "timestamp")
+    FIELDS: ClassVar = ("partition_index", "current_leader_epoch", "timestamp")
+    __slots__ = FIELDS
 
     partition_index: int
     current_leader_epoch: int  # 4+

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,
@@ -16,16 +17,17 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IHQQ = Struct(">ihqq")
-_IHQQI = Struct(">ihqqi")
-_IHQQIT = Struct(">ihqqiB")
+_IHQQ: Final = Struct(">ihqq")
+_IHQQI: Final = Struct(">ihqqi")
+_IHQQIT: Final = Struct(">ihqqiB")
 
 
 class ListOffsetsResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 2
-    VERSIONS = (1, 11)
+    KEY: ClassVar = 2
+    VERSIONS: ClassVar = (1, 11)
 
     throttle_time_ms: int  # 2+
     topics: list[ListOffsetsTopicResponse]
@@ -34,7 +36,7 @@ class ListOffsetsResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[ListOffsetsTopicResponse] = UNSET,
+        topics: list[ListOffsetsTopicResponse] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -72,9 +74,16 @@ class ListOffsetsResponse(Message):
             for list_offsets_topic_response in self.topics:
                 list_offsets_topic_response.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for list_offsets_topic_response in self.topics:
+            for list_offsets_partition_response in list_offsets_topic_response.partitions:
+                if list_offsets_partition_response.error_code:
+                    errors[list_offsets_partition_response.error_code] += 1
+
 
 class ListOffsetsTopicResponse(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[ListOffsetsPartitionResponse]
@@ -83,7 +92,7 @@ class ListOffsetsTopicResponse(Message):
         self,
         *,
         name: str = "",
-        partitions: list[ListOffsetsPartitionResponse] = UNSET,
+        partitions: list[ListOffsetsPartitionResponse] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -119,7 +128,7 @@ class ListOffsetsTopicResponse(Message):
 
 
 class ListOffsetsPartitionResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_index",
         "error_code",
         "timestamp",
@@ -127,6 +136,7 @@ class ListOffsetsPartitionResponse(Message):
         "leader_epoch",
         "has_unreadable_history",
     )
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

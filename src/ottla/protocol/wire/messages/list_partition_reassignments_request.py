@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -15,10 +15,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class ListPartitionReassignmentsRequest(Message):
-    __slots__ = ("timeout_ms", "topics")
+    FIELDS: ClassVar = ("timeout_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 46
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 46
+    VERSIONS: ClassVar = (0, 0)
 
     timeout_ms: int
     topics: list[ListPartitionReassignmentsTopics] | None
@@ -60,7 +61,8 @@ class ListPartitionReassignmentsRequest(Message):
 
 
 class ListPartitionReassignmentsTopics(Message):
-    __slots__ = ("name", "partition_indexes")
+    FIELDS: ClassVar = ("name", "partition_indexes")
+    __slots__ = FIELDS
 
     name: str
     partition_indexes: list[int]
@@ -69,7 +71,7 @@ class ListPartitionReassignmentsTopics(Message):
         self,
         *,
         name: str = "",
-        partition_indexes: list[int] = UNSET,
+        partition_indexes: list[int] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partition_indexes = [] if partition_indexes is UNSET else partition_indexes

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int64,
@@ -16,10 +16,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class ListTransactionsRequest(Message):
-    __slots__ = ("state_filters", "producer_id_filters", "duration_filter", "transactional_id_pattern")
+    FIELDS: ClassVar = ("state_filters", "producer_id_filters", "duration_filter", "transactional_id_pattern")
+    __slots__ = FIELDS
 
-    KEY = 66
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 66
+    VERSIONS: ClassVar = (0, 2)
 
     state_filters: list[str]
     producer_id_filters: list[int]
@@ -29,8 +30,8 @@ class ListTransactionsRequest(Message):
     def __init__(
         self,
         *,
-        state_filters: list[str] = UNSET,
-        producer_id_filters: list[int] = UNSET,
+        state_filters: list[str] | Unset = UNSET,
+        producer_id_filters: list[int] | Unset = UNSET,
         duration_filter: int = -1,
         transactional_id_pattern: str | None = None,
     ) -> None:

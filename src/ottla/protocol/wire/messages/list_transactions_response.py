@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int64, put_compact_array, put_compact_string
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class ListTransactionsResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "unknown_state_filters", "transaction_states")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "unknown_state_filters", "transaction_states")
+    __slots__ = FIELDS
 
-    KEY = 66
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 66
+    VERSIONS: ClassVar = (0, 2)
 
     throttle_time_ms: int
     error_code: int
@@ -27,8 +29,8 @@ class ListTransactionsResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        unknown_state_filters: list[str] = UNSET,
-        transaction_states: list[TransactionState] = UNSET,
+        unknown_state_filters: list[str] | Unset = UNSET,
+        transaction_states: list[TransactionState] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -60,9 +62,14 @@ class ListTransactionsResponse(Message):
             transaction_state.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class TransactionState(Message):
-    __slots__ = ("transactional_id", "producer_id", "transaction_state")
+    FIELDS: ClassVar = ("transactional_id", "producer_id", "transaction_state")
+    __slots__ = FIELDS
 
     transactional_id: str
     producer_id: int

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import (
     UNSET,
     Message,
+    Unset,
     cannot_be_null,
     cannot_carry,
     cannot_read,
@@ -25,21 +26,22 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZZT = Struct(">??B")
-_ZZZ = Struct(">???")
-_ZZZT = Struct(">???B")
+_ZZT: Final = Struct(">??B")
+_ZZZ: Final = Struct(">???")
+_ZZZT: Final = Struct(">???B")
 
 
 class MetadataRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "topics",
         "allow_auto_topic_creation",
         "include_cluster_authorized_operations",
         "include_topic_authorized_operations",
     )
+    __slots__ = FIELDS
 
-    KEY = 3
-    VERSIONS = (0, 13)
+    KEY: ClassVar = 3
+    VERSIONS: ClassVar = (0, 13)
 
     topics: list[MetadataRequestTopic] | None
     allow_auto_topic_creation: bool  # 4+
@@ -49,7 +51,7 @@ class MetadataRequest(Message):
     def __init__(
         self,
         *,
-        topics: list[MetadataRequestTopic] | None = UNSET,
+        topics: list[MetadataRequestTopic] | None | Unset = UNSET,
         allow_auto_topic_creation: bool = True,
         include_cluster_authorized_operations: bool = False,
         include_topic_authorized_operations: bool = False,
@@ -164,7 +166,8 @@ class MetadataRequest(Message):
 
 
 class MetadataRequestTopic(Message):
-    __slots__ = ("topic_id", "name")
+    FIELDS: ClassVar = ("topic_id", "name")
+    __slots__ = FIELDS
 
     topic_id: bytes  # 10+
     name: str | None

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import (
     UNSET,
     Message,
+    Unset,
     cannot_be_null,
     cannot_carry,
     cannot_read,
@@ -28,15 +30,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HII = Struct(">hii")
-_HIII = Struct(">hiii")
-_HT = Struct(">hB")
-_IT = Struct(">iB")
-_UZ = Struct(">16s?")
+_HII: Final = Struct(">hii")
+_HIII: Final = Struct(">hiii")
+_HT: Final = Struct(">hB")
+_IT: Final = Struct(">iB")
+_UZ: Final = Struct(">16s?")
 
 
 class MetadataResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "brokers",
         "cluster_id",
@@ -45,9 +47,10 @@ class MetadataResponse(Message):
         "cluster_authorized_operations",
         "error_code",
     )
+    __slots__ = FIELDS
 
-    KEY = 3
-    VERSIONS = (0, 13)
+    KEY: ClassVar = 3
+    VERSIONS: ClassVar = (0, 13)
 
     throttle_time_ms: int  # 3+
     brokers: list[MetadataResponseBroker]
@@ -61,10 +64,10 @@ class MetadataResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        brokers: list[MetadataResponseBroker] = UNSET,
+        brokers: list[MetadataResponseBroker] | Unset = UNSET,
         cluster_id: str | None = None,
         controller_id: int = -1,
-        topics: list[MetadataResponseTopic] = UNSET,
+        topics: list[MetadataResponseTopic] | Unset = UNSET,
         cluster_authorized_operations: int = -2147483648,
         error_code: int = 0,
     ) -> None:
@@ -169,9 +172,20 @@ class MetadataResponse(Message):
         elif self.cluster_authorized_operations != -2147483648:
             raise cannot_carry("clusterAuthorizedOperations", version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for metadata_response_topic in self.topics:
+            if metadata_response_topic.error_code:
+                errors[metadata_response_topic.error_code] += 1
+            for metadata_response_partition in metadata_response_topic.partitions:
+                if metadata_response_partition.error_code:
+                    errors[metadata_response_partition.error_code] += 1
+
 
 class MetadataResponseBroker(Message):
-    __slots__ = ("node_id", "host", "port", "rack")
+    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
+    __slots__ = FIELDS
 
     node_id: int
     host: str
@@ -226,7 +240,15 @@ class MetadataResponseBroker(Message):
 
 
 class MetadataResponseTopic(Message):
-    __slots__ = ("error_code", "name", "topic_id", "is_internal", "partitions", "topic_authorized_operations")
+    FIELDS: ClassVar = (
+        "error_code",
+        "name",
+        "topic_id",
+        "is_internal",
+        "partitions",
+        "topic_authorized_operations",
+    )
+    __slots__ = FIELDS
 
     error_code: int
     name: str | None
@@ -242,7 +264,7 @@ class MetadataResponseTopic(Message):
         name: str | None = "",
         topic_id: bytes = ZERO_UUID,
         is_internal: bool = False,
-        partitions: list[MetadataResponsePartition] = UNSET,
+        partitions: list[MetadataResponsePartition] | Unset = UNSET,
         topic_authorized_operations: int = -2147483648,
     ) -> None:
         self.error_code = error_code
@@ -319,7 +341,7 @@ class MetadataResponseTopic(Message):
 
 
 class MetadataResponsePartition(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "partition_index",
         "leader_id",
@@ -328,6 +350,7 @@ class MetadataResponsePartition(Message):
         "isr_nodes",
         "offline_replicas",
     )
+    __slots__ = FIELDS
 
     error_code: int
     partition_index: int
@@ -344,9 +367,9 @@ class MetadataResponsePartition(Message):
         partition_index: int = 0,
         leader_id: int = 0,
         leader_epoch: int = -1,
-        replica_nodes: list[int] = UNSET,
-        isr_nodes: list[int] = UNSET,
-        offline_replicas: list[int] = UNSET,
+        replica_nodes: list[int] | Unset = UNSET,
+        isr_nodes: list[int] | Unset = UNSET,
+        offline_replicas: list[int] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.partition_index = partition_index

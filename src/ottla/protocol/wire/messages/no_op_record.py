@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
 
 class NoOpRecord(Message):
-    __slots__ = ()
+    FIELDS: ClassVar = ()
+    __slots__ = FIELDS
 
-    KEY = 20
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 20
+    VERSIONS: ClassVar = (0, 0)
 
     def __init__(self) -> None:
         pass

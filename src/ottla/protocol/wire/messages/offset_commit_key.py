@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_string
 
 
 class OffsetCommitKey(Message):
-    __slots__ = ("group", "topic", "partition")
+    FIELDS: ClassVar = ("group", "topic", "partition")
+    __slots__ = FIELDS
 
-    KEY = 1
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 1
+    VERSIONS: ClassVar = (0, 0)
 
     group: str
     topic: str

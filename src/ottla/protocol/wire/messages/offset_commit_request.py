@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -19,12 +19,12 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IQ = Struct(">iq")
-_IQI = Struct(">iqi")
+_IQ: Final = Struct(">iq")
+_IQI: Final = Struct(">iqi")
 
 
 class OffsetCommitRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "group_id",
         "generation_id_or_member_epoch",
         "member_id",
@@ -32,9 +32,10 @@ class OffsetCommitRequest(Message):
         "retention_time_ms",
         "topics",
     )
+    __slots__ = FIELDS
 
-    KEY = 8
-    VERSIONS = (2, 10)
+    KEY: ClassVar = 8
+    VERSIONS: ClassVar = (2, 10)
 
     group_id: str
     generation_id_or_member_epoch: int
@@ -51,7 +52,7 @@ class OffsetCommitRequest(Message):
         member_id: str = "",
         group_instance_id: str | None = None,
         retention_time_ms: int = -1,
-        topics: list[OffsetCommitRequestTopic] = UNSET,
+        topics: list[OffsetCommitRequestTopic] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.generation_id_or_member_epoch = generation_id_or_member_epoch
@@ -123,7 +124,8 @@ class OffsetCommitRequest(Message):
 
 
 class OffsetCommitRequestTopic(Message):
-    __slots__ = ("name", "topic_id", "partitions")
+    FIELDS: ClassVar = ("name", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     name: str  # 2-9
     topic_id: bytes  # 10+
@@ -134,7 +136,7 @@ class OffsetCommitRequestTopic(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[OffsetCommitRequestPartition] = UNSET,
+        partitions: list[OffsetCommitRequestPartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -183,7 +185,8 @@ class OffsetCommitRequestTopic(Message):
 
 
 class OffsetCommitRequestPartition(Message):
-    __slots__ = ("partition_index", "committed_offset", "committed_leader_epoch", "committed_metadata")
+    FIELDS: ClassVar = ("partition_index", "committed_offset", "committed_leader_epoch", "committed_metadata")
+    __slots__ = FIELDS
 
     partition_index: int
     committed_offset: int

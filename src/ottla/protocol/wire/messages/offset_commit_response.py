@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,15 +17,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH = Struct(">ih")
-_IHT = Struct(">ihB")
+_IH: Final = Struct(">ih")
+_IHT: Final = Struct(">ihB")
 
 
 class OffsetCommitResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 8
-    VERSIONS = (2, 10)
+    KEY: ClassVar = 8
+    VERSIONS: ClassVar = (2, 10)
 
     throttle_time_ms: int  # 3+
     topics: list[OffsetCommitResponseTopic]
@@ -33,7 +35,7 @@ class OffsetCommitResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[OffsetCommitResponseTopic] = UNSET,
+        topics: list[OffsetCommitResponseTopic] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -71,9 +73,16 @@ class OffsetCommitResponse(Message):
             for offset_commit_response_topic in self.topics:
                 offset_commit_response_topic.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for offset_commit_response_topic in self.topics:
+            for offset_commit_response_partition in offset_commit_response_topic.partitions:
+                if offset_commit_response_partition.error_code:
+                    errors[offset_commit_response_partition.error_code] += 1
+
 
 class OffsetCommitResponseTopic(Message):
-    __slots__ = ("name", "topic_id", "partitions")
+    FIELDS: ClassVar = ("name", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     name: str  # 2-9
     topic_id: bytes  # 10+
@@ -84,7 +93,7 @@ class OffsetCommitResponseTopic(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[OffsetCommitResponsePartition] = UNSET,
+        partitions: list[OffsetCommitResponsePartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -133,7 +142,8 @@ class OffsetCommitResponseTopic(Message):
 
 
 class OffsetCommitResponsePartition(Message):
-    __slots__ = ("partition_index", "error_code")
+    FIELDS: ClassVar = ("partition_index", "error_code")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

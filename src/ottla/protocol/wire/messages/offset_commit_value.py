@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -16,15 +16,23 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_QI = Struct(">qi")
-_QQ = Struct(">qq")
+_QI: Final = Struct(">qi")
+_QQ: Final = Struct(">qq")
 
 
 class OffsetCommitValue(Message):
-    __slots__ = ("offset", "leader_epoch", "metadata", "commit_timestamp", "expire_timestamp", "topic_id")
+    FIELDS: ClassVar = (
+        "offset",
+        "leader_epoch",
+        "metadata",
+        "commit_timestamp",
+        "expire_timestamp",
+        "topic_id",
+    )
+    __slots__ = FIELDS
 
-    KEY = 1
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 1
+    VERSIONS: ClassVar = (0, 4)
 
     offset: int
     leader_epoch: int  # 3+

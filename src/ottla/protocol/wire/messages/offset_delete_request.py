@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_string
 
 
 class OffsetDeleteRequest(Message):
-    __slots__ = ("group_id", "topics")
+    FIELDS: ClassVar = ("group_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 47
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 47
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     topics: list[OffsetDeleteRequestTopic]
@@ -21,7 +22,7 @@ class OffsetDeleteRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[OffsetDeleteRequestTopic] = UNSET,
+        topics: list[OffsetDeleteRequestTopic] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -45,7 +46,8 @@ class OffsetDeleteRequest(Message):
 
 
 class OffsetDeleteRequestTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[OffsetDeleteRequestPartition]
@@ -54,7 +56,7 @@ class OffsetDeleteRequestTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[OffsetDeleteRequestPartition] = UNSET,
+        partitions: list[OffsetDeleteRequestPartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -74,7 +76,8 @@ class OffsetDeleteRequestTopic(Message):
 
 
 class OffsetDeleteRequestPartition(Message):
-    __slots__ = ("partition_index",)
+    FIELDS: ClassVar = ("partition_index",)
+    __slots__ = FIELDS
 
     partition_index: int
 

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_string
 
-_HI = Struct(">hi")
-_IH = Struct(">ih")
+_HI: Final = Struct(">hi")
+_IH: Final = Struct(">ih")
 
 
 class OffsetDeleteResponse(Message):
-    __slots__ = ("error_code", "throttle_time_ms", "topics")
+    FIELDS: ClassVar = ("error_code", "throttle_time_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 47
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 47
+    VERSIONS: ClassVar = (0, 0)
 
     error_code: int
     throttle_time_ms: int
@@ -27,7 +29,7 @@ class OffsetDeleteResponse(Message):
         *,
         error_code: int = 0,
         throttle_time_ms: int = 0,
-        topics: list[OffsetDeleteResponseTopic] = UNSET,
+        topics: list[OffsetDeleteResponseTopic] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.throttle_time_ms = throttle_time_ms
@@ -50,9 +52,18 @@ class OffsetDeleteResponse(Message):
         for offset_delete_response_topic in self.topics:
             offset_delete_response_topic.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for offset_delete_response_topic in self.topics:
+            for offset_delete_response_partition in offset_delete_response_topic.partitions:
+                if offset_delete_response_partition.error_code:
+                    errors[offset_delete_response_partition.error_code] += 1
+
 
 class OffsetDeleteResponseTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[OffsetDeleteResponsePartition]
@@ -61,7 +72,7 @@ class OffsetDeleteResponseTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[OffsetDeleteResponsePartition] = UNSET,
+        partitions: list[OffsetDeleteResponsePartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -81,7 +92,8 @@ class OffsetDeleteResponseTopic(Message):
 
 
 class OffsetDeleteResponsePartition(Message):
-    __slots__ = ("partition_index", "error_code")
+    FIELDS: ClassVar = ("partition_index", "error_code")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

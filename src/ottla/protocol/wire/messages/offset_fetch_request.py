@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import (
     UNSET,
     Message,
+    Unset,
     cannot_be_null,
     cannot_carry,
     cannot_read,
@@ -26,14 +27,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_ZT = Struct(">?B")
+_ZT: Final = Struct(">?B")
 
 
 class OffsetFetchRequest(Message):
-    __slots__ = ("group_id", "topics", "groups", "require_stable")
+    FIELDS: ClassVar = ("group_id", "topics", "groups", "require_stable")
+    __slots__ = FIELDS
 
-    KEY = 9
-    VERSIONS = (1, 10)
+    KEY: ClassVar = 9
+    VERSIONS: ClassVar = (1, 10)
 
     group_id: str  # 1-7
     topics: list[OffsetFetchRequestTopic] | None  # 1-7
@@ -44,8 +46,8 @@ class OffsetFetchRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[OffsetFetchRequestTopic] | None = UNSET,
-        groups: list[OffsetFetchRequestGroup] = UNSET,
+        topics: list[OffsetFetchRequestTopic] | None | Unset = UNSET,
+        groups: list[OffsetFetchRequestGroup] | Unset = UNSET,
         require_stable: bool = False,
     ) -> None:
         self.group_id = group_id
@@ -147,7 +149,8 @@ class OffsetFetchRequest(Message):
 
 
 class OffsetFetchRequestTopic(Message):
-    __slots__ = ("name", "partition_indexes")
+    FIELDS: ClassVar = ("name", "partition_indexes")
+    __slots__ = FIELDS
 
     name: str
     partition_indexes: list[int]
@@ -156,7 +159,7 @@ class OffsetFetchRequestTopic(Message):
         self,
         *,
         name: str = "",
-        partition_indexes: list[int] = UNSET,
+        partition_indexes: list[int] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partition_indexes = [] if partition_indexes is UNSET else partition_indexes
@@ -184,7 +187,8 @@ class OffsetFetchRequestTopic(Message):
 
 
 class OffsetFetchRequestGroup(Message):
-    __slots__ = ("group_id", "member_id", "member_epoch", "topics")
+    FIELDS: ClassVar = ("group_id", "member_id", "member_epoch", "topics")
+    __slots__ = FIELDS
 
     group_id: str
     member_id: str | None  # 9+
@@ -197,7 +201,7 @@ class OffsetFetchRequestGroup(Message):
         group_id: str = "",
         member_id: str | None = None,
         member_epoch: int = -1,
-        topics: list[OffsetFetchRequestTopics] | None = UNSET,
+        topics: list[OffsetFetchRequestTopics] | None | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -237,7 +241,8 @@ class OffsetFetchRequestGroup(Message):
 
 
 class OffsetFetchRequestTopics(Message):
-    __slots__ = ("name", "topic_id", "partition_indexes")
+    FIELDS: ClassVar = ("name", "topic_id", "partition_indexes")
+    __slots__ = FIELDS
 
     name: str  # 8-9
     topic_id: bytes  # 10+
@@ -248,7 +253,7 @@ class OffsetFetchRequestTopics(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partition_indexes: list[int] = UNSET,
+        partition_indexes: list[int] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id

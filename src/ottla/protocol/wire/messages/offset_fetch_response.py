@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -19,16 +20,17 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HT = Struct(">hB")
-_IQ = Struct(">iq")
-_IQI = Struct(">iqi")
+_HT: Final = Struct(">hB")
+_IQ: Final = Struct(">iq")
+_IQI: Final = Struct(">iqi")
 
 
 class OffsetFetchResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics", "error_code", "groups")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics", "error_code", "groups")
+    __slots__ = FIELDS
 
-    KEY = 9
-    VERSIONS = (1, 10)
+    KEY: ClassVar = 9
+    VERSIONS: ClassVar = (1, 10)
 
     throttle_time_ms: int  # 3+
     topics: list[OffsetFetchResponseTopic]  # 1-7
@@ -39,9 +41,9 @@ class OffsetFetchResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[OffsetFetchResponseTopic] = UNSET,
+        topics: list[OffsetFetchResponseTopic] | Unset = UNSET,
         error_code: int = 0,
-        groups: list[OffsetFetchResponseGroup] = UNSET,
+        groups: list[OffsetFetchResponseGroup] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -108,9 +110,25 @@ class OffsetFetchResponse(Message):
         if version >= 6:
             out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for offset_fetch_response_topic in self.topics:
+            for offset_fetch_response_partition in offset_fetch_response_topic.partitions:
+                if offset_fetch_response_partition.error_code:
+                    errors[offset_fetch_response_partition.error_code] += 1
+        for offset_fetch_response_group in self.groups:
+            if offset_fetch_response_group.error_code:
+                errors[offset_fetch_response_group.error_code] += 1
+            for offset_fetch_response_topics in offset_fetch_response_group.topics:
+                for offset_fetch_response_partitions in offset_fetch_response_topics.partitions:
+                    if offset_fetch_response_partitions.error_code:
+                        errors[offset_fetch_response_partitions.error_code] += 1
+
 
 class OffsetFetchResponseTopic(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[OffsetFetchResponsePartition]
@@ -119,7 +137,7 @@ class OffsetFetchResponseTopic(Message):
         self,
         *,
         name: str = "",
-        partitions: list[OffsetFetchResponsePartition] = UNSET,
+        partitions: list[OffsetFetchResponsePartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -155,7 +173,8 @@ class OffsetFetchResponseTopic(Message):
 
 
 class OffsetFetchResponseGroup(Message):
-    __slots__ = ("group_id", "topics", "error_code")
+    FIELDS: ClassVar = ("group_id", "topics", "error_code")
+    __slots__ = FIELDS
 
     group_id: str
     topics: list[OffsetFetchResponseTopics]
@@ -165,7 +184,7 @@ class OffsetFetchResponseGroup(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[OffsetFetchResponseTopics] = UNSET,
+        topics: list[OffsetFetchResponseTopics] | Unset = UNSET,
         error_code: int = 0,
     ) -> None:
         self.group_id = group_id
@@ -191,7 +210,14 @@ class OffsetFetchResponseGroup(Message):
 
 
 class OffsetFetchResponsePartition(Message):
-    __slots__ = ("partition_index", "committed_offset", "committed_leader_epoch", "metadata", "error_code")
+    FIELDS: ClassVar = (
+        "partition_index",
+        "committed_offset",
+        "committed_leader_epoch",
+        "metadata",
+        "error_code",
+    )
+    __slots__ = FIELDS
 
     partition_index: int
     committed_offset: int
@@ -246,7 +272,8 @@ class OffsetFetchResponsePartition(Message):
 
 
 class OffsetFetchResponseTopics(Message):
-    __slots__ = ("name", "topic_id", "partitions")
+    FIELDS: ClassVar = ("name", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     name: str  # 8-9
     topic_id: bytes  # 10+
@@ -257,7 +284,7 @@ class OffsetFetchResponseTopics(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[OffsetFetchResponsePartitions] = UNSET,
+        partitions: list[OffsetFetchResponsePartitions] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -290,7 +317,14 @@ class OffsetFetchResponseTopics(Message):
 
 
 class OffsetFetchResponsePartitions(Message):
-    __slots__ = ("partition_index", "committed_offset", "committed_leader_epoch", "metadata", "error_code")
+    FIELDS: ClassVar = (
+        "partition_index",
+        "committed_offset",
+        "committed_leader_epoch",
+        "metadata",
+        "error_code",
+    )
+    __slots__ = FIELDS
 
     partition_index: int
     committed_offset: int

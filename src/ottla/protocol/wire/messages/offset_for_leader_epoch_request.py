@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,15 +14,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_III = Struct(">iii")
-_IIIT = Struct(">iiiB")
+_III: Final = Struct(">iii")
+_IIIT: Final = Struct(">iiiB")
 
 
 class OffsetForLeaderEpochRequest(Message):
-    __slots__ = ("replica_id", "topics")
+    FIELDS: ClassVar = ("replica_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 23
-    VERSIONS = (2, 4)
+    KEY: ClassVar = 23
+    VERSIONS: ClassVar = (2, 4)
 
     replica_id: int  # 3+
     topics: list[OffsetForLeaderTopic]
@@ -31,7 +32,7 @@ class OffsetForLeaderEpochRequest(Message):
         self,
         *,
         replica_id: int = -2,
-        topics: list[OffsetForLeaderTopic] = UNSET,
+        topics: list[OffsetForLeaderTopic] | Unset = UNSET,
     ) -> None:
         self.replica_id = replica_id
         self.topics = [] if topics is UNSET else topics
@@ -69,7 +70,8 @@ class OffsetForLeaderEpochRequest(Message):
 
 
 class OffsetForLeaderTopic(Message):
-    __slots__ = ("topic", "partitions")
+    FIELDS: ClassVar = ("topic", "partitions")
+    __slots__ = FIELDS
 
     topic: str
     partitions: list[OffsetForLeaderPartition]
@@ -78,7 +80,7 @@ class OffsetForLeaderTopic(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[OffsetForLeaderPartition] = UNSET,
+        partitions: list[OffsetForLeaderPartition] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions
@@ -112,7 +114,8 @@ class OffsetForLeaderTopic(Message):
 
 
 class OffsetForLeaderPartition(Message):
-    __slots__ = ("partition", "current_leader_epoch", "leader_epoch")
+    FIELDS: ClassVar = ("partition", "current_leader_epoch", "leader_epoch")
+    __slots__ = FIELDS
 
     partition: int
     current_leader_epoch: int

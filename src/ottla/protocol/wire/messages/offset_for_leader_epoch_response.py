@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,15 +15,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HIIQ = Struct(">hiiq")
-_HIIQT = Struct(">hiiqB")
+_HIIQ: Final = Struct(">hiiq")
+_HIIQT: Final = Struct(">hiiqB")
 
 
 class OffsetForLeaderEpochResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 23
-    VERSIONS = (2, 4)
+    KEY: ClassVar = 23
+    VERSIONS: ClassVar = (2, 4)
 
     throttle_time_ms: int
     topics: list[OffsetForLeaderTopicResult]
@@ -31,7 +33,7 @@ class OffsetForLeaderEpochResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[OffsetForLeaderTopicResult] = UNSET,
+        topics: list[OffsetForLeaderTopicResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -65,9 +67,16 @@ class OffsetForLeaderEpochResponse(Message):
             for offset_for_leader_topic_result in self.topics:
                 offset_for_leader_topic_result.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for offset_for_leader_topic_result in self.topics:
+            for epoch_end_offset in offset_for_leader_topic_result.partitions:
+                if epoch_end_offset.error_code:
+                    errors[epoch_end_offset.error_code] += 1
+
 
 class OffsetForLeaderTopicResult(Message):
-    __slots__ = ("topic", "partitions")
+    FIELDS: ClassVar = ("topic", "partitions")
+    __slots__ = FIELDS
 
     topic: str
     partitions: list[EpochEndOffset]
@@ -76,7 +85,7 @@ class OffsetForLeaderTopicResult(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[EpochEndOffset] = UNSET,
+        partitions: list[EpochEndOffset] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions
@@ -108,7 +117,8 @@ class OffsetForLeaderTopicResult(Message):
 
 
 class EpochEndOffset(Message):
-    __slots__ = ("error_code", "partition", "leader_epoch", "end_offset")
+    FIELDS: ClassVar = ("error_code", "partition", "leader_epoch", "end_offset")
+    __slots__ = FIELDS
 
     error_code: int
     partition: int

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -17,11 +17,11 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IU = Struct(">i16s")
+_IU: Final = Struct(">i16s")
 
 
 class PartitionChangeRecord(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_id",
         "topic_id",
         "isr",
@@ -34,9 +34,10 @@ class PartitionChangeRecord(Message):
         "eligible_leader_replicas",
         "last_known_elr",
     )
+    __slots__ = FIELDS
 
-    KEY = 5
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 5
+    VERSIONS: ClassVar = (0, 2)
 
     partition_id: int
     topic_id: bytes

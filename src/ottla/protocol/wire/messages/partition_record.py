@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,12 +16,12 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_III = Struct(">iii")
-_IU = Struct(">i16s")
+_III: Final = Struct(">iii")
+_IU: Final = Struct(">i16s")
 
 
 class PartitionRecord(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_id",
         "topic_id",
         "replicas",
@@ -36,9 +36,10 @@ class PartitionRecord(Message):
         "eligible_leader_replicas",
         "last_known_elr",
     )
+    __slots__ = FIELDS
 
-    KEY = 3
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 3
+    VERSIONS: ClassVar = (0, 2)
 
     partition_id: int
     topic_id: bytes
@@ -59,15 +60,15 @@ class PartitionRecord(Message):
         *,
         partition_id: int = -1,
         topic_id: bytes = ZERO_UUID,
-        replicas: list[int] = UNSET,
-        isr: list[int] = UNSET,
-        removing_replicas: list[int] = UNSET,
-        adding_replicas: list[int] = UNSET,
+        replicas: list[int] | Unset = UNSET,
+        isr: list[int] | Unset = UNSET,
+        removing_replicas: list[int] | Unset = UNSET,
+        adding_replicas: list[int] | Unset = UNSET,
         leader: int = -1,
         leader_recovery_state: int = 0,
         leader_epoch: int = -1,
         partition_epoch: int = -1,
-        directories: list[bytes] = UNSET,
+        directories: list[bytes] | Unset = UNSET,
         eligible_leader_replicas: list[int] | None = None,
         last_known_elr: list[int] | None = None,
     ) -> None:

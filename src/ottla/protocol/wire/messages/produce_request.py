@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -20,14 +20,15 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_HI = Struct(">hi")
+_HI: Final = Struct(">hi")
 
 
 class ProduceRequest(Message):
-    __slots__ = ("transactional_id", "acks", "timeout_ms", "topic_data")
+    FIELDS: ClassVar = ("transactional_id", "acks", "timeout_ms", "topic_data")
+    __slots__ = FIELDS
 
-    KEY = 0
-    VERSIONS = (3, 13)
+    KEY: ClassVar = 0
+    VERSIONS: ClassVar = (3, 13)
 
     transactional_id: str | None
     acks: int
@@ -40,7 +41,7 @@ class ProduceRequest(Message):
         transactional_id: str | None = None,
         acks: int = 0,
         timeout_ms: int = 0,
-        topic_data: list[TopicProduceData] = UNSET,
+        topic_data: list[TopicProduceData] | Unset = UNSET,
     ) -> None:
         self.transactional_id = transactional_id
         self.acks = acks
@@ -82,7 +83,8 @@ class ProduceRequest(Message):
 
 
 class TopicProduceData(Message):
-    __slots__ = ("name", "topic_id", "partition_data")
+    FIELDS: ClassVar = ("name", "topic_id", "partition_data")
+    __slots__ = FIELDS
 
     name: str  # 3-12
     topic_id: bytes  # 13+
@@ -93,7 +95,7 @@ class TopicProduceData(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partition_data: list[PartitionProduceData] = UNSET,
+        partition_data: list[PartitionProduceData] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -140,7 +142,8 @@ class TopicProduceData(Message):
 
 
 class PartitionProduceData(Message):
-    __slots__ = ("index", "records")
+    FIELDS: ClassVar = ("index", "records")
+    __slots__ = FIELDS
 
     index: int
     records: bytes | bytearray | memoryview | None

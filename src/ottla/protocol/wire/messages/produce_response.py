@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -19,17 +20,18 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IHQQ = Struct(">ihqq")
-_IHQQQ = Struct(">ihqqq")
-_IIT = Struct(">iiB")
-_IT = Struct(">iB")
+_IHQQ: Final = Struct(">ihqq")
+_IHQQQ: Final = Struct(">ihqqq")
+_IIT: Final = Struct(">iiB")
+_IT: Final = Struct(">iB")
 
 
 class ProduceResponse(Message):
-    __slots__ = ("responses", "throttle_time_ms", "node_endpoints")
+    FIELDS: ClassVar = ("responses", "throttle_time_ms", "node_endpoints")
+    __slots__ = FIELDS
 
-    KEY = 0
-    VERSIONS = (3, 13)
+    KEY: ClassVar = 0
+    VERSIONS: ClassVar = (3, 13)
 
     responses: list[TopicProduceResponse]
     throttle_time_ms: int
@@ -38,9 +40,9 @@ class ProduceResponse(Message):
     def __init__(
         self,
         *,
-        responses: list[TopicProduceResponse] = UNSET,
+        responses: list[TopicProduceResponse] | Unset = UNSET,
         throttle_time_ms: int = 0,
-        node_endpoints: list[NodeEndpoint] = UNSET,
+        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
     ) -> None:
         self.responses = [] if responses is UNSET else responses
         self.throttle_time_ms = throttle_time_ms
@@ -112,9 +114,16 @@ class ProduceResponse(Message):
         elif self.node_endpoints:
             raise cannot_carry("nodeEndpoints", version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for topic_produce_response in self.responses:
+            for partition_produce_response in topic_produce_response.partition_responses:
+                if partition_produce_response.error_code:
+                    errors[partition_produce_response.error_code] += 1
+
 
 class TopicProduceResponse(Message):
-    __slots__ = ("name", "topic_id", "partition_responses")
+    FIELDS: ClassVar = ("name", "topic_id", "partition_responses")
+    __slots__ = FIELDS
 
     name: str  # 3-12
     topic_id: bytes  # 13+
@@ -125,7 +134,7 @@ class TopicProduceResponse(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partition_responses: list[PartitionProduceResponse] = UNSET,
+        partition_responses: list[PartitionProduceResponse] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -174,7 +183,8 @@ class TopicProduceResponse(Message):
 
 
 class NodeEndpoint(Message):
-    __slots__ = ("node_id", "host", "port", "rack")
+    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
+    __slots__ = FIELDS
 
     node_id: int
     host: str
@@ -213,7 +223,7 @@ class NodeEndpoint(Message):
 
 
 class PartitionProduceResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "index",
         "error_code",
         "base_offset",
@@ -223,6 +233,7 @@ class PartitionProduceResponse(Message):
         "error_message",
         "current_leader",
     )
+    __slots__ = FIELDS
 
     index: int
     error_code: int
@@ -241,9 +252,9 @@ class PartitionProduceResponse(Message):
         base_offset: int = 0,
         log_append_time_ms: int = -1,
         log_start_offset: int = -1,
-        record_errors: list[BatchIndexAndErrorMessage] = UNSET,
+        record_errors: list[BatchIndexAndErrorMessage] | Unset = UNSET,
         error_message: str | None = None,
-        current_leader: LeaderIdAndEpoch = UNSET,
+        current_leader: LeaderIdAndEpoch | Unset = UNSET,
     ) -> None:
         self.index = index
         self.error_code = error_code
@@ -334,7 +345,8 @@ class PartitionProduceResponse(Message):
 
 
 class BatchIndexAndErrorMessage(Message):
-    __slots__ = ("batch_index", "batch_index_error_message")
+    FIELDS: ClassVar = ("batch_index", "batch_index_error_message")
+    __slots__ = FIELDS
 
     batch_index: int
     batch_index_error_message: str | None
@@ -369,7 +381,8 @@ class BatchIndexAndErrorMessage(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    __slots__ = ("leader_id", "leader_epoch")
+    FIELDS: ClassVar = ("leader_id", "leader_epoch")
+    __slots__ = FIELDS
 
     leader_id: int
     leader_epoch: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IQQT = Struct(">iqqB")
+_IQQT: Final = Struct(">iqqB")
 
 
 class ProducerIdsRecord(Message):
-    __slots__ = ("broker_id", "broker_epoch", "next_producer_id")
+    FIELDS: ClassVar = ("broker_id", "broker_epoch", "next_producer_id")
+    __slots__ = FIELDS
 
-    KEY = 15
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 15
+    VERSIONS: ClassVar = (0, 0)
 
     broker_id: int
     broker_epoch: int

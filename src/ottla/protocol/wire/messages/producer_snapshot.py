@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, pack_uint32
 
-_QHIQIQIQ = Struct(">qhiqiqiq")
+_QHIQIQIQ: Final = Struct(">qhiqiqiq")
 
 
 class ProducerSnapshot(Message):
-    __slots__ = ("crc", "producer_entries")
+    FIELDS: ClassVar = ("crc", "producer_entries")
+    __slots__ = FIELDS
 
-    VERSIONS = (1, 1)
+    VERSIONS: ClassVar = (1, 1)
 
     crc: int
     producer_entries: list[ProducerEntry]
@@ -23,7 +24,7 @@ class ProducerSnapshot(Message):
         self,
         *,
         crc: int = 0,
-        producer_entries: list[ProducerEntry] = UNSET,
+        producer_entries: list[ProducerEntry] | Unset = UNSET,
     ) -> None:
         self.crc = crc
         self.producer_entries = [] if producer_entries is UNSET else producer_entries
@@ -47,7 +48,7 @@ class ProducerSnapshot(Message):
 
 
 class ProducerEntry(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "producer_id",
         "epoch",
         "last_sequence",
@@ -57,6 +58,7 @@ class ProducerEntry(Message):
         "coordinator_epoch",
         "current_txn_first_offset",
     )
+    __slots__ = FIELDS
 
     producer_id: int
     epoch: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_bytes
 
-_UIZB = Struct(">16si?b")
+_UIZB: Final = Struct(">16si?b")
 
 
 class PushTelemetryRequest(Message):
-    __slots__ = ("client_instance_id", "subscription_id", "terminating", "compression_type", "metrics")
+    FIELDS: ClassVar = ("client_instance_id", "subscription_id", "terminating", "compression_type", "metrics")
+    __slots__ = FIELDS
 
-    KEY = 72
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 72
+    VERSIONS: ClassVar = (0, 0)
 
     client_instance_id: bytes
     subscription_id: int

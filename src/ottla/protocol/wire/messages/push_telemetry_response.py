@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IHT = Struct(">ihB")
+_IHT: Final = Struct(">ihB")
 
 
 class PushTelemetryResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code")
+    __slots__ = FIELDS
 
-    KEY = 72
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 72
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -43,3 +45,7 @@ class PushTelemetryResponse(Message):
         if version != 0:
             raise cannot_write(self, version)
         out += _IHT.pack(self.throttle_time_ms, self.error_code, 0)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

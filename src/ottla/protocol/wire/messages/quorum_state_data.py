@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_array, put_compact_string
 
-_IIIQ = Struct(">iiiq")
-_IIIU = Struct(">iii16s")
-_IT = Struct(">iB")
+_IIIQ: Final = Struct(">iiiq")
+_IIIU: Final = Struct(">iii16s")
+_IT: Final = Struct(">iB")
 
 
 class QuorumStateData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "cluster_id",
         "leader_id",
         "leader_epoch",
@@ -23,8 +23,9 @@ class QuorumStateData(Message):
         "applied_offset",
         "current_voters",
     )
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 1)
+    VERSIONS: ClassVar = (0, 1)
 
     cluster_id: str  # 0
     leader_id: int
@@ -43,7 +44,7 @@ class QuorumStateData(Message):
         voted_id: int = -1,
         voted_directory_id: bytes = ZERO_UUID,
         applied_offset: int = 0,
-        current_voters: list[Voter] | None = UNSET,
+        current_voters: list[Voter] | None | Unset = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.leader_id = leader_id
@@ -101,7 +102,8 @@ class QuorumStateData(Message):
 
 
 class Voter(Message):
-    __slots__ = ("voter_id",)
+    FIELDS: ClassVar = ("voter_id",)
+    __slots__ = FIELDS
 
     voter_id: int
 

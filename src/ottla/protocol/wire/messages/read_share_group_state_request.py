@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_string
 
-_IIT = Struct(">iiB")
+_IIT: Final = Struct(">iiB")
 
 
 class ReadShareGroupStateRequest(Message):
-    __slots__ = ("group_id", "topics")
+    FIELDS: ClassVar = ("group_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 84
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 84
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     topics: list[ReadStateData]
@@ -24,7 +25,7 @@ class ReadShareGroupStateRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[ReadStateData] = UNSET,
+        topics: list[ReadStateData] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -50,7 +51,8 @@ class ReadShareGroupStateRequest(Message):
 
 
 class ReadStateData(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -59,7 +61,7 @@ class ReadStateData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -81,7 +83,8 @@ class ReadStateData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition", "leader_epoch")
+    FIELDS: ClassVar = ("partition", "leader_epoch")
+    __slots__ = FIELDS
 
     partition: int
     leader_epoch: int

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,23 +15,24 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH = Struct(">ih")
-_IQ = Struct(">iq")
-_QQBHT = Struct(">qqbhB")
+_IH: Final = Struct(">ih")
+_IQ: Final = Struct(">iq")
+_QQBHT: Final = Struct(">qqbhB")
 
 
 class ReadShareGroupStateResponse(Message):
-    __slots__ = ("results",)
+    FIELDS: ClassVar = ("results",)
+    __slots__ = FIELDS
 
-    KEY = 84
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 84
+    VERSIONS: ClassVar = (0, 0)
 
     results: list[ReadStateResult]
 
     def __init__(
         self,
         *,
-        results: list[ReadStateResult] = UNSET,
+        results: list[ReadStateResult] | Unset = UNSET,
     ) -> None:
         self.results = [] if results is UNSET else results
 
@@ -51,9 +53,16 @@ class ReadShareGroupStateResponse(Message):
             read_state_result.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for read_state_result in self.results:
+            for partition_result in read_state_result.partitions:
+                if partition_result.error_code:
+                    errors[partition_result.error_code] += 1
+
 
 class ReadStateResult(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionResult]
@@ -62,7 +71,7 @@ class ReadStateResult(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionResult] = UNSET,
+        partitions: list[PartitionResult] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -84,7 +93,15 @@ class ReadStateResult(Message):
 
 
 class PartitionResult(Message):
-    __slots__ = ("partition", "error_code", "error_message", "state_epoch", "start_offset", "state_batches")
+    FIELDS: ClassVar = (
+        "partition",
+        "error_code",
+        "error_message",
+        "state_epoch",
+        "start_offset",
+        "state_batches",
+    )
+    __slots__ = FIELDS
 
     partition: int
     error_code: int
@@ -101,7 +118,7 @@ class PartitionResult(Message):
         error_message: str | None = None,
         state_epoch: int = 0,
         start_offset: int = 0,
-        state_batches: list[StateBatch] = UNSET,
+        state_batches: list[StateBatch] | Unset = UNSET,
     ) -> None:
         self.partition = partition
         self.error_code = error_code
@@ -131,7 +148,8 @@ class PartitionResult(Message):
 
 
 class StateBatch(Message):
-    __slots__ = ("first_offset", "last_offset", "delivery_state", "delivery_count")
+    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_state", "delivery_count")
+    __slots__ = FIELDS
 
     first_offset: int
     last_offset: int

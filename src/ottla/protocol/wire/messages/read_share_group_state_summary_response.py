@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,23 +15,24 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH = Struct(">ih")
-_IIQIT = Struct(">iiqiB")
-_IIQT = Struct(">iiqB")
+_IH: Final = Struct(">ih")
+_IIQIT: Final = Struct(">iiqiB")
+_IIQT: Final = Struct(">iiqB")
 
 
 class ReadShareGroupStateSummaryResponse(Message):
-    __slots__ = ("results",)
+    FIELDS: ClassVar = ("results",)
+    __slots__ = FIELDS
 
-    KEY = 87
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 87
+    VERSIONS: ClassVar = (0, 1)
 
     results: list[ReadStateSummaryResult]
 
     def __init__(
         self,
         *,
-        results: list[ReadStateSummaryResult] = UNSET,
+        results: list[ReadStateSummaryResult] | Unset = UNSET,
     ) -> None:
         self.results = [] if results is UNSET else results
 
@@ -51,9 +53,16 @@ class ReadShareGroupStateSummaryResponse(Message):
             read_state_summary_result.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for read_state_summary_result in self.results:
+            for partition_result in read_state_summary_result.partitions:
+                if partition_result.error_code:
+                    errors[partition_result.error_code] += 1
+
 
 class ReadStateSummaryResult(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionResult]
@@ -62,7 +71,7 @@ class ReadStateSummaryResult(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionResult] = UNSET,
+        partitions: list[PartitionResult] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -84,7 +93,7 @@ class ReadStateSummaryResult(Message):
 
 
 class PartitionResult(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition",
         "error_code",
         "error_message",
@@ -93,6 +102,7 @@ class PartitionResult(Message):
         "start_offset",
         "delivery_complete_count",
     )
+    __slots__ = FIELDS
 
     partition: int
     error_code: int

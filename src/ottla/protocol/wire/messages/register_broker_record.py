@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,17 +16,17 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_HHT = Struct(">hhB")
-_IUQ = Struct(">i16sq")
-_IZUQ = Struct(">i?16sq")
-_WHT = Struct(">HhB")
-_ZT = Struct(">?B")
-_ZZ = Struct(">??")
-_ZZT = Struct(">??B")
+_HHT: Final = Struct(">hhB")
+_IUQ: Final = Struct(">i16sq")
+_IZUQ: Final = Struct(">i?16sq")
+_WHT: Final = Struct(">HhB")
+_ZT: Final = Struct(">?B")
+_ZZ: Final = Struct(">??")
+_ZZT: Final = Struct(">??B")
 
 
 class RegisterBrokerRecord(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "broker_id",
         "is_migrating_zk_broker",
         "incarnation_id",
@@ -39,9 +39,10 @@ class RegisterBrokerRecord(Message):
         "log_dirs",
         "cordoned_log_dirs",
     )
+    __slots__ = FIELDS
 
-    KEY = 0
-    VERSIONS = (0, 4)
+    KEY: ClassVar = 0
+    VERSIONS: ClassVar = (0, 4)
 
     broker_id: int
     is_migrating_zk_broker: bool  # 2+
@@ -62,12 +63,12 @@ class RegisterBrokerRecord(Message):
         is_migrating_zk_broker: bool = False,
         incarnation_id: bytes = ZERO_UUID,
         broker_epoch: int = 0,
-        end_points: list[BrokerEndpoint] = UNSET,
-        features: list[BrokerFeature] = UNSET,
+        end_points: list[BrokerEndpoint] | Unset = UNSET,
+        features: list[BrokerFeature] | Unset = UNSET,
         rack: str | None = "",
         fenced: bool = True,
         in_controlled_shutdown: bool = False,
-        log_dirs: list[bytes] = UNSET,
+        log_dirs: list[bytes] | Unset = UNSET,
         cordoned_log_dirs: list[bytes] | None = None,
     ) -> None:
         self.broker_id = broker_id
@@ -208,7 +209,8 @@ class RegisterBrokerRecord(Message):
 
 
 class BrokerEndpoint(Message):
-    __slots__ = ("name", "host", "port", "security_protocol")
+    FIELDS: ClassVar = ("name", "host", "port", "security_protocol")
+    __slots__ = FIELDS
 
     name: str
     host: str
@@ -245,7 +247,8 @@ class BrokerEndpoint(Message):
 
 
 class BrokerFeature(Message):
-    __slots__ = ("name", "min_supported_version", "max_supported_version")
+    FIELDS: ClassVar = ("name", "min_supported_version", "max_supported_version")
+    __slots__ = FIELDS
 
     name: str
     min_supported_version: int

@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_array, put_compact_string
 
-_HHT = Struct(">hhB")
-_IUZ = Struct(">i16s?")
-_WHT = Struct(">HhB")
+_HHT: Final = Struct(">hhB")
+_IUZ: Final = Struct(">i16s?")
+_WHT: Final = Struct(">HhB")
 
 
 class RegisterControllerRecord(Message):
-    __slots__ = ("controller_id", "incarnation_id", "zk_migration_ready", "end_points", "features")
+    FIELDS: ClassVar = ("controller_id", "incarnation_id", "zk_migration_ready", "end_points", "features")
+    __slots__ = FIELDS
 
-    KEY = 27
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 27
+    VERSIONS: ClassVar = (0, 0)
 
     controller_id: int
     incarnation_id: bytes
@@ -31,8 +32,8 @@ class RegisterControllerRecord(Message):
         controller_id: int = 0,
         incarnation_id: bytes = ZERO_UUID,
         zk_migration_ready: bool = False,
-        end_points: list[ControllerEndpoint] = UNSET,
-        features: list[ControllerFeature] = UNSET,
+        end_points: list[ControllerEndpoint] | Unset = UNSET,
+        features: list[ControllerFeature] | Unset = UNSET,
     ) -> None:
         self.controller_id = controller_id
         self.incarnation_id = incarnation_id
@@ -65,7 +66,8 @@ class RegisterControllerRecord(Message):
 
 
 class ControllerEndpoint(Message):
-    __slots__ = ("name", "host", "port", "security_protocol")
+    FIELDS: ClassVar = ("name", "host", "port", "security_protocol")
+    __slots__ = FIELDS
 
     name: str
     host: str
@@ -102,7 +104,8 @@ class ControllerEndpoint(Message):
 
 
 class ControllerFeature(Message):
-    __slots__ = ("name", "min_supported_version", "max_supported_version")
+    FIELDS: ClassVar = ("name", "min_supported_version", "max_supported_version")
+    __slots__ = FIELDS
 
     name: str
     min_supported_version: int

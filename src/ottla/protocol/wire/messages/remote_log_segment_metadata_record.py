@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -19,14 +19,14 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IQT = Struct(">iqB")
-_QQIQQ = Struct(">qqiqq")
-_UIT = Struct(">16siB")
-_UT = Struct(">16sB")
+_IQT: Final = Struct(">iqB")
+_QQIQQ: Final = Struct(">qqiqq")
+_UIT: Final = Struct(">16siB")
+_UT: Final = Struct(">16sB")
 
 
 class RemoteLogSegmentMetadataRecord(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "remote_log_segment_id",
         "start_offset",
         "end_offset",
@@ -40,9 +40,10 @@ class RemoteLogSegmentMetadataRecord(Message):
         "txn_index_empty",
         "last_write_ms",
     )
+    __slots__ = FIELDS
 
-    KEY = 0
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 0
+    VERSIONS: ClassVar = (0, 0)
 
     remote_log_segment_id: RemoteLogSegmentIdEntry
     start_offset: int
@@ -60,13 +61,13 @@ class RemoteLogSegmentMetadataRecord(Message):
     def __init__(
         self,
         *,
-        remote_log_segment_id: RemoteLogSegmentIdEntry = UNSET,
+        remote_log_segment_id: RemoteLogSegmentIdEntry | Unset = UNSET,
         start_offset: int = 0,
         end_offset: int = 0,
         broker_id: int = 0,
         max_timestamp_ms: int = 0,
         event_timestamp_ms: int = 0,
-        segment_leader_epochs: list[SegmentLeaderEpochEntry] = UNSET,
+        segment_leader_epochs: list[SegmentLeaderEpochEntry] | Unset = UNSET,
         segment_size_in_bytes: int = 0,
         custom_metadata: bytes | None = None,
         remote_log_segment_state: int = 0,
@@ -155,7 +156,8 @@ class RemoteLogSegmentMetadataRecord(Message):
 
 
 class RemoteLogSegmentIdEntry(Message):
-    __slots__ = ("topic_id_partition", "id")
+    FIELDS: ClassVar = ("topic_id_partition", "id")
+    __slots__ = FIELDS
 
     topic_id_partition: TopicIdPartitionEntry
     id: bytes
@@ -163,7 +165,7 @@ class RemoteLogSegmentIdEntry(Message):
     def __init__(
         self,
         *,
-        topic_id_partition: TopicIdPartitionEntry = UNSET,
+        topic_id_partition: TopicIdPartitionEntry | Unset = UNSET,
         id: bytes = ZERO_UUID,
     ) -> None:
         self.topic_id_partition = (
@@ -186,7 +188,8 @@ class RemoteLogSegmentIdEntry(Message):
 
 
 class SegmentLeaderEpochEntry(Message):
-    __slots__ = ("leader_epoch", "offset")
+    FIELDS: ClassVar = ("leader_epoch", "offset")
+    __slots__ = FIELDS
 
     leader_epoch: int
     offset: int
@@ -213,7 +216,8 @@ class SegmentLeaderEpochEntry(Message):
 
 
 class TopicIdPartitionEntry(Message):
-    __slots__ = ("name", "id", "partition")
+    FIELDS: ClassVar = ("name", "id", "partition")
+    __slots__ = FIELDS
 
     name: str
     id: bytes

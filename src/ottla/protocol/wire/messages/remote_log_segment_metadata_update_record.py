@@ -3,28 +3,29 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_nullable_bytes, put_compact_string
 
-_BT = Struct(">bB")
-_IQ = Struct(">iq")
-_UIT = Struct(">16siB")
-_UT = Struct(">16sB")
+_BT: Final = Struct(">bB")
+_IQ: Final = Struct(">iq")
+_UIT: Final = Struct(">16siB")
+_UT: Final = Struct(">16sB")
 
 
 class RemoteLogSegmentMetadataUpdateRecord(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "remote_log_segment_id",
         "broker_id",
         "event_timestamp_ms",
         "custom_metadata",
         "remote_log_segment_state",
     )
+    __slots__ = FIELDS
 
-    KEY = 1
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 1
+    VERSIONS: ClassVar = (0, 0)
 
     remote_log_segment_id: RemoteLogSegmentIdEntry
     broker_id: int
@@ -35,7 +36,7 @@ class RemoteLogSegmentMetadataUpdateRecord(Message):
     def __init__(
         self,
         *,
-        remote_log_segment_id: RemoteLogSegmentIdEntry = UNSET,
+        remote_log_segment_id: RemoteLogSegmentIdEntry | Unset = UNSET,
         broker_id: int = 0,
         event_timestamp_ms: int = 0,
         custom_metadata: bytes | None = None,
@@ -72,7 +73,8 @@ class RemoteLogSegmentMetadataUpdateRecord(Message):
 
 
 class RemoteLogSegmentIdEntry(Message):
-    __slots__ = ("topic_id_partition", "id")
+    FIELDS: ClassVar = ("topic_id_partition", "id")
+    __slots__ = FIELDS
 
     topic_id_partition: TopicIdPartitionEntry
     id: bytes
@@ -80,7 +82,7 @@ class RemoteLogSegmentIdEntry(Message):
     def __init__(
         self,
         *,
-        topic_id_partition: TopicIdPartitionEntry = UNSET,
+        topic_id_partition: TopicIdPartitionEntry | Unset = UNSET,
         id: bytes = ZERO_UUID,
     ) -> None:
         self.topic_id_partition = (
@@ -103,7 +105,8 @@ class RemoteLogSegmentIdEntry(Message):
 
 
 class TopicIdPartitionEntry(Message):
-    __slots__ = ("name", "id", "partition")
+    FIELDS: ClassVar = ("name", "id", "partition")
+    __slots__ = FIELDS
 
     name: str
     id: bytes

@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_string
 
-_IQBT = Struct(">iqbB")
-_UIT = Struct(">16siB")
+_IQBT: Final = Struct(">iqbB")
+_UIT: Final = Struct(">16siB")
 
 
 class RemotePartitionDeleteMetadataRecord(Message):
-    __slots__ = ("topic_id_partition", "broker_id", "event_timestamp_ms", "remote_partition_delete_state")
+    FIELDS: ClassVar = (
+        "topic_id_partition",
+        "broker_id",
+        "event_timestamp_ms",
+        "remote_partition_delete_state",
+    )
+    __slots__ = FIELDS
 
-    KEY = 2
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 2
+    VERSIONS: ClassVar = (0, 0)
 
     topic_id_partition: TopicIdPartitionEntry
     broker_id: int
@@ -26,7 +32,7 @@ class RemotePartitionDeleteMetadataRecord(Message):
     def __init__(
         self,
         *,
-        topic_id_partition: TopicIdPartitionEntry = UNSET,
+        topic_id_partition: TopicIdPartitionEntry | Unset = UNSET,
         broker_id: int = 0,
         event_timestamp_ms: int = 0,
         remote_partition_delete_state: int = 0,
@@ -57,7 +63,8 @@ class RemotePartitionDeleteMetadataRecord(Message):
 
 
 class TopicIdPartitionEntry(Message):
-    __slots__ = ("name", "id", "partition")
+    FIELDS: ClassVar = ("name", "id", "partition")
+    __slots__ = FIELDS
 
     name: str
     id: bytes

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader
 
-_UT = Struct(">16sB")
+_UT: Final = Struct(">16sB")
 
 
 class RemoveAccessControlEntryRecord(Message):
-    __slots__ = ("id",)
+    FIELDS: ClassVar = ("id",)
+    __slots__ = FIELDS
 
-    KEY = 19
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 19
+    VERSIONS: ClassVar = (0, 0)
 
     id: bytes
 

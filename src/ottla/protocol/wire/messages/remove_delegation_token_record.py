@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
 
 class RemoveDelegationTokenRecord(Message):
-    __slots__ = ("token_id",)
+    FIELDS: ClassVar = ("token_id",)
+    __slots__ = FIELDS
 
-    KEY = 26
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 26
+    VERSIONS: ClassVar = (0, 0)
 
     token_id: str
 

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_nullable_string
 
-_IUT = Struct(">i16sB")
+_IUT: Final = Struct(">i16sB")
 
 
 class RemoveRaftVoterRequest(Message):
-    __slots__ = ("cluster_id", "voter_id", "voter_directory_id")
+    FIELDS: ClassVar = ("cluster_id", "voter_id", "voter_directory_id")
+    __slots__ = FIELDS
 
-    KEY = 81
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 81
+    VERSIONS: ClassVar = (0, 0)
 
     cluster_id: str | None
     voter_id: int

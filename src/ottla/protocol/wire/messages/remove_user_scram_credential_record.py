@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string
 
-_BT = Struct(">bB")
+_BT: Final = Struct(">bB")
 
 
 class RemoveUserScramCredentialRecord(Message):
-    __slots__ = ("name", "mechanism")
+    FIELDS: ClassVar = ("name", "mechanism")
+    __slots__ = FIELDS
 
-    KEY = 22
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 22
+    VERSIONS: ClassVar = (0, 0)
 
     name: str
     mechanism: int

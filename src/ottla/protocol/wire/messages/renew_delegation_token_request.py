@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int64, put_bytes, put_compact_bytes
 
-_QT = Struct(">qB")
+_QT: Final = Struct(">qB")
 
 
 class RenewDelegationTokenRequest(Message):
-    __slots__ = ("hmac", "renew_period_ms")
+    FIELDS: ClassVar = ("hmac", "renew_period_ms")
+    __slots__ = FIELDS
 
-    KEY = 39
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 39
+    VERSIONS: ClassVar = (1, 2)
 
     hmac: bytes
     renew_period_ms: int

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_HQI = Struct(">hqi")
-_HQIT = Struct(">hqiB")
+_HQI: Final = Struct(">hqi")
+_HQIT: Final = Struct(">hqiB")
 
 
 class RenewDelegationTokenResponse(Message):
-    __slots__ = ("error_code", "expiry_timestamp_ms", "throttle_time_ms")
+    FIELDS: ClassVar = ("error_code", "expiry_timestamp_ms", "throttle_time_ms")
+    __slots__ = FIELDS
 
-    KEY = 39
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 39
+    VERSIONS: ClassVar = (1, 2)
 
     error_code: int
     expiry_timestamp_ms: int
@@ -53,3 +55,7 @@ class RenewDelegationTokenResponse(Message):
             out += _HQIT.pack(self.error_code, self.expiry_timestamp_ms, self.throttle_time_ms, 0)
         else:
             out += _HQI.pack(self.error_code, self.expiry_timestamp_ms, self.throttle_time_ms)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_nullable_string
 
-_HHI = Struct(">hhi")
+_HHI: Final = Struct(">hhi")
 
 
 class RequestHeader(Message):
-    __slots__ = ("request_api_key", "request_api_version", "correlation_id", "client_id")
+    FIELDS: ClassVar = ("request_api_key", "request_api_version", "correlation_id", "client_id")
+    __slots__ = FIELDS
 
-    VERSIONS = (1, 2)
+    VERSIONS: ClassVar = (1, 2)
 
     request_api_key: int
     request_api_version: int

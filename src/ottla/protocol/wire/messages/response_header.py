@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class ResponseHeader(Message):
-    __slots__ = ("correlation_id",)
+    FIELDS: ClassVar = ("correlation_id",)
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 1)
+    VERSIONS: ClassVar = (0, 1)
 
     correlation_id: int
 

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_bytes, put_compact_bytes
 
 
 class SaslAuthenticateRequest(Message):
-    __slots__ = ("auth_bytes",)
+    FIELDS: ClassVar = ("auth_bytes",)
+    __slots__ = FIELDS
 
-    KEY = 36
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 36
+    VERSIONS: ClassVar = (0, 2)
 
     auth_bytes: bytes
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -16,14 +17,15 @@ from ottla.protocol.wire.primitives import (
     put_nullable_string,
 )
 
-_QT = Struct(">qB")
+_QT: Final = Struct(">qB")
 
 
 class SaslAuthenticateResponse(Message):
-    __slots__ = ("error_code", "error_message", "auth_bytes", "session_lifetime_ms")
+    FIELDS: ClassVar = ("error_code", "error_message", "auth_bytes", "session_lifetime_ms")
+    __slots__ = FIELDS
 
-    KEY = 36
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 36
+    VERSIONS: ClassVar = (0, 2)
 
     error_code: int
     error_message: str | None
@@ -79,3 +81,7 @@ class SaslAuthenticateResponse(Message):
             out += _QT.pack(self.session_lifetime_ms, 0)
         elif version >= 1:
             out += pack_int64(self.session_lifetime_ms)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_string
 
 
 class SaslHandshakeRequest(Message):
-    __slots__ = ("mechanism",)
+    FIELDS: ClassVar = ("mechanism",)
+    __slots__ = FIELDS
 
-    KEY = 17
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 17
+    VERSIONS: ClassVar = (0, 1)
 
     mechanism: str
 

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Self
+from collections import defaultdict
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int16, pack_int32, put_string
 
 
 class SaslHandshakeResponse(Message):
-    __slots__ = ("error_code", "mechanisms")
+    FIELDS: ClassVar = ("error_code", "mechanisms")
+    __slots__ = FIELDS
 
-    KEY = 17
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 17
+    VERSIONS: ClassVar = (0, 1)
 
     error_code: int
     mechanisms: list[str]
@@ -21,7 +23,7 @@ class SaslHandshakeResponse(Message):
         self,
         *,
         error_code: int = 0,
-        mechanisms: list[str] = UNSET,
+        mechanisms: list[str] | Unset = UNSET,
     ) -> None:
         self.error_code = error_code
         self.mechanisms = [] if mechanisms is UNSET else mechanisms
@@ -42,3 +44,7 @@ class SaslHandshakeResponse(Message):
         out += pack_int32(len(self.mechanisms))
         for string in self.mechanisms:
             put_string(out, string)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

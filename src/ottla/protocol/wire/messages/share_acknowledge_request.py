@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,15 +16,16 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IZ = Struct(">i?")
-_QQ = Struct(">qq")
+_IZ: Final = Struct(">i?")
+_QQ: Final = Struct(">qq")
 
 
 class ShareAcknowledgeRequest(Message):
-    __slots__ = ("group_id", "member_id", "share_session_epoch", "is_renew_ack", "topics")
+    FIELDS: ClassVar = ("group_id", "member_id", "share_session_epoch", "is_renew_ack", "topics")
+    __slots__ = FIELDS
 
-    KEY = 79
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 79
+    VERSIONS: ClassVar = (1, 2)
 
     group_id: str | None
     member_id: str | None
@@ -39,7 +40,7 @@ class ShareAcknowledgeRequest(Message):
         member_id: str | None = "",
         share_session_epoch: int = 0,
         is_renew_ack: bool = False,
-        topics: list[AcknowledgeTopic] = UNSET,
+        topics: list[AcknowledgeTopic] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -81,7 +82,8 @@ class ShareAcknowledgeRequest(Message):
 
 
 class AcknowledgeTopic(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[AcknowledgePartition]
@@ -90,7 +92,7 @@ class AcknowledgeTopic(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[AcknowledgePartition] = UNSET,
+        partitions: list[AcknowledgePartition] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -112,7 +114,8 @@ class AcknowledgeTopic(Message):
 
 
 class AcknowledgePartition(Message):
-    __slots__ = ("partition_index", "acknowledgement_batches")
+    FIELDS: ClassVar = ("partition_index", "acknowledgement_batches")
+    __slots__ = FIELDS
 
     partition_index: int
     acknowledgement_batches: list[AcknowledgementBatch]
@@ -121,7 +124,7 @@ class AcknowledgePartition(Message):
         self,
         *,
         partition_index: int = 0,
-        acknowledgement_batches: list[AcknowledgementBatch] = UNSET,
+        acknowledgement_batches: list[AcknowledgementBatch] | Unset = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.acknowledgement_batches = [] if acknowledgement_batches is UNSET else acknowledgement_batches
@@ -145,7 +148,8 @@ class AcknowledgePartition(Message):
 
 
 class AcknowledgementBatch(Message):
-    __slots__ = ("first_offset", "last_offset", "acknowledge_types")
+    FIELDS: ClassVar = ("first_offset", "last_offset", "acknowledge_types")
+    __slots__ = FIELDS
 
     first_offset: int
     last_offset: int
@@ -156,7 +160,7 @@ class AcknowledgementBatch(Message):
         *,
         first_offset: int = 0,
         last_offset: int = 0,
-        acknowledge_types: list[int] = UNSET,
+        acknowledge_types: list[int] | Unset = UNSET,
     ) -> None:
         self.first_offset = first_offset
         self.last_offset = last_offset

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,12 +17,12 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_IIT = Struct(">iiB")
+_IH: Final = Struct(">ih")
+_IIT: Final = Struct(">iiB")
 
 
 class ShareAcknowledgeResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -29,9 +30,10 @@ class ShareAcknowledgeResponse(Message):
         "responses",
         "node_endpoints",
     )
+    __slots__ = FIELDS
 
-    KEY = 79
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 79
+    VERSIONS: ClassVar = (1, 2)
 
     throttle_time_ms: int
     error_code: int
@@ -47,8 +49,8 @@ class ShareAcknowledgeResponse(Message):
         error_code: int = 0,
         error_message: str | None = None,
         acquisition_lock_timeout_ms: int = 0,
-        responses: list[ShareAcknowledgeTopicResponse] = UNSET,
-        node_endpoints: list[NodeEndpoint] = UNSET,
+        responses: list[ShareAcknowledgeTopicResponse] | Unset = UNSET,
+        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -90,9 +92,18 @@ class ShareAcknowledgeResponse(Message):
             node_endpoint.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for share_acknowledge_topic_response in self.responses:
+            for partition_data in share_acknowledge_topic_response.partitions:
+                if partition_data.error_code:
+                    errors[partition_data.error_code] += 1
+
 
 class ShareAcknowledgeTopicResponse(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -101,7 +112,7 @@ class ShareAcknowledgeTopicResponse(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -123,7 +134,8 @@ class ShareAcknowledgeTopicResponse(Message):
 
 
 class NodeEndpoint(Message):
-    __slots__ = ("node_id", "host", "port", "rack")
+    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
+    __slots__ = FIELDS
 
     node_id: int
     host: str
@@ -162,7 +174,8 @@ class NodeEndpoint(Message):
 
 
 class PartitionData(Message):
-    __slots__ = ("partition_index", "error_code", "error_message", "current_leader")
+    FIELDS: ClassVar = ("partition_index", "error_code", "error_message", "current_leader")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -175,7 +188,7 @@ class PartitionData(Message):
         partition_index: int = 0,
         error_code: int = 0,
         error_message: str | None = None,
-        current_leader: LeaderIdAndEpoch = UNSET,
+        current_leader: LeaderIdAndEpoch | Unset = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
@@ -199,7 +212,8 @@ class PartitionData(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    __slots__ = ("leader_id", "leader_epoch")
+    FIELDS: ClassVar = ("leader_id", "leader_epoch")
+    __slots__ = FIELDS
 
     leader_id: int
     leader_epoch: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -17,13 +17,13 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IIIIII = Struct(">iiiiii")
-_IIIIIIBZ = Struct(">iiiiiib?")
-_QQ = Struct(">qq")
+_IIIIII: Final = Struct(">iiiiii")
+_IIIIIIBZ: Final = Struct(">iiiiiib?")
+_QQ: Final = Struct(">qq")
 
 
 class ShareFetchRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "group_id",
         "member_id",
         "share_session_epoch",
@@ -37,9 +37,10 @@ class ShareFetchRequest(Message):
         "topics",
         "forgotten_topics_data",
     )
+    __slots__ = FIELDS
 
-    KEY = 78
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 78
+    VERSIONS: ClassVar = (1, 2)
 
     group_id: str | None
     member_id: str | None
@@ -67,8 +68,8 @@ class ShareFetchRequest(Message):
         batch_size: int = 0,
         share_acquire_mode: int = 0,
         is_renew_ack: bool = False,
-        topics: list[FetchTopic] = UNSET,
-        forgotten_topics_data: list[ForgottenTopic] = UNSET,
+        topics: list[FetchTopic] | Unset = UNSET,
+        forgotten_topics_data: list[ForgottenTopic] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -156,7 +157,8 @@ class ShareFetchRequest(Message):
 
 
 class FetchTopic(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[FetchPartition]
@@ -165,7 +167,7 @@ class FetchTopic(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[FetchPartition] = UNSET,
+        partitions: list[FetchPartition] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -187,7 +189,8 @@ class FetchTopic(Message):
 
 
 class ForgottenTopic(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[int]
@@ -196,7 +199,7 @@ class ForgottenTopic(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -216,7 +219,8 @@ class ForgottenTopic(Message):
 
 
 class FetchPartition(Message):
-    __slots__ = ("partition_index", "partition_max_bytes", "acknowledgement_batches")
+    FIELDS: ClassVar = ("partition_index", "partition_max_bytes", "acknowledgement_batches")
+    __slots__ = FIELDS
 
     partition_index: int
     partition_max_bytes: int  # none
@@ -227,7 +231,7 @@ class FetchPartition(Message):
         *,
         partition_index: int = 0,
         partition_max_bytes: int = 0,
-        acknowledgement_batches: list[AcknowledgementBatch] = UNSET,
+        acknowledgement_batches: list[AcknowledgementBatch] | Unset = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.partition_max_bytes = partition_max_bytes
@@ -255,7 +259,8 @@ class FetchPartition(Message):
 
 
 class AcknowledgementBatch(Message):
-    __slots__ = ("first_offset", "last_offset", "acknowledge_types")
+    FIELDS: ClassVar = ("first_offset", "last_offset", "acknowledge_types")
+    __slots__ = FIELDS
 
     first_offset: int
     last_offset: int
@@ -266,7 +271,7 @@ class AcknowledgementBatch(Message):
         *,
         first_offset: int = 0,
         last_offset: int = 0,
-        acknowledge_types: list[int] = UNSET,
+        acknowledge_types: list[int] | Unset = UNSET,
     ) -> None:
         self.first_offset = first_offset
         self.last_offset = last_offset

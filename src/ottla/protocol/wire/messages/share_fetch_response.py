@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,13 +19,13 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_IIT = Struct(">iiB")
-_QQHT = Struct(">qqhB")
+_IH: Final = Struct(">ih")
+_IIT: Final = Struct(">iiB")
+_QQHT: Final = Struct(">qqhB")
 
 
 class ShareFetchResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -32,9 +33,10 @@ class ShareFetchResponse(Message):
         "responses",
         "node_endpoints",
     )
+    __slots__ = FIELDS
 
-    KEY = 78
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 78
+    VERSIONS: ClassVar = (1, 2)
 
     throttle_time_ms: int
     error_code: int
@@ -50,8 +52,8 @@ class ShareFetchResponse(Message):
         error_code: int = 0,
         error_message: str | None = None,
         acquisition_lock_timeout_ms: int = 0,
-        responses: list[ShareFetchableTopicResponse] = UNSET,
-        node_endpoints: list[NodeEndpoint] = UNSET,
+        responses: list[ShareFetchableTopicResponse] | Unset = UNSET,
+        node_endpoints: list[NodeEndpoint] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -89,9 +91,18 @@ class ShareFetchResponse(Message):
             node_endpoint.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for share_fetchable_topic_response in self.responses:
+            for partition_data in share_fetchable_topic_response.partitions:
+                if partition_data.error_code:
+                    errors[partition_data.error_code] += 1
+
 
 class ShareFetchableTopicResponse(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -100,7 +111,7 @@ class ShareFetchableTopicResponse(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -122,7 +133,8 @@ class ShareFetchableTopicResponse(Message):
 
 
 class NodeEndpoint(Message):
-    __slots__ = ("node_id", "host", "port", "rack")
+    FIELDS: ClassVar = ("node_id", "host", "port", "rack")
+    __slots__ = FIELDS
 
     node_id: int
     host: str
@@ -161,7 +173,7 @@ class NodeEndpoint(Message):
 
 
 class PartitionData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_index",
         "error_code",
         "error_message",
@@ -171,6 +183,7 @@ class PartitionData(Message):
         "records",
         "acquired_records",
     )
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int
@@ -189,9 +202,9 @@ class PartitionData(Message):
         error_message: str | None = None,
         acknowledge_error_code: int = 0,
         acknowledge_error_message: str | None = None,
-        current_leader: LeaderIdAndEpoch = UNSET,
+        current_leader: LeaderIdAndEpoch | Unset = UNSET,
         records: bytes | bytearray | memoryview = b"",
-        acquired_records: list[AcquiredRecords] = UNSET,
+        acquired_records: list[AcquiredRecords] | Unset = UNSET,
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
@@ -229,7 +242,8 @@ class PartitionData(Message):
 
 
 class LeaderIdAndEpoch(Message):
-    __slots__ = ("leader_id", "leader_epoch")
+    FIELDS: ClassVar = ("leader_id", "leader_epoch")
+    __slots__ = FIELDS
 
     leader_id: int
     leader_epoch: int
@@ -256,7 +270,8 @@ class LeaderIdAndEpoch(Message):
 
 
 class AcquiredRecords(Message):
-    __slots__ = ("first_offset", "last_offset", "delivery_count")
+    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_count")
+    __slots__ = FIELDS
 
     first_offset: int
     last_offset: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_int32s
 
-_IIB = Struct(">iib")
+_IIB: Final = Struct(">iib")
 
 
 class ShareGroupCurrentMemberAssignmentValue(Message):
-    __slots__ = ("member_epoch", "previous_member_epoch", "state", "assigned_partitions")
+    FIELDS: ClassVar = ("member_epoch", "previous_member_epoch", "state", "assigned_partitions")
+    __slots__ = FIELDS
 
-    KEY = 14
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 14
+    VERSIONS: ClassVar = (0, 0)
 
     member_epoch: int
     previous_member_epoch: int
@@ -28,7 +29,7 @@ class ShareGroupCurrentMemberAssignmentValue(Message):
         member_epoch: int = 0,
         previous_member_epoch: int = 0,
         state: int = 0,
-        assigned_partitions: list[TopicPartitions] = UNSET,
+        assigned_partitions: list[TopicPartitions] | Unset = UNSET,
     ) -> None:
         self.member_epoch = member_epoch
         self.previous_member_epoch = previous_member_epoch
@@ -58,7 +59,8 @@ class ShareGroupCurrentMemberAssignmentValue(Message):
 
 
 class TopicPartitions(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[int]
@@ -67,7 +69,7 @@ class TopicPartitions(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions

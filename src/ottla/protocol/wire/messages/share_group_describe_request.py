@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_ZT = Struct(">?B")
+_ZT: Final = Struct(">?B")
 
 
 class ShareGroupDescribeRequest(Message):
-    __slots__ = ("group_ids", "include_authorized_operations")
+    FIELDS: ClassVar = ("group_ids", "include_authorized_operations")
+    __slots__ = FIELDS
 
-    KEY = 77
-    VERSIONS = (1, 1)
+    KEY: ClassVar = 77
+    VERSIONS: ClassVar = (1, 1)
 
     group_ids: list[str]
     include_authorized_operations: bool
@@ -23,7 +24,7 @@ class ShareGroupDescribeRequest(Message):
     def __init__(
         self,
         *,
-        group_ids: list[str] = UNSET,
+        group_ids: list[str] | Unset = UNSET,
         include_authorized_operations: bool = False,
     ) -> None:
         self.group_ids = [] if group_ids is UNSET else group_ids

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,15 +19,16 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_II = Struct(">ii")
-_IT = Struct(">iB")
+_II: Final = Struct(">ii")
+_IT: Final = Struct(">iB")
 
 
 class ShareGroupDescribeResponse(Message):
-    __slots__ = ("throttle_time_ms", "groups")
+    FIELDS: ClassVar = ("throttle_time_ms", "groups")
+    __slots__ = FIELDS
 
-    KEY = 77
-    VERSIONS = (1, 1)
+    KEY: ClassVar = 77
+    VERSIONS: ClassVar = (1, 1)
 
     throttle_time_ms: int
     groups: list[DescribedGroup]
@@ -35,7 +37,7 @@ class ShareGroupDescribeResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        groups: list[DescribedGroup] = UNSET,
+        groups: list[DescribedGroup] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.groups = [] if groups is UNSET else groups
@@ -59,9 +61,14 @@ class ShareGroupDescribeResponse(Message):
             described_group.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for described_group in self.groups:
+            if described_group.error_code:
+                errors[described_group.error_code] += 1
+
 
 class DescribedGroup(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "error_message",
         "group_id",
@@ -72,6 +79,7 @@ class DescribedGroup(Message):
         "members",
         "authorized_operations",
     )
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None
@@ -93,7 +101,7 @@ class DescribedGroup(Message):
         group_epoch: int = 0,
         assignment_epoch: int = 0,
         assignor_name: str = "",
-        members: list[Member] = UNSET,
+        members: list[Member] | Unset = UNSET,
         authorized_operations: int = -2147483648,
     ) -> None:
         self.error_code = error_code
@@ -135,7 +143,7 @@ class DescribedGroup(Message):
 
 
 class Member(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "member_id",
         "rack_id",
         "member_epoch",
@@ -144,6 +152,7 @@ class Member(Message):
         "subscribed_topic_names",
         "assignment",
     )
+    __slots__ = FIELDS
 
     member_id: str
     rack_id: str | None
@@ -161,8 +170,8 @@ class Member(Message):
         member_epoch: int = 0,
         client_id: str = "",
         client_host: str = "",
-        subscribed_topic_names: list[str] = UNSET,
-        assignment: Assignment = UNSET,
+        subscribed_topic_names: list[str] | Unset = UNSET,
+        assignment: Assignment | Unset = UNSET,
     ) -> None:
         self.member_id = member_id
         self.rack_id = rack_id
@@ -199,14 +208,15 @@ class Member(Message):
 
 
 class Assignment(Message):
-    __slots__ = ("topic_partitions",)
+    FIELDS: ClassVar = ("topic_partitions",)
+    __slots__ = FIELDS
 
     topic_partitions: list[TopicPartitions]
 
     def __init__(
         self,
         *,
-        topic_partitions: list[TopicPartitions] = UNSET,
+        topic_partitions: list[TopicPartitions] | Unset = UNSET,
     ) -> None:
         self.topic_partitions = [] if topic_partitions is UNSET else topic_partitions
 
@@ -225,7 +235,8 @@ class Assignment(Message):
 
 
 class TopicPartitions(Message):
-    __slots__ = ("topic_id", "topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_id", "topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     topic_name: str
@@ -236,7 +247,7 @@ class TopicPartitions(Message):
         *,
         topic_id: bytes = ZERO_UUID,
         topic_name: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.topic_name = topic_name

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -15,10 +15,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class ShareGroupHeartbeatRequest(Message):
-    __slots__ = ("group_id", "member_id", "member_epoch", "rack_id", "subscribed_topic_names")
+    FIELDS: ClassVar = ("group_id", "member_id", "member_epoch", "rack_id", "subscribed_topic_names")
+    __slots__ = FIELDS
 
-    KEY = 76
-    VERSIONS = (1, 1)
+    KEY: ClassVar = 76
+    VERSIONS: ClassVar = (1, 1)
 
     group_id: str
     member_id: str

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     put_compact_array,
@@ -14,10 +14,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class ShareGroupMemberMetadataValue(Message):
-    __slots__ = ("rack_id", "client_id", "client_host", "subscribed_topic_names")
+    FIELDS: ClassVar = ("rack_id", "client_id", "client_host", "subscribed_topic_names")
+    __slots__ = FIELDS
 
-    KEY = 10
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 10
+    VERSIONS: ClassVar = (0, 0)
 
     rack_id: str | None
     client_id: str
@@ -30,7 +31,7 @@ class ShareGroupMemberMetadataValue(Message):
         rack_id: str | None = "",
         client_id: str = "",
         client_host: str = "",
-        subscribed_topic_names: list[str] = UNSET,
+        subscribed_topic_names: list[str] | Unset = UNSET,
     ) -> None:
         self.rack_id = rack_id
         self.client_id = client_id

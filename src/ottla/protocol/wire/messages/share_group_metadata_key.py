@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_string
 
 
 class ShareGroupMetadataKey(Message):
-    __slots__ = ("group_id",)
+    FIELDS: ClassVar = ("group_id",)
+    __slots__ = FIELDS
 
-    KEY = 11
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 11
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
 

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IQT = Struct(">iqB")
+_IQT: Final = Struct(">iqB")
 
 
 class ShareGroupMetadataValue(Message):
-    __slots__ = ("epoch", "metadata_hash")
+    FIELDS: ClassVar = ("epoch", "metadata_hash")
+    __slots__ = FIELDS
 
-    KEY = 11
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 11
+    VERSIONS: ClassVar = (0, 0)
 
     epoch: int
     metadata_hash: int

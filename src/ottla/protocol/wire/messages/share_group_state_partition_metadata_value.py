@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,10 +16,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class ShareGroupStatePartitionMetadataValue(Message):
-    __slots__ = ("initializing_topics", "initialized_topics", "deleting_topics")
+    FIELDS: ClassVar = ("initializing_topics", "initialized_topics", "deleting_topics")
+    __slots__ = FIELDS
 
-    KEY = 15
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 15
+    VERSIONS: ClassVar = (0, 0)
 
     initializing_topics: list[TopicPartitionsInfo]
     initialized_topics: list[TopicPartitionsInfo]
@@ -28,9 +29,9 @@ class ShareGroupStatePartitionMetadataValue(Message):
     def __init__(
         self,
         *,
-        initializing_topics: list[TopicPartitionsInfo] = UNSET,
-        initialized_topics: list[TopicPartitionsInfo] = UNSET,
-        deleting_topics: list[TopicInfo] = UNSET,
+        initializing_topics: list[TopicPartitionsInfo] | Unset = UNSET,
+        initialized_topics: list[TopicPartitionsInfo] | Unset = UNSET,
+        deleting_topics: list[TopicInfo] | Unset = UNSET,
     ) -> None:
         self.initializing_topics = [] if initializing_topics is UNSET else initializing_topics
         self.initialized_topics = [] if initialized_topics is UNSET else initialized_topics
@@ -67,7 +68,8 @@ class ShareGroupStatePartitionMetadataValue(Message):
 
 
 class TopicPartitionsInfo(Message):
-    __slots__ = ("topic_id", "topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_id", "topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     topic_name: str
@@ -78,7 +80,7 @@ class TopicPartitionsInfo(Message):
         *,
         topic_id: bytes = ZERO_UUID,
         topic_name: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.topic_name = topic_name
@@ -101,7 +103,8 @@ class TopicPartitionsInfo(Message):
 
 
 class TopicInfo(Message):
-    __slots__ = ("topic_id", "topic_name")
+    FIELDS: ClassVar = ("topic_id", "topic_name")
+    __slots__ = FIELDS
 
     topic_id: bytes
     topic_name: str

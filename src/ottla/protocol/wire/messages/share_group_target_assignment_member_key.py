@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_string
 
 
 class ShareGroupTargetAssignmentMemberKey(Message):
-    __slots__ = ("group_id", "member_id")
+    FIELDS: ClassVar = ("group_id", "member_id")
+    __slots__ = FIELDS
 
-    KEY = 13
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 13
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     member_id: str

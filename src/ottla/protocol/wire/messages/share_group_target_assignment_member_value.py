@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_int32s
 
 
 class ShareGroupTargetAssignmentMemberValue(Message):
-    __slots__ = ("topic_partitions",)
+    FIELDS: ClassVar = ("topic_partitions",)
+    __slots__ = FIELDS
 
-    KEY = 13
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 13
+    VERSIONS: ClassVar = (0, 0)
 
     topic_partitions: list[TopicPartition]
 
     def __init__(
         self,
         *,
-        topic_partitions: list[TopicPartition] = UNSET,
+        topic_partitions: list[TopicPartition] | Unset = UNSET,
     ) -> None:
         self.topic_partitions = [] if topic_partitions is UNSET else topic_partitions
 
@@ -42,7 +43,8 @@ class ShareGroupTargetAssignmentMemberValue(Message):
 
 
 class TopicPartition(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[int]
@@ -51,7 +53,7 @@ class TopicPartition(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions

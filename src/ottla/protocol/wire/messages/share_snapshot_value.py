@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_tags
 
-_IIIQQQ = Struct(">iiiqqq")
-_QQBHT = Struct(">qqbhB")
+_IIIQQQ: Final = Struct(">iiiqqq")
+_QQBHT: Final = Struct(">qqbhB")
 
 
 class ShareSnapshotValue(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "snapshot_epoch",
         "state_epoch",
         "leader_epoch",
@@ -23,9 +23,10 @@ class ShareSnapshotValue(Message):
         "write_timestamp",
         "state_batches",
     )
+    __slots__ = FIELDS
 
-    KEY = 0
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 0
+    VERSIONS: ClassVar = (0, 0)
 
     snapshot_epoch: int
     state_epoch: int
@@ -46,7 +47,7 @@ class ShareSnapshotValue(Message):
         delivery_complete_count: int = -1,
         create_timestamp: int = 0,
         write_timestamp: int = 0,
-        state_batches: list[StateBatch] = UNSET,
+        state_batches: list[StateBatch] | Unset = UNSET,
     ) -> None:
         self.snapshot_epoch = snapshot_epoch
         self.state_epoch = state_epoch
@@ -109,7 +110,8 @@ class ShareSnapshotValue(Message):
 
 
 class StateBatch(Message):
-    __slots__ = ("first_offset", "last_offset", "delivery_state", "delivery_count")
+    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_state", "delivery_count")
+    __slots__ = FIELDS
 
     first_offset: int
     last_offset: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_string
 
-_UI = Struct(">16si")
+_UI: Final = Struct(">16si")
 
 
 class ShareUpdateKey(Message):
-    __slots__ = ("group_id", "topic_id", "partition")
+    FIELDS: ClassVar = ("group_id", "topic_id", "partition")
+    __slots__ = FIELDS
 
-    KEY = 1
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 1
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     topic_id: bytes

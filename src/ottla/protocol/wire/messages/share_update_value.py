@@ -3,20 +3,27 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_tags
 
-_IIQ = Struct(">iiq")
-_QQBHT = Struct(">qqbhB")
+_IIQ: Final = Struct(">iiq")
+_QQBHT: Final = Struct(">qqbhB")
 
 
 class ShareUpdateValue(Message):
-    __slots__ = ("snapshot_epoch", "leader_epoch", "start_offset", "delivery_complete_count", "state_batches")
+    FIELDS: ClassVar = (
+        "snapshot_epoch",
+        "leader_epoch",
+        "start_offset",
+        "delivery_complete_count",
+        "state_batches",
+    )
+    __slots__ = FIELDS
 
-    KEY = 1
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 1
+    VERSIONS: ClassVar = (0, 0)
 
     snapshot_epoch: int
     leader_epoch: int
@@ -31,7 +38,7 @@ class ShareUpdateValue(Message):
         leader_epoch: int = 0,
         start_offset: int = 0,
         delivery_complete_count: int = -1,
-        state_batches: list[StateBatch] = UNSET,
+        state_batches: list[StateBatch] | Unset = UNSET,
     ) -> None:
         self.snapshot_epoch = snapshot_epoch
         self.leader_epoch = leader_epoch
@@ -77,7 +84,8 @@ class ShareUpdateValue(Message):
 
 
 class StateBatch(Message):
-    __slots__ = ("first_offset", "last_offset", "delivery_state", "delivery_count")
+    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_state", "delivery_count")
+    __slots__ = FIELDS
 
     first_offset: int
     last_offset: int

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_HQT = Struct(">hqB")
+_HQT: Final = Struct(">hqB")
 
 
 class SnapshotHeaderRecord(Message):
-    __slots__ = ("version", "last_contained_log_timestamp")
+    FIELDS: ClassVar = ("version", "last_contained_log_timestamp")
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 0)
+    VERSIONS: ClassVar = (0, 0)
 
     version: int
     last_contained_log_timestamp: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     put_compact_array,
@@ -14,11 +14,11 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_IIB = Struct(">iib")
+_IIB: Final = Struct(">iib")
 
 
 class StreamsGroupCurrentMemberAssignmentValue(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "member_epoch",
         "previous_member_epoch",
         "state",
@@ -29,9 +29,10 @@ class StreamsGroupCurrentMemberAssignmentValue(Message):
         "standby_tasks_pending_revocation",
         "warmup_tasks_pending_revocation",
     )
+    __slots__ = FIELDS
 
-    KEY = 22
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 22
+    VERSIONS: ClassVar = (0, 0)
 
     member_epoch: int
     previous_member_epoch: int
@@ -49,12 +50,12 @@ class StreamsGroupCurrentMemberAssignmentValue(Message):
         member_epoch: int = 0,
         previous_member_epoch: int = 0,
         state: int = 0,
-        active_tasks: list[TaskIds] = UNSET,
-        standby_tasks: list[TaskIds] = UNSET,
-        warmup_tasks: list[TaskIds] = UNSET,
-        active_tasks_pending_revocation: list[TaskIds] = UNSET,
-        standby_tasks_pending_revocation: list[TaskIds] = UNSET,
-        warmup_tasks_pending_revocation: list[TaskIds] = UNSET,
+        active_tasks: list[TaskIds] | Unset = UNSET,
+        standby_tasks: list[TaskIds] | Unset = UNSET,
+        warmup_tasks: list[TaskIds] | Unset = UNSET,
+        active_tasks_pending_revocation: list[TaskIds] | Unset = UNSET,
+        standby_tasks_pending_revocation: list[TaskIds] | Unset = UNSET,
+        warmup_tasks_pending_revocation: list[TaskIds] | Unset = UNSET,
     ) -> None:
         self.member_epoch = member_epoch
         self.previous_member_epoch = previous_member_epoch
@@ -119,7 +120,8 @@ class StreamsGroupCurrentMemberAssignmentValue(Message):
 
 
 class TaskIds(Message):
-    __slots__ = ("subtopology_id", "partitions", "assignment_epochs")
+    FIELDS: ClassVar = ("subtopology_id", "partitions", "assignment_epochs")
+    __slots__ = FIELDS
 
     subtopology_id: str
     partitions: list[int]
@@ -129,8 +131,8 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] = UNSET,
-        assignment_epochs: list[int] | None = UNSET,
+        partitions: list[int] | Unset = UNSET,
+        assignment_epochs: list[int] | None | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions

@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_string
 
-_ZT = Struct(">?B")
-_ZZT = Struct(">??B")
+_ZT: Final = Struct(">?B")
+_ZZT: Final = Struct(">??B")
 
 
 class StreamsGroupDescribeRequest(Message):
-    __slots__ = ("group_ids", "include_authorized_operations", "include_topology_description")
+    FIELDS: ClassVar = ("group_ids", "include_authorized_operations", "include_topology_description")
+    __slots__ = FIELDS
 
-    KEY = 89
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 89
+    VERSIONS: ClassVar = (0, 1)
 
     group_ids: list[str]
     include_authorized_operations: bool
@@ -25,7 +26,7 @@ class StreamsGroupDescribeRequest(Message):
     def __init__(
         self,
         *,
-        group_ids: list[str] = UNSET,
+        group_ids: list[str] | Unset = UNSET,
         include_authorized_operations: bool = False,
         include_topology_description: bool = False,
     ) -> None:

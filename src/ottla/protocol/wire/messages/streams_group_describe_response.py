@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -17,18 +18,19 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_II = Struct(">ii")
-_IQT = Struct(">iqB")
-_WT = Struct(">HB")
-_ZT = Struct(">?B")
+_IH: Final = Struct(">ih")
+_II: Final = Struct(">ii")
+_IQT: Final = Struct(">iqB")
+_WT: Final = Struct(">HB")
+_ZT: Final = Struct(">?B")
 
 
 class StreamsGroupDescribeResponse(Message):
-    __slots__ = ("throttle_time_ms", "groups")
+    FIELDS: ClassVar = ("throttle_time_ms", "groups")
+    __slots__ = FIELDS
 
-    KEY = 89
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 89
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     groups: list[DescribedGroup]
@@ -37,7 +39,7 @@ class StreamsGroupDescribeResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        groups: list[DescribedGroup] = UNSET,
+        groups: list[DescribedGroup] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.groups = [] if groups is UNSET else groups
@@ -61,9 +63,14 @@ class StreamsGroupDescribeResponse(Message):
             described_group.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for described_group in self.groups:
+            if described_group.error_code:
+                errors[described_group.error_code] += 1
+
 
 class DescribedGroup(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "error_code",
         "error_message",
         "group_id",
@@ -77,6 +84,7 @@ class DescribedGroup(Message):
         "topology_description_status",
         "assignor_name",
     )
+    __slots__ = FIELDS
 
     error_code: int
     error_message: str | None
@@ -101,7 +109,7 @@ class DescribedGroup(Message):
         group_epoch: int = 0,
         assignment_epoch: int = 0,
         topology: Topology | None = None,
-        members: list[Member] = UNSET,
+        members: list[Member] | Unset = UNSET,
         authorized_operations: int = -2147483648,
         topology_description: TopologyDescription | None = None,
         topology_description_status: int = 0,
@@ -174,7 +182,8 @@ class DescribedGroup(Message):
 
 
 class Topology(Message):
-    __slots__ = ("epoch", "subtopologies")
+    FIELDS: ClassVar = ("epoch", "subtopologies")
+    __slots__ = FIELDS
 
     epoch: int
     subtopologies: list[Subtopology] | None
@@ -212,7 +221,7 @@ class Topology(Message):
 
 
 class Member(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "member_id",
         "member_epoch",
         "instance_id",
@@ -229,6 +238,7 @@ class Member(Message):
         "target_assignment",
         "is_classic",
     )
+    __slots__ = FIELDS
 
     member_id: str
     member_epoch: int
@@ -258,11 +268,11 @@ class Member(Message):
         topology_epoch: int = 0,
         process_id: str = "",
         user_endpoint: Endpoint | None = None,
-        client_tags: list[KeyValue] = UNSET,
-        task_offsets: list[TaskOffset] = UNSET,
-        task_end_offsets: list[TaskOffset] = UNSET,
-        assignment: Assignment = UNSET,
-        target_assignment: Assignment = UNSET,
+        client_tags: list[KeyValue] | Unset = UNSET,
+        task_offsets: list[TaskOffset] | Unset = UNSET,
+        task_end_offsets: list[TaskOffset] | Unset = UNSET,
+        assignment: Assignment | Unset = UNSET,
+        target_assignment: Assignment | Unset = UNSET,
         is_classic: bool = False,
     ) -> None:
         self.member_id = member_id
@@ -332,7 +342,8 @@ class Member(Message):
 
 
 class TopologyDescription(Message):
-    __slots__ = ("subtopologies", "global_stores")
+    FIELDS: ClassVar = ("subtopologies", "global_stores")
+    __slots__ = FIELDS
 
     subtopologies: list[TopologyDescriptionSubtopology]
     global_stores: list[TopologyDescriptionGlobalStore]
@@ -340,8 +351,8 @@ class TopologyDescription(Message):
     def __init__(
         self,
         *,
-        subtopologies: list[TopologyDescriptionSubtopology] = UNSET,
-        global_stores: list[TopologyDescriptionGlobalStore] = UNSET,
+        subtopologies: list[TopologyDescriptionSubtopology] | Unset = UNSET,
+        global_stores: list[TopologyDescriptionGlobalStore] | Unset = UNSET,
     ) -> None:
         self.subtopologies = [] if subtopologies is UNSET else subtopologies
         self.global_stores = [] if global_stores is UNSET else global_stores
@@ -369,13 +380,14 @@ class TopologyDescription(Message):
 
 
 class Subtopology(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "subtopology_id",
         "source_topics",
         "repartition_sink_topics",
         "state_changelog_topics",
         "repartition_source_topics",
     )
+    __slots__ = FIELDS
 
     subtopology_id: str
     source_topics: list[str]
@@ -387,10 +399,10 @@ class Subtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        source_topics: list[str] = UNSET,
-        repartition_sink_topics: list[str] = UNSET,
-        state_changelog_topics: list[TopicInfo] = UNSET,
-        repartition_source_topics: list[TopicInfo] = UNSET,
+        source_topics: list[str] | Unset = UNSET,
+        repartition_sink_topics: list[str] | Unset = UNSET,
+        state_changelog_topics: list[TopicInfo] | Unset = UNSET,
+        repartition_source_topics: list[TopicInfo] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.source_topics = [] if source_topics is UNSET else source_topics
@@ -431,7 +443,8 @@ class Subtopology(Message):
 
 
 class Endpoint(Message):
-    __slots__ = ("host", "port")
+    FIELDS: ClassVar = ("host", "port")
+    __slots__ = FIELDS
 
     host: str
     port: int
@@ -460,7 +473,8 @@ class Endpoint(Message):
 
 
 class KeyValue(Message):
-    __slots__ = ("key", "value")
+    FIELDS: ClassVar = ("key", "value")
+    __slots__ = FIELDS
 
     key: str
     value: str
@@ -489,7 +503,8 @@ class KeyValue(Message):
 
 
 class TaskOffset(Message):
-    __slots__ = ("subtopology_id", "partition", "offset")
+    FIELDS: ClassVar = ("subtopology_id", "partition", "offset")
+    __slots__ = FIELDS
 
     subtopology_id: str
     partition: int
@@ -521,7 +536,8 @@ class TaskOffset(Message):
 
 
 class Assignment(Message):
-    __slots__ = ("active_tasks", "standby_tasks", "warmup_tasks")
+    FIELDS: ClassVar = ("active_tasks", "standby_tasks", "warmup_tasks")
+    __slots__ = FIELDS
 
     active_tasks: list[TaskIds]
     standby_tasks: list[TaskIds]
@@ -530,9 +546,9 @@ class Assignment(Message):
     def __init__(
         self,
         *,
-        active_tasks: list[TaskIds] = UNSET,
-        standby_tasks: list[TaskIds] = UNSET,
-        warmup_tasks: list[TaskIds] = UNSET,
+        active_tasks: list[TaskIds] | Unset = UNSET,
+        standby_tasks: list[TaskIds] | Unset = UNSET,
+        warmup_tasks: list[TaskIds] | Unset = UNSET,
     ) -> None:
         self.active_tasks = [] if active_tasks is UNSET else active_tasks
         self.standby_tasks = [] if standby_tasks is UNSET else standby_tasks
@@ -561,7 +577,8 @@ class Assignment(Message):
 
 
 class TopologyDescriptionSubtopology(Message):
-    __slots__ = ("subtopology_id", "nodes")
+    FIELDS: ClassVar = ("subtopology_id", "nodes")
+    __slots__ = FIELDS
 
     subtopology_id: str
     nodes: list[TopologyDescriptionNode]
@@ -570,7 +587,7 @@ class TopologyDescriptionSubtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        nodes: list[TopologyDescriptionNode] = UNSET,
+        nodes: list[TopologyDescriptionNode] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.nodes = [] if nodes is UNSET else nodes
@@ -592,7 +609,8 @@ class TopologyDescriptionSubtopology(Message):
 
 
 class TopologyDescriptionGlobalStore(Message):
-    __slots__ = ("source", "processor")
+    FIELDS: ClassVar = ("source", "processor")
+    __slots__ = FIELDS
 
     source: TopologyDescriptionNode
     processor: TopologyDescriptionNode
@@ -600,8 +618,8 @@ class TopologyDescriptionGlobalStore(Message):
     def __init__(
         self,
         *,
-        source: TopologyDescriptionNode = UNSET,
-        processor: TopologyDescriptionNode = UNSET,
+        source: TopologyDescriptionNode | Unset = UNSET,
+        processor: TopologyDescriptionNode | Unset = UNSET,
     ) -> None:
         self.source = TopologyDescriptionNode() if source is UNSET else source
         self.processor = TopologyDescriptionNode() if processor is UNSET else processor
@@ -621,7 +639,8 @@ class TopologyDescriptionGlobalStore(Message):
 
 
 class TopicInfo(Message):
-    __slots__ = ("name", "partitions", "replication_factor", "topic_configs")
+    FIELDS: ClassVar = ("name", "partitions", "replication_factor", "topic_configs")
+    __slots__ = FIELDS
 
     name: str
     partitions: int
@@ -634,7 +653,7 @@ class TopicInfo(Message):
         name: str = "",
         partitions: int = 0,
         replication_factor: int = 0,
-        topic_configs: list[KeyValue] = UNSET,
+        topic_configs: list[KeyValue] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = partitions
@@ -660,7 +679,8 @@ class TopicInfo(Message):
 
 
 class TaskIds(Message):
-    __slots__ = ("subtopology_id", "partitions")
+    FIELDS: ClassVar = ("subtopology_id", "partitions")
+    __slots__ = FIELDS
 
     subtopology_id: str
     partitions: list[int]
@@ -669,7 +689,7 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -689,7 +709,8 @@ class TaskIds(Message):
 
 
 class TopologyDescriptionNode(Message):
-    __slots__ = ("name", "node_type", "source_topics", "sink_topic", "stores", "successors")
+    FIELDS: ClassVar = ("name", "node_type", "source_topics", "sink_topic", "stores", "successors")
+    __slots__ = FIELDS
 
     name: str
     node_type: int
@@ -703,10 +724,10 @@ class TopologyDescriptionNode(Message):
         *,
         name: str = "",
         node_type: int = 0,
-        source_topics: list[str] = UNSET,
+        source_topics: list[str] | Unset = UNSET,
         sink_topic: str | None = None,
-        stores: list[str] = UNSET,
-        successors: list[str] = UNSET,
+        stores: list[str] | Unset = UNSET,
+        successors: list[str] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.node_type = node_type

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,15 +16,15 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IH = Struct(">ih")
-_II = Struct(">ii")
-_IQT = Struct(">iqB")
-_WT = Struct(">HB")
-_ZT = Struct(">?B")
+_IH: Final = Struct(">ih")
+_II: Final = Struct(">ii")
+_IQT: Final = Struct(">iqB")
+_WT: Final = Struct(">HB")
+_ZT: Final = Struct(">?B")
 
 
 class StreamsGroupHeartbeatRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "group_id",
         "member_id",
         "member_epoch",
@@ -43,9 +43,10 @@ class StreamsGroupHeartbeatRequest(Message):
         "task_end_offsets",
         "shutdown_application",
     )
+    __slots__ = FIELDS
 
-    KEY = 88
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 88
+    VERSIONS: ClassVar = (0, 1)
 
     group_id: str
     member_id: str
@@ -213,7 +214,8 @@ class StreamsGroupHeartbeatRequest(Message):
 
 
 class Topology(Message):
-    __slots__ = ("epoch", "subtopologies")
+    FIELDS: ClassVar = ("epoch", "subtopologies")
+    __slots__ = FIELDS
 
     epoch: int
     subtopologies: list[Subtopology]
@@ -222,7 +224,7 @@ class Topology(Message):
         self,
         *,
         epoch: int = 0,
-        subtopologies: list[Subtopology] = UNSET,
+        subtopologies: list[Subtopology] | Unset = UNSET,
     ) -> None:
         self.epoch = epoch
         self.subtopologies = [] if subtopologies is UNSET else subtopologies
@@ -244,7 +246,8 @@ class Topology(Message):
 
 
 class TaskIds(Message):
-    __slots__ = ("subtopology_id", "partitions")
+    FIELDS: ClassVar = ("subtopology_id", "partitions")
+    __slots__ = FIELDS
 
     subtopology_id: str
     partitions: list[int]
@@ -253,7 +256,7 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -273,7 +276,8 @@ class TaskIds(Message):
 
 
 class Endpoint(Message):
-    __slots__ = ("host", "port")
+    FIELDS: ClassVar = ("host", "port")
+    __slots__ = FIELDS
 
     host: str
     port: int
@@ -302,7 +306,8 @@ class Endpoint(Message):
 
 
 class KeyValue(Message):
-    __slots__ = ("key", "value")
+    FIELDS: ClassVar = ("key", "value")
+    __slots__ = FIELDS
 
     key: str
     value: str
@@ -331,7 +336,8 @@ class KeyValue(Message):
 
 
 class TaskOffset(Message):
-    __slots__ = ("subtopology_id", "partition", "offset")
+    FIELDS: ClassVar = ("subtopology_id", "partition", "offset")
+    __slots__ = FIELDS
 
     subtopology_id: str
     partition: int
@@ -363,7 +369,7 @@ class TaskOffset(Message):
 
 
 class Subtopology(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "subtopology_id",
         "source_topics",
         "source_topic_regex",
@@ -372,6 +378,7 @@ class Subtopology(Message):
         "repartition_source_topics",
         "copartition_groups",
     )
+    __slots__ = FIELDS
 
     subtopology_id: str
     source_topics: list[str]
@@ -385,12 +392,12 @@ class Subtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        source_topics: list[str] = UNSET,
-        source_topic_regex: list[str] = UNSET,
-        state_changelog_topics: list[TopicInfo] = UNSET,
-        repartition_sink_topics: list[str] = UNSET,
-        repartition_source_topics: list[TopicInfo] = UNSET,
-        copartition_groups: list[CopartitionGroup] = UNSET,
+        source_topics: list[str] | Unset = UNSET,
+        source_topic_regex: list[str] | Unset = UNSET,
+        state_changelog_topics: list[TopicInfo] | Unset = UNSET,
+        repartition_sink_topics: list[str] | Unset = UNSET,
+        repartition_source_topics: list[TopicInfo] | Unset = UNSET,
+        copartition_groups: list[CopartitionGroup] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.source_topics = [] if source_topics is UNSET else source_topics
@@ -443,7 +450,8 @@ class Subtopology(Message):
 
 
 class TopicInfo(Message):
-    __slots__ = ("name", "partitions", "replication_factor", "topic_configs")
+    FIELDS: ClassVar = ("name", "partitions", "replication_factor", "topic_configs")
+    __slots__ = FIELDS
 
     name: str
     partitions: int
@@ -456,7 +464,7 @@ class TopicInfo(Message):
         name: str = "",
         partitions: int = 0,
         replication_factor: int = 0,
-        topic_configs: list[KeyValue] = UNSET,
+        topic_configs: list[KeyValue] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = partitions
@@ -482,7 +490,8 @@ class TopicInfo(Message):
 
 
 class CopartitionGroup(Message):
-    __slots__ = ("source_topics", "source_topic_regex", "repartition_source_topics")
+    FIELDS: ClassVar = ("source_topics", "source_topic_regex", "repartition_source_topics")
+    __slots__ = FIELDS
 
     source_topics: list[int]
     source_topic_regex: list[int]
@@ -491,9 +500,9 @@ class CopartitionGroup(Message):
     def __init__(
         self,
         *,
-        source_topics: list[int] = UNSET,
-        source_topic_regex: list[int] = UNSET,
-        repartition_source_topics: list[int] = UNSET,
+        source_topics: list[int] | Unset = UNSET,
+        source_topic_regex: list[int] | Unset = UNSET,
+        repartition_source_topics: list[int] | Unset = UNSET,
     ) -> None:
         self.source_topics = [] if source_topics is UNSET else source_topics
         self.source_topic_regex = [] if source_topic_regex is UNSET else source_topic_regex

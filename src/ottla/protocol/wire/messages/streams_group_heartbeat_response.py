@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,15 +17,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
-_IIII = Struct(">iiii")
-_IIIQ = Struct(">iiiq")
-_WT = Struct(">HB")
-_ZI = Struct(">?i")
+_IH: Final = Struct(">ih")
+_IIII: Final = Struct(">iiii")
+_IIIQ: Final = Struct(">iiiq")
+_WT: Final = Struct(">HB")
+_ZI: Final = Struct(">?i")
 
 
 class StreamsGroupHeartbeatResponse(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "throttle_time_ms",
         "error_code",
         "error_message",
@@ -42,9 +43,10 @@ class StreamsGroupHeartbeatResponse(Message):
         "endpoint_information_epoch",
         "partitions_by_user_endpoint",
     )
+    __slots__ = FIELDS
 
-    KEY = 88
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 88
+    VERSIONS: ClassVar = (0, 1)
 
     throttle_time_ms: int
     error_code: int
@@ -75,7 +77,7 @@ class StreamsGroupHeartbeatResponse(Message):
         acceptable_recovery_lag_legacy: int = 0,
         task_offset_interval_ms: int = 0,
         acceptable_recovery_lag: int = -1,
-        status: list[Status] | None = UNSET,
+        status: list[Status] | None | Unset = UNSET,
         active_tasks: list[TaskIds] | None = None,
         standby_tasks: list[TaskIds] | None = None,
         warmup_tasks: list[TaskIds] | None = None,
@@ -257,9 +259,14 @@ class StreamsGroupHeartbeatResponse(Message):
                 endpoint_to_partitions.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class Status(Message):
-    __slots__ = ("status_code", "status_detail")
+    FIELDS: ClassVar = ("status_code", "status_detail")
+    __slots__ = FIELDS
 
     status_code: int
     status_detail: str
@@ -288,7 +295,8 @@ class Status(Message):
 
 
 class TaskIds(Message):
-    __slots__ = ("subtopology_id", "partitions")
+    FIELDS: ClassVar = ("subtopology_id", "partitions")
+    __slots__ = FIELDS
 
     subtopology_id: str
     partitions: list[int]
@@ -297,7 +305,7 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -317,7 +325,8 @@ class TaskIds(Message):
 
 
 class EndpointToPartitions(Message):
-    __slots__ = ("user_endpoint", "active_partitions", "standby_partitions")
+    FIELDS: ClassVar = ("user_endpoint", "active_partitions", "standby_partitions")
+    __slots__ = FIELDS
 
     user_endpoint: Endpoint
     active_partitions: list[TopicPartition]
@@ -326,9 +335,9 @@ class EndpointToPartitions(Message):
     def __init__(
         self,
         *,
-        user_endpoint: Endpoint = UNSET,
-        active_partitions: list[TopicPartition] = UNSET,
-        standby_partitions: list[TopicPartition] = UNSET,
+        user_endpoint: Endpoint | Unset = UNSET,
+        active_partitions: list[TopicPartition] | Unset = UNSET,
+        standby_partitions: list[TopicPartition] | Unset = UNSET,
     ) -> None:
         self.user_endpoint = Endpoint() if user_endpoint is UNSET else user_endpoint
         self.active_partitions = [] if active_partitions is UNSET else active_partitions
@@ -355,7 +364,8 @@ class EndpointToPartitions(Message):
 
 
 class Endpoint(Message):
-    __slots__ = ("host", "port")
+    FIELDS: ClassVar = ("host", "port")
+    __slots__ = FIELDS
 
     host: str
     port: int
@@ -384,7 +394,8 @@ class Endpoint(Message):
 
 
 class TopicPartition(Message):
-    __slots__ = ("topic", "partitions")
+    FIELDS: ClassVar = ("topic", "partitions")
+    __slots__ = FIELDS
 
     topic: str
     partitions: list[int]
@@ -393,7 +404,7 @@ class TopicPartition(Message):
         self,
         *,
         topic: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partitions = [] if partitions is UNSET else partitions

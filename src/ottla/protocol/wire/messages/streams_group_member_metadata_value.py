@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     put_compact_array,
@@ -13,12 +13,12 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_II = Struct(">ii")
-_WT = Struct(">HB")
+_II: Final = Struct(">ii")
+_WT: Final = Struct(">HB")
 
 
 class StreamsGroupMemberMetadataValue(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "instance_id",
         "rack_id",
         "client_id",
@@ -29,9 +29,10 @@ class StreamsGroupMemberMetadataValue(Message):
         "user_endpoint",
         "client_tags",
     )
+    __slots__ = FIELDS
 
-    KEY = 19
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 19
+    VERSIONS: ClassVar = (0, 0)
 
     instance_id: str | None
     rack_id: str | None
@@ -54,7 +55,7 @@ class StreamsGroupMemberMetadataValue(Message):
         topology_epoch: int = 0,
         process_id: str = "",
         user_endpoint: Endpoint | None = None,
-        client_tags: list[KeyValue] = UNSET,
+        client_tags: list[KeyValue] | Unset = UNSET,
     ) -> None:
         self.instance_id = instance_id
         self.rack_id = rack_id
@@ -103,7 +104,8 @@ class StreamsGroupMemberMetadataValue(Message):
 
 
 class Endpoint(Message):
-    __slots__ = ("host", "port")
+    FIELDS: ClassVar = ("host", "port")
+    __slots__ = FIELDS
 
     host: str
     port: int
@@ -132,7 +134,8 @@ class Endpoint(Message):
 
 
 class KeyValue(Message):
-    __slots__ = ("key", "value")
+    FIELDS: ClassVar = ("key", "value")
+    __slots__ = FIELDS
 
     key: str
     value: str

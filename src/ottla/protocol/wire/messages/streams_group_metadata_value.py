@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_compact_string, put_tags
 
-_IQ = Struct(">iq")
+_IQ: Final = Struct(">iq")
 
 
 class StreamsGroupMetadataValue(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "epoch",
         "metadata_hash",
         "validated_topology_epoch",
@@ -20,9 +20,10 @@ class StreamsGroupMetadataValue(Message):
         "stored_description_topology_epoch",
         "failed_description_topology_epoch",
     )
+    __slots__ = FIELDS
 
-    KEY = 17
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 17
+    VERSIONS: ClassVar = (0, 0)
 
     epoch: int
     metadata_hash: int
@@ -37,7 +38,7 @@ class StreamsGroupMetadataValue(Message):
         epoch: int = 0,
         metadata_hash: int = 0,
         validated_topology_epoch: int = -1,
-        last_assignment_configs: list[LastAssignmentConfig] | None = UNSET,
+        last_assignment_configs: list[LastAssignmentConfig] | None | Unset = UNSET,
         stored_description_topology_epoch: int = -1,
         failed_description_topology_epoch: int = -1,
     ) -> None:
@@ -112,7 +113,8 @@ class StreamsGroupMetadataValue(Message):
 
 
 class LastAssignmentConfig(Message):
-    __slots__ = ("key", "value")
+    FIELDS: ClassVar = ("key", "value")
+    __slots__ = FIELDS
 
     key: str
     value: str

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string
 
 
 class StreamsGroupTargetAssignmentMemberValue(Message):
-    __slots__ = ("active_tasks", "standby_tasks", "warmup_tasks")
+    FIELDS: ClassVar = ("active_tasks", "standby_tasks", "warmup_tasks")
+    __slots__ = FIELDS
 
-    KEY = 21
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 21
+    VERSIONS: ClassVar = (0, 0)
 
     active_tasks: list[TaskIds]
     standby_tasks: list[TaskIds]
@@ -21,9 +22,9 @@ class StreamsGroupTargetAssignmentMemberValue(Message):
     def __init__(
         self,
         *,
-        active_tasks: list[TaskIds] = UNSET,
-        standby_tasks: list[TaskIds] = UNSET,
-        warmup_tasks: list[TaskIds] = UNSET,
+        active_tasks: list[TaskIds] | Unset = UNSET,
+        standby_tasks: list[TaskIds] | Unset = UNSET,
+        warmup_tasks: list[TaskIds] | Unset = UNSET,
     ) -> None:
         self.active_tasks = [] if active_tasks is UNSET else active_tasks
         self.standby_tasks = [] if standby_tasks is UNSET else standby_tasks
@@ -56,7 +57,8 @@ class StreamsGroupTargetAssignmentMemberValue(Message):
 
 
 class TaskIds(Message):
-    __slots__ = ("subtopology_id", "partitions")
+    FIELDS: ClassVar = ("subtopology_id", "partitions")
+    __slots__ = FIELDS
 
     subtopology_id: str
     partitions: list[int]
@@ -65,7 +67,7 @@ class TaskIds(Message):
         self,
         *,
         subtopology_id: str = "",
-        partitions: list[int] = UNSET,
+        partitions: list[int] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.partitions = [] if partitions is UNSET else partitions

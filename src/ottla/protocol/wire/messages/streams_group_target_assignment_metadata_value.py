@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, pack_int64, put_tags
 
 
 class StreamsGroupTargetAssignmentMetadataValue(Message):
-    __slots__ = ("assignment_epoch", "assignment_timestamp")
+    FIELDS: ClassVar = ("assignment_epoch", "assignment_timestamp")
+    __slots__ = FIELDS
 
-    KEY = 20
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 20
+    VERSIONS: ClassVar = (0, 0)
 
     assignment_epoch: int
     assignment_timestamp: int

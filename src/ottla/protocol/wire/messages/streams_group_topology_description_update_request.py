@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -16,10 +16,11 @@ from ottla.protocol.wire.primitives import (
 
 
 class StreamsGroupTopologyDescriptionUpdateRequest(Message):
-    __slots__ = ("group_id", "member_id", "topology_epoch", "topology_description")
+    FIELDS: ClassVar = ("group_id", "member_id", "topology_epoch", "topology_description")
+    __slots__ = FIELDS
 
-    KEY = 93
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 93
+    VERSIONS: ClassVar = (0, 0)
 
     group_id: str
     member_id: str
@@ -32,7 +33,7 @@ class StreamsGroupTopologyDescriptionUpdateRequest(Message):
         group_id: str = "",
         member_id: str = "",
         topology_epoch: int = 0,
-        topology_description: TopologyDescription = UNSET,
+        topology_description: TopologyDescription | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.member_id = member_id
@@ -64,7 +65,8 @@ class StreamsGroupTopologyDescriptionUpdateRequest(Message):
 
 
 class TopologyDescription(Message):
-    __slots__ = ("subtopologies", "global_stores")
+    FIELDS: ClassVar = ("subtopologies", "global_stores")
+    __slots__ = FIELDS
 
     subtopologies: list[TopologyDescriptionSubtopology]
     global_stores: list[TopologyDescriptionGlobalStore]
@@ -72,8 +74,8 @@ class TopologyDescription(Message):
     def __init__(
         self,
         *,
-        subtopologies: list[TopologyDescriptionSubtopology] = UNSET,
-        global_stores: list[TopologyDescriptionGlobalStore] = UNSET,
+        subtopologies: list[TopologyDescriptionSubtopology] | Unset = UNSET,
+        global_stores: list[TopologyDescriptionGlobalStore] | Unset = UNSET,
     ) -> None:
         self.subtopologies = [] if subtopologies is UNSET else subtopologies
         self.global_stores = [] if global_stores is UNSET else global_stores
@@ -101,7 +103,8 @@ class TopologyDescription(Message):
 
 
 class TopologyDescriptionSubtopology(Message):
-    __slots__ = ("subtopology_id", "nodes")
+    FIELDS: ClassVar = ("subtopology_id", "nodes")
+    __slots__ = FIELDS
 
     subtopology_id: str
     nodes: list[TopologyDescriptionNode]
@@ -110,7 +113,7 @@ class TopologyDescriptionSubtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        nodes: list[TopologyDescriptionNode] = UNSET,
+        nodes: list[TopologyDescriptionNode] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.nodes = [] if nodes is UNSET else nodes
@@ -132,7 +135,8 @@ class TopologyDescriptionSubtopology(Message):
 
 
 class TopologyDescriptionGlobalStore(Message):
-    __slots__ = ("source", "processor")
+    FIELDS: ClassVar = ("source", "processor")
+    __slots__ = FIELDS
 
     source: TopologyDescriptionNode
     processor: TopologyDescriptionNode
@@ -140,8 +144,8 @@ class TopologyDescriptionGlobalStore(Message):
     def __init__(
         self,
         *,
-        source: TopologyDescriptionNode = UNSET,
-        processor: TopologyDescriptionNode = UNSET,
+        source: TopologyDescriptionNode | Unset = UNSET,
+        processor: TopologyDescriptionNode | Unset = UNSET,
     ) -> None:
         self.source = TopologyDescriptionNode() if source is UNSET else source
         self.processor = TopologyDescriptionNode() if processor is UNSET else processor
@@ -161,7 +165,8 @@ class TopologyDescriptionGlobalStore(Message):
 
 
 class TopologyDescriptionNode(Message):
-    __slots__ = ("name", "node_type", "source_topics", "sink_topic", "stores", "successors")
+    FIELDS: ClassVar = ("name", "node_type", "source_topics", "sink_topic", "stores", "successors")
+    __slots__ = FIELDS
 
     name: str
     node_type: int
@@ -175,10 +180,10 @@ class TopologyDescriptionNode(Message):
         *,
         name: str = "",
         node_type: int = 0,
-        source_topics: list[str] = UNSET,
+        source_topics: list[str] | Unset = UNSET,
         sink_topic: str | None = None,
-        stores: list[str] = UNSET,
-        successors: list[str] = UNSET,
+        stores: list[str] | Unset = UNSET,
+        successors: list[str] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.node_type = node_type

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -14,14 +14,15 @@ from ottla.protocol.wire.primitives import (
     put_numbers,
 )
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class StreamsGroupTopologyValue(Message):
-    __slots__ = ("epoch", "subtopologies")
+    FIELDS: ClassVar = ("epoch", "subtopologies")
+    __slots__ = FIELDS
 
-    KEY = 23
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 23
+    VERSIONS: ClassVar = (0, 0)
 
     epoch: int
     subtopologies: list[Subtopology]
@@ -30,7 +31,7 @@ class StreamsGroupTopologyValue(Message):
         self,
         *,
         epoch: int = 0,
-        subtopologies: list[Subtopology] = UNSET,
+        subtopologies: list[Subtopology] | Unset = UNSET,
     ) -> None:
         self.epoch = epoch
         self.subtopologies = [] if subtopologies is UNSET else subtopologies
@@ -56,7 +57,7 @@ class StreamsGroupTopologyValue(Message):
 
 
 class Subtopology(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "subtopology_id",
         "source_topics",
         "source_topic_regex",
@@ -65,6 +66,7 @@ class Subtopology(Message):
         "repartition_source_topics",
         "copartition_groups",
     )
+    __slots__ = FIELDS
 
     subtopology_id: str
     source_topics: list[str]
@@ -78,12 +80,12 @@ class Subtopology(Message):
         self,
         *,
         subtopology_id: str = "",
-        source_topics: list[str] = UNSET,
-        source_topic_regex: list[str] = UNSET,
-        state_changelog_topics: list[TopicInfo] = UNSET,
-        repartition_sink_topics: list[str] = UNSET,
-        repartition_source_topics: list[TopicInfo] = UNSET,
-        copartition_groups: list[CopartitionGroup] = UNSET,
+        source_topics: list[str] | Unset = UNSET,
+        source_topic_regex: list[str] | Unset = UNSET,
+        state_changelog_topics: list[TopicInfo] | Unset = UNSET,
+        repartition_sink_topics: list[str] | Unset = UNSET,
+        repartition_source_topics: list[TopicInfo] | Unset = UNSET,
+        copartition_groups: list[CopartitionGroup] | Unset = UNSET,
     ) -> None:
         self.subtopology_id = subtopology_id
         self.source_topics = [] if source_topics is UNSET else source_topics
@@ -136,7 +138,8 @@ class Subtopology(Message):
 
 
 class TopicInfo(Message):
-    __slots__ = ("name", "partitions", "replication_factor", "topic_configs")
+    FIELDS: ClassVar = ("name", "partitions", "replication_factor", "topic_configs")
+    __slots__ = FIELDS
 
     name: str
     partitions: int
@@ -149,7 +152,7 @@ class TopicInfo(Message):
         name: str = "",
         partitions: int = 0,
         replication_factor: int = 0,
-        topic_configs: list[TopicConfig] = UNSET,
+        topic_configs: list[TopicConfig] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = partitions
@@ -175,7 +178,8 @@ class TopicInfo(Message):
 
 
 class CopartitionGroup(Message):
-    __slots__ = ("source_topics", "source_topic_regex", "repartition_source_topics")
+    FIELDS: ClassVar = ("source_topics", "source_topic_regex", "repartition_source_topics")
+    __slots__ = FIELDS
 
     source_topics: list[int]
     source_topic_regex: list[int]
@@ -184,9 +188,9 @@ class CopartitionGroup(Message):
     def __init__(
         self,
         *,
-        source_topics: list[int] = UNSET,
-        source_topic_regex: list[int] = UNSET,
-        repartition_source_topics: list[int] = UNSET,
+        source_topics: list[int] | Unset = UNSET,
+        source_topic_regex: list[int] | Unset = UNSET,
+        repartition_source_topics: list[int] | Unset = UNSET,
     ) -> None:
         self.source_topics = [] if source_topics is UNSET else source_topics
         self.source_topic_regex = [] if source_topic_regex is UNSET else source_topic_regex
@@ -214,7 +218,8 @@ class CopartitionGroup(Message):
 
 
 class TopicConfig(Message):
-    __slots__ = ("key", "value")
+    FIELDS: ClassVar = ("key", "value")
+    __slots__ = FIELDS
 
     key: str
     value: str

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int32,
@@ -19,7 +19,7 @@ from ottla.protocol.wire.primitives import (
 
 
 class SyncGroupRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "group_id",
         "generation_id",
         "member_id",
@@ -28,9 +28,10 @@ class SyncGroupRequest(Message):
         "protocol_name",
         "assignments",
     )
+    __slots__ = FIELDS
 
-    KEY = 14
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 14
+    VERSIONS: ClassVar = (0, 5)
 
     group_id: str
     generation_id: int
@@ -49,7 +50,7 @@ class SyncGroupRequest(Message):
         group_instance_id: str | None = None,
         protocol_type: str | None = None,
         protocol_name: str | None = None,
-        assignments: list[SyncGroupRequestAssignment] = UNSET,
+        assignments: list[SyncGroupRequestAssignment] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.generation_id = generation_id
@@ -127,7 +128,8 @@ class SyncGroupRequest(Message):
 
 
 class SyncGroupRequestAssignment(Message):
-    __slots__ = ("member_id", "assignment")
+    FIELDS: ClassVar = ("member_id", "assignment")
+    __slots__ = FIELDS
 
     member_id: str
     assignment: bytes

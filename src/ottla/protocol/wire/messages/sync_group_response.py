@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
@@ -14,14 +15,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_nullable_string,
 )
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class SyncGroupResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "protocol_type", "protocol_name", "assignment")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "protocol_type", "protocol_name", "assignment")
+    __slots__ = FIELDS
 
-    KEY = 14
-    VERSIONS = (0, 5)
+    KEY: ClassVar = 14
+    VERSIONS: ClassVar = (0, 5)
 
     throttle_time_ms: int  # 1+
     error_code: int
@@ -82,3 +84,7 @@ class SyncGroupResponse(Message):
             out.append(0)
         else:
             put_bytes(out, self.assignment)
+
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, put_compact_string
 
-_UT = Struct(">16sB")
+_UT: Final = Struct(">16sB")
 
 
 class TopicRecord(Message):
-    __slots__ = ("name", "topic_id")
+    FIELDS: ClassVar = ("name", "topic_id")
+    __slots__ = FIELDS
 
-    KEY = 2
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 2
+    VERSIONS: ClassVar = (0, 0)
 
     name: str
     topic_id: bytes

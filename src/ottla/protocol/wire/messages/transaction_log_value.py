@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -19,12 +19,12 @@ from ottla.protocol.wire.primitives import (
     put_tags,
 )
 
-_QHIB = Struct(">qhib")
-_QQ = Struct(">qq")
+_QHIB: Final = Struct(">qhib")
+_QQ: Final = Struct(">qq")
 
 
 class TransactionLogValue(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "producer_id",
         "previous_producer_id",
         "next_producer_id",
@@ -37,9 +37,10 @@ class TransactionLogValue(Message):
         "transaction_start_timestamp_ms",
         "client_transaction_version",
     )
+    __slots__ = FIELDS
 
-    KEY = 0
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 0
+    VERSIONS: ClassVar = (0, 1)
 
     producer_id: int
     previous_producer_id: int  # 1+
@@ -63,7 +64,7 @@ class TransactionLogValue(Message):
         next_producer_epoch: int = -1,
         transaction_timeout_ms: int = 0,
         transaction_status: int = 0,
-        transaction_partitions: list[PartitionsSchema] | None = UNSET,
+        transaction_partitions: list[PartitionsSchema] | None | Unset = UNSET,
         transaction_last_update_timestamp_ms: int = 0,
         transaction_start_timestamp_ms: int = 0,
         client_transaction_version: int = 0,
@@ -187,7 +188,8 @@ class TransactionLogValue(Message):
 
 
 class PartitionsSchema(Message):
-    __slots__ = ("topic", "partition_ids")
+    FIELDS: ClassVar = ("topic", "partition_ids")
+    __slots__ = FIELDS
 
     topic: str
     partition_ids: list[int]
@@ -196,7 +198,7 @@ class PartitionsSchema(Message):
         self,
         *,
         topic: str = "",
-        partition_ids: list[int] = UNSET,
+        partition_ids: list[int] | Unset = UNSET,
     ) -> None:
         self.topic = topic
         self.partition_ids = [] if partition_ids is UNSET else partition_ids

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -18,14 +18,14 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IQ = Struct(">iq")
-_IQI = Struct(">iqi")
-_QH = Struct(">qh")
-_QHI = Struct(">qhi")
+_IQ: Final = Struct(">iq")
+_IQI: Final = Struct(">iqi")
+_QH: Final = Struct(">qh")
+_QHI: Final = Struct(">qhi")
 
 
 class TxnOffsetCommitRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "transactional_id",
         "group_id",
         "producer_id",
@@ -35,9 +35,10 @@ class TxnOffsetCommitRequest(Message):
         "group_instance_id",
         "topics",
     )
+    __slots__ = FIELDS
 
-    KEY = 28
-    VERSIONS = (0, 6)
+    KEY: ClassVar = 28
+    VERSIONS: ClassVar = (0, 6)
 
     transactional_id: str
     group_id: str
@@ -58,7 +59,7 @@ class TxnOffsetCommitRequest(Message):
         generation_id_or_member_epoch: int = -1,
         member_id: str = '',
         group_instance_id: str | None = None,
-        topics: list[TxnOffsetCommitRequestTopic] = UNSET,
+        topics: list[TxnOffsetCommitRequestTopic] | Unset = UNSET,
     ) -> None:
         self.transactional_id = transactional_id
         self.group_id = group_id
@@ -123,7 +124,8 @@ class TxnOffsetCommitRequest(Message):
 
 
 class TxnOffsetCommitRequestTopic(Message):
-    __slots__ = ("name", "topic_id", "partitions")
+    FIELDS: ClassVar = ("name", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     name: str  # 0-5
     topic_id: bytes  # 6+
@@ -134,7 +136,7 @@ class TxnOffsetCommitRequestTopic(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[TxnOffsetCommitRequestPartition] = UNSET,
+        partitions: list[TxnOffsetCommitRequestPartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -183,7 +185,8 @@ class TxnOffsetCommitRequestTopic(Message):
 
 
 class TxnOffsetCommitRequestPartition(Message):
-    __slots__ = ("partition_index", "committed_offset", "committed_leader_epoch", "committed_metadata")
+    FIELDS: ClassVar = ("partition_index", "committed_offset", "committed_leader_epoch", "committed_metadata")
+    __slots__ = FIELDS
 
     partition_index: int
     committed_offset: int

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -16,15 +17,16 @@ from ottla.protocol.wire.primitives import (
     put_string,
 )
 
-_IH = Struct(">ih")
-_IHT = Struct(">ihB")
+_IH: Final = Struct(">ih")
+_IHT: Final = Struct(">ihB")
 
 
 class TxnOffsetCommitResponse(Message):
-    __slots__ = ("throttle_time_ms", "topics")
+    FIELDS: ClassVar = ("throttle_time_ms", "topics")
+    __slots__ = FIELDS
 
-    KEY = 28
-    VERSIONS = (0, 6)
+    KEY: ClassVar = 28
+    VERSIONS: ClassVar = (0, 6)
 
     throttle_time_ms: int
     topics: list[TxnOffsetCommitResponseTopic]
@@ -33,7 +35,7 @@ class TxnOffsetCommitResponse(Message):
         self,
         *,
         throttle_time_ms: int = 0,
-        topics: list[TxnOffsetCommitResponseTopic] = UNSET,
+        topics: list[TxnOffsetCommitResponseTopic] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.topics = [] if topics is UNSET else topics
@@ -67,9 +69,16 @@ class TxnOffsetCommitResponse(Message):
             for txn_offset_commit_response_topic in self.topics:
                 txn_offset_commit_response_topic.write(out, version)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for txn_offset_commit_response_topic in self.topics:
+            for txn_offset_commit_response_partition in txn_offset_commit_response_topic.partitions:
+                if txn_offset_commit_response_partition.error_code:
+                    errors[txn_offset_commit_response_partition.error_code] += 1
+
 
 class TxnOffsetCommitResponseTopic(Message):
-    __slots__ = ("name", "topic_id", "partitions")
+    FIELDS: ClassVar = ("name", "topic_id", "partitions")
+    __slots__ = FIELDS
 
     name: str  # 0-5
     topic_id: bytes  # 6+
@@ -80,7 +89,7 @@ class TxnOffsetCommitResponseTopic(Message):
         *,
         name: str = "",
         topic_id: bytes = ZERO_UUID,
-        partitions: list[TxnOffsetCommitResponsePartition] = UNSET,
+        partitions: list[TxnOffsetCommitResponsePartition] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.topic_id = topic_id
@@ -129,7 +138,8 @@ class TxnOffsetCommitResponseTopic(Message):
 
 
 class TxnOffsetCommitResponsePartition(Message):
-    __slots__ = ("partition_index", "error_code")
+    FIELDS: ClassVar = ("partition_index", "error_code")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

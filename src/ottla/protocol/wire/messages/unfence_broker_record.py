@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IQT = Struct(">iqB")
+_IQT: Final = Struct(">iqB")
 
 
 class UnfenceBrokerRecord(Message):
-    __slots__ = ("id", "epoch")
+    FIELDS: ClassVar = ("id", "epoch")
+    __slots__ = FIELDS
 
-    KEY = 8
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 8
+    VERSIONS: ClassVar = (0, 0)
 
     id: int
     epoch: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class UnregisterBrokerRequest(Message):
-    __slots__ = ("broker_id",)
+    FIELDS: ClassVar = ("broker_id",)
+    __slots__ = FIELDS
 
-    KEY = 64
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 64
+    VERSIONS: ClassVar = (0, 0)
 
     broker_id: int
 

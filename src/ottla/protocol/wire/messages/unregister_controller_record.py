@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class UnregisterControllerRecord(Message):
-    __slots__ = ("controller_id",)
+    FIELDS: ClassVar = ("controller_id",)
+    __slots__ = FIELDS
 
-    KEY = 29
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 29
+    VERSIONS: ClassVar = (0, 0)
 
     controller_id: int
 

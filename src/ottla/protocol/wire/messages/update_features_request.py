@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_compact_string
 
-_HBT = Struct(">hbB")
-_HZT = Struct(">h?B")
-_ZT = Struct(">?B")
+_HBT: Final = Struct(">hbB")
+_HZT: Final = Struct(">h?B")
+_ZT: Final = Struct(">?B")
 
 
 class UpdateFeaturesRequest(Message):
-    __slots__ = ("timeout_ms", "feature_updates", "validate_only")
+    FIELDS: ClassVar = ("timeout_ms", "feature_updates", "validate_only")
+    __slots__ = FIELDS
 
-    KEY = 57
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 57
+    VERSIONS: ClassVar = (0, 2)
 
     timeout_ms: int
     feature_updates: list[FeatureUpdateKey]
@@ -27,7 +28,7 @@ class UpdateFeaturesRequest(Message):
         self,
         *,
         timeout_ms: int = 60000,
-        feature_updates: list[FeatureUpdateKey] = UNSET,
+        feature_updates: list[FeatureUpdateKey] | Unset = UNSET,
         validate_only: bool = False,
     ) -> None:
         self.timeout_ms = timeout_ms
@@ -66,7 +67,8 @@ class UpdateFeaturesRequest(Message):
 
 
 class FeatureUpdateKey(Message):
-    __slots__ = ("feature", "max_version_level", "allow_downgrade", "upgrade_type")
+    FIELDS: ClassVar = ("feature", "max_version_level", "allow_downgrade", "upgrade_type")
+    __slots__ = FIELDS
 
     feature: str
     max_version_level: int

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_int16,
@@ -14,14 +15,15 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IH = Struct(">ih")
+_IH: Final = Struct(">ih")
 
 
 class UpdateFeaturesResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "error_message", "results")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "error_message", "results")
+    __slots__ = FIELDS
 
-    KEY = 57
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 57
+    VERSIONS: ClassVar = (0, 2)
 
     throttle_time_ms: int
     error_code: int
@@ -34,7 +36,7 @@ class UpdateFeaturesResponse(Message):
         throttle_time_ms: int = 0,
         error_code: int = 0,
         error_message: str | None = "",
-        results: list[UpdatableFeatureResult] = UNSET,
+        results: list[UpdatableFeatureResult] | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -68,9 +70,17 @@ class UpdateFeaturesResponse(Message):
                 updatable_feature_result.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+        for updatable_feature_result in self.results:
+            if updatable_feature_result.error_code:
+                errors[updatable_feature_result.error_code] += 1
+
 
 class UpdatableFeatureResult(Message):
-    __slots__ = ("feature", "error_code", "error_message")
+    FIELDS: ClassVar = ("feature", "error_code", "error_message")
+    __slots__ = FIELDS
 
     feature: str
     error_code: int

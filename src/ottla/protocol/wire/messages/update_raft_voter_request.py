@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,13 +14,13 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_HHT = Struct(">hhB")
-_IIU = Struct(">ii16s")
-_WT = Struct(">HB")
+_HHT: Final = Struct(">hhB")
+_IIU: Final = Struct(">ii16s")
+_WT: Final = Struct(">HB")
 
 
 class UpdateRaftVoterRequest(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "cluster_id",
         "current_leader_epoch",
         "voter_id",
@@ -28,9 +28,10 @@ class UpdateRaftVoterRequest(Message):
         "listeners",
         "kraft_version_feature",
     )
+    __slots__ = FIELDS
 
-    KEY = 82
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 82
+    VERSIONS: ClassVar = (0, 0)
 
     cluster_id: str | None
     current_leader_epoch: int
@@ -46,8 +47,8 @@ class UpdateRaftVoterRequest(Message):
         current_leader_epoch: int = 0,
         voter_id: int = 0,
         voter_directory_id: bytes = ZERO_UUID,
-        listeners: list[Listener] = UNSET,
-        kraft_version_feature: KRaftVersionFeature = UNSET,
+        listeners: list[Listener] | Unset = UNSET,
+        kraft_version_feature: KRaftVersionFeature | Unset = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.current_leader_epoch = current_leader_epoch
@@ -83,7 +84,8 @@ class UpdateRaftVoterRequest(Message):
 
 
 class Listener(Message):
-    __slots__ = ("name", "host", "port")
+    FIELDS: ClassVar = ("name", "host", "port")
+    __slots__ = FIELDS
 
     name: str
     host: str
@@ -117,7 +119,8 @@ class Listener(Message):
 
 
 class KRaftVersionFeature(Message):
-    __slots__ = ("min_supported_version", "max_supported_version")
+    FIELDS: ClassVar = ("min_supported_version", "max_supported_version")
+    __slots__ = FIELDS
 
     min_supported_version: int
     max_supported_version: int

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_string, put_tags
 
-_IH = Struct(">ih")
-_II = Struct(">ii")
-_IT = Struct(">iB")
+_IH: Final = Struct(">ih")
+_II: Final = Struct(">ii")
+_IT: Final = Struct(">iB")
 
 
 class UpdateRaftVoterResponse(Message):
-    __slots__ = ("throttle_time_ms", "error_code", "current_leader")
+    FIELDS: ClassVar = ("throttle_time_ms", "error_code", "current_leader")
+    __slots__ = FIELDS
 
-    KEY = 82
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 82
+    VERSIONS: ClassVar = (0, 0)
 
     throttle_time_ms: int
     error_code: int
@@ -28,7 +30,7 @@ class UpdateRaftVoterResponse(Message):
         *,
         throttle_time_ms: int = 0,
         error_code: int = 0,
-        current_leader: CurrentLeader = UNSET,
+        current_leader: CurrentLeader | Unset = UNSET,
     ) -> None:
         self.throttle_time_ms = throttle_time_ms
         self.error_code = error_code
@@ -66,9 +68,14 @@ class UpdateRaftVoterResponse(Message):
         else:
             out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        if self.error_code:
+            errors[self.error_code] += 1
+
 
 class CurrentLeader(Message):
-    __slots__ = ("leader_id", "leader_epoch", "host", "port")
+    FIELDS: ClassVar = ("leader_id", "leader_epoch", "host", "port")
+    __slots__ = FIELDS
 
     leader_id: int
     leader_epoch: int

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int8, put_compact_bytes, put_compact_string
 
-_IT = Struct(">iB")
+_IT: Final = Struct(">iB")
 
 
 class UserScramCredentialRecord(Message):
-    __slots__ = ("name", "mechanism", "salt", "stored_key", "server_key", "iterations")
+    FIELDS: ClassVar = ("name", "mechanism", "salt", "stored_key", "server_key", "iterations")
+    __slots__ = FIELDS
 
-    KEY = 11
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 11
+    VERSIONS: ClassVar = (0, 0)
 
     name: str
     mechanism: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -15,16 +15,17 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_IIIIQT = Struct(">iiiiqB")
-_IIIUUIQT = Struct(">iii16s16siqB")
-_IIIUUIQZT = Struct(">iii16s16siq?B")
+_IIIIQT: Final = Struct(">iiiiqB")
+_IIIUUIQT: Final = Struct(">iii16s16siqB")
+_IIIUUIQZT: Final = Struct(">iii16s16siq?B")
 
 
 class VoteRequest(Message):
-    __slots__ = ("cluster_id", "voter_id", "topics")
+    FIELDS: ClassVar = ("cluster_id", "voter_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 52
-    VERSIONS = (0, 2)
+    KEY: ClassVar = 52
+    VERSIONS: ClassVar = (0, 2)
 
     cluster_id: str | None
     voter_id: int  # 1+
@@ -35,7 +36,7 @@ class VoteRequest(Message):
         *,
         cluster_id: str | None = None,
         voter_id: int = -1,
-        topics: list[TopicData] = UNSET,
+        topics: list[TopicData] | Unset = UNSET,
     ) -> None:
         self.cluster_id = cluster_id
         self.voter_id = voter_id
@@ -68,7 +69,8 @@ class VoteRequest(Message):
 
 
 class TopicData(Message):
-    __slots__ = ("topic_name", "partitions")
+    FIELDS: ClassVar = ("topic_name", "partitions")
+    __slots__ = FIELDS
 
     topic_name: str
     partitions: list[PartitionData]
@@ -77,7 +79,7 @@ class TopicData(Message):
         self,
         *,
         topic_name: str = "",
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_name = topic_name
         self.partitions = [] if partitions is UNSET else partitions
@@ -99,7 +101,7 @@ class TopicData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition_index",
         "replica_epoch",
         "replica_id",
@@ -109,6 +111,7 @@ class PartitionData(Message):
         "last_offset",
         "pre_vote",
     )
+    __slots__ = FIELDS
 
     partition_index: int
     replica_epoch: int

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     ZERO_UUID,
     Reader,
@@ -14,15 +14,16 @@ from ottla.protocol.wire.primitives import (
     put_compact_string,
 )
 
-_HHT = Struct(">hhB")
-_IU = Struct(">i16s")
-_WT = Struct(">HB")
+_HHT: Final = Struct(">hhB")
+_IU: Final = Struct(">i16s")
+_WT: Final = Struct(">HB")
 
 
 class VotersRecord(Message):
-    __slots__ = ("version", "voters")
+    FIELDS: ClassVar = ("version", "voters")
+    __slots__ = FIELDS
 
-    VERSIONS = (0, 0)
+    VERSIONS: ClassVar = (0, 0)
 
     version: int
     voters: list[Voter]
@@ -31,7 +32,7 @@ class VotersRecord(Message):
         self,
         *,
         version: int = 0,
-        voters: list[Voter] = UNSET,
+        voters: list[Voter] | Unset = UNSET,
     ) -> None:
         self.version = version
         self.voters = [] if voters is UNSET else voters
@@ -57,7 +58,8 @@ class VotersRecord(Message):
 
 
 class Voter(Message):
-    __slots__ = ("voter_id", "voter_directory_id", "endpoints", "kraft_version_feature")
+    FIELDS: ClassVar = ("voter_id", "voter_directory_id", "endpoints", "kraft_version_feature")
+    __slots__ = FIELDS
 
     voter_id: int
     voter_directory_id: bytes
@@ -69,8 +71,8 @@ class Voter(Message):
         *,
         voter_id: int = 0,
         voter_directory_id: bytes = ZERO_UUID,
-        endpoints: list[Endpoint] = UNSET,
-        kraft_version_feature: KRaftVersionFeature = UNSET,
+        endpoints: list[Endpoint] | Unset = UNSET,
+        kraft_version_feature: KRaftVersionFeature | Unset = UNSET,
     ) -> None:
         self.voter_id = voter_id
         self.voter_directory_id = voter_directory_id
@@ -98,7 +100,8 @@ class Voter(Message):
 
 
 class Endpoint(Message):
-    __slots__ = ("name", "host", "port")
+    FIELDS: ClassVar = ("name", "host", "port")
+    __slots__ = FIELDS
 
     name: str
     host: str
@@ -132,7 +135,8 @@ class Endpoint(Message):
 
 
 class KRaftVersionFeature(Message):
-    __slots__ = ("min_supported_version", "max_supported_version")
+    FIELDS: ClassVar = ("min_supported_version", "max_supported_version")
+    __slots__ = FIELDS
 
     min_supported_version: int
     max_supported_version: int

@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_string
 
-_IIIQ = Struct(">iiiq")
-_IIIQI = Struct(">iiiqi")
-_QQBHT = Struct(">qqbhB")
+_IIIQ: Final = Struct(">iiiq")
+_IIIQI: Final = Struct(">iiiqi")
+_QQBHT: Final = Struct(">qqbhB")
 
 
 class WriteShareGroupStateRequest(Message):
-    __slots__ = ("group_id", "topics")
+    FIELDS: ClassVar = ("group_id", "topics")
+    __slots__ = FIELDS
 
-    KEY = 85
-    VERSIONS = (0, 1)
+    KEY: ClassVar = 85
+    VERSIONS: ClassVar = (0, 1)
 
     group_id: str
     topics: list[WriteStateData]
@@ -26,7 +27,7 @@ class WriteShareGroupStateRequest(Message):
         self,
         *,
         group_id: str = "",
-        topics: list[WriteStateData] = UNSET,
+        topics: list[WriteStateData] | Unset = UNSET,
     ) -> None:
         self.group_id = group_id
         self.topics = [] if topics is UNSET else topics
@@ -52,7 +53,8 @@ class WriteShareGroupStateRequest(Message):
 
 
 class WriteStateData(Message):
-    __slots__ = ("topic_id", "partitions")
+    FIELDS: ClassVar = ("topic_id", "partitions")
+    __slots__ = FIELDS
 
     topic_id: bytes
     partitions: list[PartitionData]
@@ -61,7 +63,7 @@ class WriteStateData(Message):
         self,
         *,
         topic_id: bytes = ZERO_UUID,
-        partitions: list[PartitionData] = UNSET,
+        partitions: list[PartitionData] | Unset = UNSET,
     ) -> None:
         self.topic_id = topic_id
         self.partitions = [] if partitions is UNSET else partitions
@@ -83,7 +85,7 @@ class WriteStateData(Message):
 
 
 class PartitionData(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "partition",
         "state_epoch",
         "leader_epoch",
@@ -91,6 +93,7 @@ class PartitionData(Message):
         "delivery_complete_count",
         "state_batches",
     )
+    __slots__ = FIELDS
 
     partition: int
     state_epoch: int
@@ -107,7 +110,7 @@ class PartitionData(Message):
         leader_epoch: int = 0,
         start_offset: int = 0,
         delivery_complete_count: int = -1,
-        state_batches: list[StateBatch] = UNSET,
+        state_batches: list[StateBatch] | Unset = UNSET,
     ) -> None:
         self.partition = partition
         self.state_epoch = state_epoch
@@ -152,7 +155,8 @@ class PartitionData(Message):
 
 
 class StateBatch(Message):
-    __slots__ = ("first_offset", "last_offset", "delivery_state", "delivery_count")
+    FIELDS: ClassVar = ("first_offset", "last_offset", "delivery_state", "delivery_count")
+    __slots__ = FIELDS
 
     first_offset: int
     last_offset: int

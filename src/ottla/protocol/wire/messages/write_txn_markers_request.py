@@ -3,28 +3,29 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string
 
-_IBT = Struct(">ibB")
-_IT = Struct(">iB")
-_QHZ = Struct(">qh?")
+_IBT: Final = Struct(">ibB")
+_IT: Final = Struct(">iB")
+_QHZ: Final = Struct(">qh?")
 
 
 class WriteTxnMarkersRequest(Message):
-    __slots__ = ("markers",)
+    FIELDS: ClassVar = ("markers",)
+    __slots__ = FIELDS
 
-    KEY = 27
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 27
+    VERSIONS: ClassVar = (1, 2)
 
     markers: list[WritableTxnMarker]
 
     def __init__(
         self,
         *,
-        markers: list[WritableTxnMarker] = UNSET,
+        markers: list[WritableTxnMarker] | Unset = UNSET,
     ) -> None:
         self.markers = [] if markers is UNSET else markers
 
@@ -47,7 +48,7 @@ class WriteTxnMarkersRequest(Message):
 
 
 class WritableTxnMarker(Message):
-    __slots__ = (
+    FIELDS: ClassVar = (
         "producer_id",
         "producer_epoch",
         "transaction_result",
@@ -55,6 +56,7 @@ class WritableTxnMarker(Message):
         "coordinator_epoch",
         "transaction_version",
     )
+    __slots__ = FIELDS
 
     producer_id: int
     producer_epoch: int
@@ -69,7 +71,7 @@ class WritableTxnMarker(Message):
         producer_id: int = 0,
         producer_epoch: int = 0,
         transaction_result: bool = False,
-        topics: list[WritableTxnMarkerTopic] = UNSET,
+        topics: list[WritableTxnMarkerTopic] | Unset = UNSET,
         coordinator_epoch: int = 0,
         transaction_version: int = 0,
     ) -> None:
@@ -108,7 +110,8 @@ class WritableTxnMarker(Message):
 
 
 class WritableTxnMarkerTopic(Message):
-    __slots__ = ("name", "partition_indexes")
+    FIELDS: ClassVar = ("name", "partition_indexes")
+    __slots__ = FIELDS
 
     name: str
     partition_indexes: list[int]
@@ -117,7 +120,7 @@ class WritableTxnMarkerTopic(Message):
         self,
         *,
         name: str = "",
-        partition_indexes: list[int] = UNSET,
+        partition_indexes: list[int] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partition_indexes = [] if partition_indexes is UNSET else partition_indexes

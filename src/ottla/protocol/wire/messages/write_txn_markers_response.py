@@ -2,27 +2,29 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
+from ottla.protocol.wire.message import UNSET, Message, Unset, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader, pack_int64, put_compact_array, put_compact_string
 
-_IHT = Struct(">ihB")
+_IHT: Final = Struct(">ihB")
 
 
 class WriteTxnMarkersResponse(Message):
-    __slots__ = ("markers",)
+    FIELDS: ClassVar = ("markers",)
+    __slots__ = FIELDS
 
-    KEY = 27
-    VERSIONS = (1, 2)
+    KEY: ClassVar = 27
+    VERSIONS: ClassVar = (1, 2)
 
     markers: list[WritableTxnMarkerResult]
 
     def __init__(
         self,
         *,
-        markers: list[WritableTxnMarkerResult] = UNSET,
+        markers: list[WritableTxnMarkerResult] | Unset = UNSET,
     ) -> None:
         self.markers = [] if markers is UNSET else markers
 
@@ -43,9 +45,17 @@ class WriteTxnMarkersResponse(Message):
             writable_txn_marker_result.write(out, version)
         out.append(0)
 
+    def count_errors(self, errors: defaultdict[int, int]) -> None:
+        for writable_txn_marker_result in self.markers:
+            for writable_txn_marker_topic_result in writable_txn_marker_result.topics:
+                for writable_txn_marker_partition_result in writable_txn_marker_topic_result.partitions:
+                    if writable_txn_marker_partition_result.error_code:
+                        errors[writable_txn_marker_partition_result.error_code] += 1
+
 
 class WritableTxnMarkerResult(Message):
-    __slots__ = ("producer_id", "topics")
+    FIELDS: ClassVar = ("producer_id", "topics")
+    __slots__ = FIELDS
 
     producer_id: int
     topics: list[WritableTxnMarkerTopicResult]
@@ -54,7 +64,7 @@ class WritableTxnMarkerResult(Message):
         self,
         *,
         producer_id: int = 0,
-        topics: list[WritableTxnMarkerTopicResult] = UNSET,
+        topics: list[WritableTxnMarkerTopicResult] | Unset = UNSET,
     ) -> None:
         self.producer_id = producer_id
         self.topics = [] if topics is UNSET else topics
@@ -78,7 +88,8 @@ class WritableTxnMarkerResult(Message):
 
 
 class WritableTxnMarkerTopicResult(Message):
-    __slots__ = ("name", "partitions")
+    FIELDS: ClassVar = ("name", "partitions")
+    __slots__ = FIELDS
 
     name: str
     partitions: list[WritableTxnMarkerPartitionResult]
@@ -87,7 +98,7 @@ class WritableTxnMarkerTopicResult(Message):
         self,
         *,
         name: str = "",
-        partitions: list[WritableTxnMarkerPartitionResult] = UNSET,
+        partitions: list[WritableTxnMarkerPartitionResult] | Unset = UNSET,
     ) -> None:
         self.name = name
         self.partitions = [] if partitions is UNSET else partitions
@@ -111,7 +122,8 @@ class WritableTxnMarkerTopicResult(Message):
 
 
 class WritableTxnMarkerPartitionResult(Message):
-    __slots__ = ("partition_index", "error_code")
+    FIELDS: ClassVar = ("partition_index", "error_code")
+    __slots__ = FIELDS
 
     partition_index: int
     error_code: int

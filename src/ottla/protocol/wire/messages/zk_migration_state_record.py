@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from struct import Struct
-from typing import Self
+from typing import ClassVar, Final, Self
 
 from ottla.protocol.wire.message import Message, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import Reader
 
-_BT = Struct(">bB")
+_BT: Final = Struct(">bB")
 
 
 class ZkMigrationStateRecord(Message):
-    __slots__ = ("zk_migration_state",)
+    FIELDS: ClassVar = ("zk_migration_state",)
+    __slots__ = FIELDS
 
-    KEY = 21
-    VERSIONS = (0, 0)
+    KEY: ClassVar = 21
+    VERSIONS: ClassVar = (0, 0)
 
     zk_migration_state: int
 

@@ -3,7 +3,7 @@
 No other code changes this state, whether the coordinator is running or loading its partition.
 """
 
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import NO_PRODUCER_ID
@@ -22,7 +22,7 @@ from ottla.server.core.state_machine.transaction_marker import TransactionMarker
 K = TypeVar("K")
 L = TypeVar("L")
 V = TypeVar("V")
-_REPLAY = {
+_REPLAY: Final = {
     type_: module.replay
     for module in (classic_records, consumer_records, share_records, streams_records)
     for type_ in module.RECORD_TYPES
@@ -82,7 +82,7 @@ def skip_to(state: GroupsState, offset: int) -> GroupsState:
     return state._replace(next_offset=max(offset, state.next_offset))
 
 
-_NOTHING: PersistentMap[tuple[str, TopicPartition], CommittedOffset] = PersistentMap()
+_NOTHING: Final[PersistentMap[tuple[str, TopicPartition], CommittedOffset]] = PersistentMap()
 
 
 def _apply_offset(

@@ -88,7 +88,7 @@ def offset_tombstone(group_id: str, partition: TopicPartition) -> GroupRecord:
 def tombstone(group_id: str, type_: int, name: str = "") -> GroupRecord:
     """Return a tombstone for a record type. `name` is the member or regex in the record's key, if any."""
     key = coordinator_key_class(_FAMILY, type_)()
-    for field in key.__slots__:
+    for field in key.FIELDS:
         setattr(key, field, group_id if field == "group_id" else name)
     return GroupRecord(key, None)
 

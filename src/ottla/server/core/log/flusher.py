@@ -23,6 +23,8 @@ skip a damaged segment.
 """
 
 from collections.abc import Callable
+from functools import partial
+from typing import Final, NamedTuple
 
 from ottla.host.ports import File
 from ottla.server.core.log.files.checkpoints import PARTITION_METADATA
@@ -32,8 +34,17 @@ from ottla.server.core.log.segments.partition_directory import PartitionDirector
 from ottla.server.core.log.segments.segments import Segments
 
 FlushCallback = Callable[[OSError | None], None]
-_NO_LIMIT = 2**63 - 1
-UNSYNCED_SEGMENTS_MAX = 32
+_NO_LIMIT: Final = 2**63 - 1
+UNSYNCED_SEGMENTS_MAX: Final = 32
+
+
+class _FinalFlush(NamedTuple):
+    """The work that remains for a log that no longer changes."""
+
+    end_offset: int
+    files: list[File]
+    directories: list[str]
+    done: FlushCallback
 
 
 class Flusher:
@@ -134,32 +145,30 @@ class Flusher:
     def flush_all_later(self, end_offset: int, done: FlushCallback) -> None:
         """Like `flush_now`, but run in the background and call `done`. The log must no longer change."""
         self._mark_directory_unsynced()
-        files = self._unsynced_files(end_offset)
-        directories = [*self._unsynced_directories]
-
-        def save_epochs(error: OSError | None) -> None:
-            epochs = None if error else self._epochs.unsaved_content()
-            if epochs is None:
-                sync(error)
-            else:
-                self._disk.replace_later(self._epochs.path, epochs, sync)
-
-        def sync(error: OSError | None) -> None:
-            if error is None:
-                self._disk.sync_later(files, end, directories)
-            else:
-                done(error)
-
-        def end(error: OSError | None) -> None:
-            if error is None:
-                self._mark_all_synced(end_offset)
-            done(error)
-
+        flush = _FinalFlush(end_offset, self._unsynced_files(end_offset), [*self._unsynced_directories], done)
         if self._waiting:
             # Wait for the running sync, which has already claimed some files.
-            self.flush(end_offset, save_epochs)
+            self.flush(end_offset, partial(self._save_final_epochs, flush))
         else:
-            save_epochs(self.failure)
+            self._save_final_epochs(flush, self.failure)
+
+    def _save_final_epochs(self, flush: _FinalFlush, error: OSError | None) -> None:
+        epochs = None if error else self._epochs.unsaved_content()
+        if epochs is None:
+            self._sync_final_files(flush, error)
+        else:
+            self._disk.replace_later(self._epochs.path, epochs, partial(self._sync_final_files, flush))
+
+    def _sync_final_files(self, flush: _FinalFlush, error: OSError | None) -> None:
+        if error is None:
+            self._disk.sync_later(flush.files, partial(self._on_final_synced, flush), flush.directories)
+        else:
+            flush.done(error)
+
+    def _on_final_synced(self, flush: _FinalFlush, error: OSError | None) -> None:
+        if error is None:
+            self._mark_all_synced(flush.end_offset)
+        flush.done(error)
 
     def _unsynced_files(self, end_offset: int) -> list[File]:
         segments = self._segments.between(self.recovery_point, end_offset + 1)
@@ -227,7 +236,7 @@ class Flusher:
         if self._partition_dir.changes.is_truncating:
             # The files aren't ready yet. Treat the wait as a sync from an earlier generation, so that a real
             # sync starts when the wait is over.
-            self._partition_dir.changes.then(lambda error: self._on_synced(end, generation - 1, error))
+            self._partition_dir.changes.then(partial(self._on_synced, end, generation - 1))
             return
 
         epochs = self._epochs.unsaved_content()
@@ -235,7 +244,7 @@ class Flusher:
             self._sync(end, generation)
         else:
             self._disk.replace_later(
-                self._epochs.path, epochs, lambda error: self._on_epochs_saved(end, generation, error)
+                self._epochs.path, epochs, partial(self._on_epochs_saved, end, generation)
             )
 
     def _on_epochs_saved(self, end: int, generation: int, error: OSError | None) -> None:

@@ -6,7 +6,7 @@ reads a clock: callers pass in `now`, and the high watermark where it matters.
 
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.host.ports import Disk, Entropy
 from ottla.protocol.errors import ErrorCode
@@ -64,8 +64,8 @@ from ottla.server.core.state_machine.now import Now
 
 __all__ = ["Appended", "OffsetOutOfRange", "Origin", "PartitionLog", "Slice"]
 
-_CLIENT = Origin.CLIENT  # looking up an enum member costs as much as a function call
-_new = tuple.__new__  # twice as fast as calling `Appended(…)`
+_CLIENT: Final = Origin.CLIENT  # looking up an enum member costs as much as a function call
+_new: Final = tuple.__new__  # twice as fast as calling `Appended(…)`
 
 
 class Appended(NamedTuple):

@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from functools import partial
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from ottla.host.ports import CacheOnly
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
@@ -26,7 +26,7 @@ from ottla.server.core.log.segments.transaction_index import IndexDamaged
 from ottla.server.core.log.segments.verification import RecentAppends, Verified, verify
 
 T = TypeVar("T")
-UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)
+UNREADABLE: Final = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)
 """The errors that reading a log can raise if its files are corrupt. They don't affect other logs."""
 
 
@@ -124,13 +124,12 @@ class ReadableLog(ABC):
 
     def read_when_cached(self, read: Callable[[], T]) -> DiskSteps[T]:
         """Call `read` once workers have cached the bytes it needs. Raises LogGone or OSError."""
+        return read_when_cached(self.cache_only, partial(self._read_unless_deleted, read))
 
-        def read_unless_deleted() -> T:
-            if self.is_deleted:
-                raise LogGone
-            return read()
-
-        return read_when_cached(self.cache_only, read_unless_deleted)
+    def _read_unless_deleted(self, read: Callable[[], T]) -> T:
+        if self.is_deleted:
+            raise LogGone
+        return read()
 
     def last_stable_offset(self, high_watermark: Offset) -> Offset:
         """Return the offset up to which all transactions are complete and replicated."""
@@ -153,8 +152,8 @@ class ReadableLog(ABC):
 
     def end_of_records(self) -> Offset:
         """Return the offset after the last batch. The log end may be higher if the last segment is empty."""
-        ends = (segment.next_offset() for segment in reversed(list(self.segments)) if segment.size)
-        return max(Offset(next(ends, 0)), self.log_start_offset)
+        end = next((segment.next_offset() for segment in reversed(list(self.segments)) if segment.size), 0)
+        return max(Offset(end), self.log_start_offset)
 
     def end_offset_for_epoch(self, epoch: LeaderEpoch) -> tuple[int, int]:
         """Return the largest known epoch up to `epoch` and its end offset, or (-1, -1) if unknown."""
@@ -184,13 +183,10 @@ class ReadableLog(ABC):
         truncations = self.truncations
         start: int = self.log_start_offset
 
-        def first_batch() -> offset_lookup.CandidateBatch | None:
-            if self.truncations != truncations:  # the records already scanned may have been replaced
-                raise LogGone
-            return offset_lookup.first_batch(self.readable, timestamp, max(start, self.log_start_offset))
-
         # The segments can change during a job or a pause, so each step looks up its position again by offset.
-        while batch := (yield from self.read_when_cached(first_batch)):
+        while batch := (
+            yield from self.read_when_cached(partial(self._first_batch, timestamp, start, truncations))
+        ):
             start = max(start, self.log_start_offset)
             found = yield from run_or_offload(allowance, partial(batch.find, timestamp, start))
             if self.is_deleted or self.truncations != truncations:
@@ -202,6 +198,13 @@ class ReadableLog(ABC):
             yield PAUSE
             allowance.renew()
         return None
+
+    def _first_batch(
+        self, timestamp: int, start: int, truncations: int
+    ) -> offset_lookup.CandidateBatch | None:
+        if self.truncations != truncations:  # the records already scanned may have been replaced
+            raise LogGone
+        return offset_lookup.first_batch(self.readable, timestamp, max(start, self.log_start_offset))
 
     def producer(self, producer_id: int) -> ProducerEntry | None:
         """Return a producer's state in this log, or None if the producer is unknown."""

@@ -6,13 +6,13 @@ number of batches.
 
 from collections.abc import Iterator
 from struct import Struct
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.records.batch import LOG_OVERHEAD, batch_size
 from ottla.protocol.records.buffer import Buffer
 from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 
-_BASE_OFFSET = Struct(">q")
+_BASE_OFFSET: Final = Struct(">q")
 
 
 class Part(NamedTuple):

@@ -4,7 +4,7 @@ Call `rejected_read_result` first, and then `read_end` if the read is allowed. B
 leader may record a follower's progress, which can advance the high watermark.
 """
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.errors import NO_ERROR, ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Offset
@@ -15,8 +15,8 @@ from ottla.server.core.replication.follower import FollowerReplica
 from ottla.server.core.replication.leader import LeaderReplica
 from ottla.server.core.replication.throttle import Throttle
 
-NO_EPOCH = -1
-_LASTING_ERRORS = (
+NO_EPOCH: Final = -1
+_LASTING_ERRORS: Final = (
     ErrorCode.UNKNOWN_TOPIC_ID,
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ErrorCode.TOPIC_AUTHORIZATION_FAILED,

@@ -8,7 +8,7 @@ up over several requests, so that no single request blocks either broker's event
 from collections.abc import Callable
 from heapq import heappop, heappush
 from itertools import islice
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.fetch_request import (
@@ -27,17 +27,17 @@ from ottla.server.core.state_machine.now import Now
 
 Key = tuple[bytes, int]
 """A (topic id, partition) pair."""
-_SESSION_LOST = frozenset(
+_SESSION_LOST: Final = frozenset(
     {
         ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
         ErrorCode.INVALID_FETCH_SESSION_EPOCH,
         ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
     }
 )
-_EPOCH_MAX = 2**31 - 1
-_THROTTLED_MS = 100
+_EPOCH_MAX: Final = 2**31 - 1
+_THROTTLED_MS: Final = 100
 """How long to wait before fetching a throttled partition again."""
-ADDITIONS_PER_REQUEST_MAX = 250
+ADDITIONS_PER_REQUEST_MAX: Final = 250
 """The most partitions that one request may add to a session."""
 
 
@@ -92,6 +92,9 @@ class FetchSessionHandler:
 
     def __len__(self) -> int:
         return len(self._replicas)
+
+    def __bool__(self) -> bool:
+        return len(self) > 0
 
     def add(self, key: Key, replica: FollowerReplica) -> None:
         """Start replicating a partition, replacing any replica from an earlier leader epoch."""
@@ -152,7 +155,7 @@ class FetchSessionHandler:
 
         self._count_throttled_bytes(response, now)
         effects, is_missed = self._apply_response(response, now)
-        self._changed |= dict.fromkeys(effect.key for effect in effects)
+        self._changed |= dict.fromkeys([effect.key for effect in effects])
 
         self._session_id = response.session_id
         self._is_sessionless = response.session_id == INVALID_SESSION

@@ -8,19 +8,19 @@ another session of the same kind, and a follower's session is never evicted for 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
-from typing import Protocol
+from typing import Final, Protocol
 
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import NO_ERROR, ApiError, ErrorCode
 from ottla.server.core.log.segments.read_plan import Slice
 from ottla.server.core.replication.topic_traffic import TopicTraffic
 
-INVALID_SESSION = 0
-INITIAL_EPOCH = 0
-FINAL_EPOCH = -1
-UNKNOWN = -1
-_EPOCH_MAX = 2**31 - 1
-_EVICTION_MS = 120_000
-RECHECKS_PER_REQUEST_MAX = 250
+INVALID_SESSION: Final = 0
+INITIAL_EPOCH: Final = 0
+FINAL_EPOCH: Final = -1
+UNKNOWN: Final = -1
+_EPOCH_MAX: Final = 2**31 - 1
+_EVICTION_MS: Final = 120_000
+RECHECKS_PER_REQUEST_MAX: Final = 250
 """The most idle partitions that one request will recheck.
 
 A restarted follower is out of sync in every partition, and reading them all at once would block the event
@@ -34,7 +34,7 @@ class Watched(Protocol):
     def unwatch(self, key: object) -> None: ...
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, init=False)
 class RequestedPartition:
     """A partition in a fetch request or session, and what the client was last told about it."""
 
@@ -46,10 +46,34 @@ class RequestedPartition:
     current_leader_epoch: int
     log_start_offset: int
     last_fetched_epoch: int
-    sent_high_watermark: int = UNKNOWN
-    sent_log_start: int = UNKNOWN
-    watched: Watched | None = None
+    sent_high_watermark: int
+    sent_log_start: int
+    watched: Watched | None
     """The partition that notifies the session of changes, or None until it has been looked up."""
+
+    # Every fetch creates this class and `FetchResult`, and mypyc can't compile a generated `__init__`.
+    def __init__(
+        self,
+        topic: str,
+        topic_id: bytes,
+        partition: int,
+        max_bytes: int,
+        fetch_offset: int,
+        current_leader_epoch: int,
+        log_start_offset: int,
+        last_fetched_epoch: int,
+    ) -> None:
+        self.topic = topic
+        self.topic_id = topic_id
+        self.partition = partition
+        self.max_bytes = max_bytes
+        self.fetch_offset = fetch_offset
+        self.current_leader_epoch = current_leader_epoch
+        self.log_start_offset = log_start_offset
+        self.last_fetched_epoch = last_fetched_epoch
+        self.sent_high_watermark = UNKNOWN
+        self.sent_log_start = UNKNOWN
+        self.watched = None
 
     @property
     def key(self) -> "Key":
@@ -59,31 +83,54 @@ class RequestedPartition:
 Key = tuple[str, bytes, int]
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, init=False)
 class FetchResult:
     """The result of a fetch for one partition."""
 
     requested: RequestedPartition
-    error: ErrorCode = ErrorCode.NONE
-    diverging: tuple[int, int] | None = None
+    error: ErrorCode
+    diverging: tuple[int, int] | None
     """Set if the follower must truncate. Holds the largest epoch that isn't above the follower's last epoch,
     and the offset at which that epoch ends."""
-    preferred_replica: int | None = None
+    preferred_replica: int | None
     """A follower in the consumer's rack that the consumer should read from instead."""
-    high_watermark: int = UNKNOWN
-    last_stable_offset: int = UNKNOWN
-    log_start_offset: int = UNKNOWN
-    slice: Slice | None = None
+    high_watermark: int
+    last_stable_offset: int
+    log_start_offset: int
+    slice: Slice | None
     """The records, or None if there are none."""
-    size: int = 0
+    size: int
     """The size of the records, in bytes."""
-    aborted: Sequence[tuple[int, int]] | None = None
+    aborted: Sequence[tuple[int, int]] | None
     """The (producer id, first offset) of each aborted transaction, or None if the reader didn't ask for
     them."""
-    is_throttled: bool = False
+    is_throttled: bool
     """Whether the records count against the leader's replication throttle."""
-    traffic: TopicTraffic | None = None
+    traffic: TopicTraffic | None
     """The topic's traffic counters, if records are being returned to a consumer."""
+
+    def __init__(
+        self,
+        requested: RequestedPartition,
+        error: ErrorCode = NO_ERROR,
+        *,
+        diverging: tuple[int, int] | None = None,
+        preferred_replica: int | None = None,
+        high_watermark: int = UNKNOWN,
+        log_start_offset: int = UNKNOWN,
+    ) -> None:
+        self.requested = requested
+        self.error = error
+        self.diverging = diverging
+        self.preferred_replica = preferred_replica
+        self.high_watermark = high_watermark
+        self.last_stable_offset = UNKNOWN
+        self.log_start_offset = log_start_offset
+        self.slice = None
+        self.size = 0
+        self.aborted = None
+        self.is_throttled = False
+        self.traffic = None
 
     @property
     def is_urgent(self) -> bool:
@@ -224,6 +271,9 @@ class FetchSessions:
 
     def __len__(self) -> int:
         return len(self._sessions)
+
+    def __bool__(self) -> bool:
+        return len(self) > 0
 
     def find(self, session_id: int, epoch: int, *, uses_topic_ids: bool, now_ms: int) -> FetchSession:
         """Look up the session for an incremental request, and advance its epoch.

@@ -28,13 +28,13 @@ log start. Records that exist only in tiered storage are skipped rather than cop
 """
 
 from enum import IntEnum
-from typing import NamedTuple, Protocol, assert_never
+from typing import Final, NamedTuple, Protocol, assert_never
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.server.core.state_machine.now import Now
 
-NO_EPOCH = -1
+NO_EPOCH: Final = -1
 
 
 class CopiedLog(Protocol):

@@ -1,9 +1,10 @@
 """A leader's view of one follower, derived from the follower's fetch requests."""
 
 from dataclasses import dataclass
+from typing import Final
 
-UNKNOWN = -1
-NEVER_MS = -(2**62)
+UNKNOWN: Final = -1
+NEVER_MS: Final = -(2**62)
 
 
 @dataclass(slots=True)

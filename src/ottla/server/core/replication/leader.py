@@ -24,7 +24,7 @@ records.
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import NamedTuple, assert_never
+from typing import Final, NamedTuple, assert_never
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import BrokerId, LeaderEpoch, Offset
@@ -34,10 +34,10 @@ from ottla.server.core.replication.ack_waiters import Committed, Ticked
 from ottla.server.core.replication.follower_state import NEVER_MS, UNKNOWN, FollowerState
 from ottla.server.core.state_machine.now import Now
 
-_ANY_EPOCH = -1
-_RECENT_FETCH_MS = 2_000
-_NOT_APPLIED = frozenset({ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED})
-_OVERTAKEN = frozenset(
+_ANY_EPOCH: Final = -1
+_RECENT_FETCH_MS: Final = 2_000
+_NOT_APPLIED: Final = frozenset({ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED})
+_OVERTAKEN: Final = frozenset(
     {
         ErrorCode.UNKNOWN_TOPIC_ID,
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -267,13 +267,7 @@ class LeaderReplica:
 
         Return None if the leader is in that rack too, or if no in-sync follower in the rack covers `offset`.
         """
-        brokers = self._brokers()
-
-        def is_in_rack(broker: int) -> bool:
-            registration = brokers.get(broker)
-            return registration is not None and not registration.fenced and registration.rack == rack
-
-        if is_in_rack(self.broker):
+        if self._is_in_rack(self.broker, rack):
             return None
 
         candidates = [
@@ -281,7 +275,7 @@ class LeaderReplica:
             for follower in self._followers.values()
             if follower.broker_id in self.isr
             and follower.log_start_offset <= offset <= follower.log_end_offset
-            and is_in_rack(follower.broker_id)
+            and self._is_in_rack(follower.broker_id, rack)
         ]
         best = max(
             candidates,
@@ -289,6 +283,10 @@ class LeaderReplica:
             default=None,
         )
         return None if best is None else best.broker_id
+
+    def _is_in_rack(self, broker: int, rack: str) -> bool:
+        registration = self._brokers().get(broker)
+        return registration is not None and not registration.fenced and registration.rack == rack
 
     def low_watermark(self, log_start: Offset) -> int:
         """Return the lowest log start offset among the leader (`log_start`) and its live followers."""

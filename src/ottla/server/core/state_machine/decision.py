@@ -8,7 +8,9 @@
 """
 
 from collections.abc import Hashable
-from typing import Any, Generic, NamedTuple, Protocol, Self, TypeVar
+from typing import Any, Final, Generic, NamedTuple, Protocol, Self, TypeVar
+
+from mypy_extensions import mypyc_attr
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Ticket
@@ -19,7 +21,7 @@ SoftState = TypeVar("SoftState")
 ContextType = TypeVar("ContextType", contravariant=True)
 ResponseType = TypeVar("ResponseType", covariant=True)
 
-NO_TICKET = Ticket(0)
+NO_TICKET: Final = Ticket(0)
 """The placeholder ticket for events, which don't need a response."""
 
 
@@ -74,6 +76,7 @@ class Timer(NamedTuple):
     be committed first."""
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class Context(Generic[Record, SoftState]):
     """Holds a decision's inputs and collects its results. Subclasses add the machine's state."""
 

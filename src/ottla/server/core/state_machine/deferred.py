@@ -120,16 +120,23 @@ def settled_deferred(value: T) -> Deferred[T]:
 
 def gather_deferreds(deferreds: Sequence[Deferred[T]]) -> Deferred[list[T]]:
     """Return a Deferred for all the results, in order, which settles when the last one arrives."""
-    together: Deferred[list[T]] = Deferred()
-    results: dict[int, T] = {}
-
-    def note(index: int, value: T) -> None:
-        results[index] = value
-        if len(results) == len(deferreds):
-            together.settle([results[index] for index in range(len(deferreds))])
-
+    gathering: _Gathering[T] = _Gathering(len(deferreds))
     for index, deferred in enumerate(deferreds):
-        deferred.on_result(partial(note, index), together.fail)
+        deferred.on_result(partial(gathering.add, index), gathering.together.fail)
     if not deferreds:
-        together.settle([])
-    return together
+        gathering.together.settle([])
+    return gathering.together
+
+
+class _Gathering(Generic[T]):
+    """The results that `gather_deferreds` has received so far."""
+
+    def __init__(self, count: int) -> None:
+        self.together: Deferred[list[T]] = Deferred()
+        self._count = count
+        self._results: dict[int, T] = {}
+
+    def add(self, index: int, value: T) -> None:
+        self._results[index] = value
+        if len(self._results) == self._count:
+            self.together.settle([self._results[index] for index in range(self._count)])

@@ -5,19 +5,9 @@ be deterministic, iteration is always sorted.
 """
 
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+from typing import Any, Generic, TypeVar, overload
 
-try:
-    from immutables import Map
-
-    _set = Map.set
-    _delete = Map.delete
-except ModuleNotFoundError:  # `immutables` has no wheels for Python 3.14; rpds is four times slower
-    if not TYPE_CHECKING:
-        from rpds import HashTrieMap as Map
-
-        _set = Map.insert
-        _delete = Map.remove
+from ottla.server.core.state_machine.hash_trie import Map, with_entry, without_entry
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -48,6 +38,9 @@ class PersistentMap(Generic[K, V]):
     def __len__(self) -> int:
         return len(self._map)
 
+    def __bool__(self) -> bool:
+        return len(self) > 0
+
     def __eq__(self, other: object) -> bool:
         return self is other or (isinstance(other, PersistentMap) and self._map == other._map)
 
@@ -58,11 +51,11 @@ class PersistentMap(Generic[K, V]):
         return f"PersistentMap({self.sorted_items()!r})"
 
     def set(self, key: K, value: V) -> "PersistentMap[K, V]":
-        return PersistentMap(_set(self._map, key, value))
+        return PersistentMap(with_entry(self._map, key, value))
 
     def remove(self, key: K) -> "PersistentMap[K, V]":
         """Return a copy of the map without `key`, or this map if `key` isn't in it."""
-        return PersistentMap(_delete(self._map, key)) if key in self._map else self
+        return PersistentMap(without_entry(self._map, key)) if key in self._map else self
 
     def updated(self, items: Iterable[tuple[K, V]]) -> "PersistentMap[K, V]":
         """Return a copy of the map with all `items` set. This is faster than calling `set` repeatedly."""

@@ -1,13 +1,15 @@
 """Extracts the parameters and partitions from a fetch request."""
 
+from typing import Final
+
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.server.core.replication.fetch_plan import NO_EPOCH, FetchingFollower, FetchParams
 from ottla.server.core.replication.fetch_sessions import Key, RequestedPartition
 from ottla.server.requests.context import RequestContext
 
-_READ_COMMITTED = 1
-_RACKS_FROM = 11
-TOPIC_IDS_FROM = 13
+_READ_COMMITTED: Final = 1
+_RACKS_FROM: Final = 11
+TOPIC_IDS_FROM: Final = 13
 
 
 def follower_of(request: FetchRequest) -> FetchingFollower | None:

@@ -7,7 +7,7 @@ inserts them. The records in small responses are still copied, because at that s
 
 from collections.abc import Callable
 from struct import Struct
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.frame_memory import FrameMemory
@@ -27,18 +27,20 @@ from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.current_leader import leader_endpoints, set_leaders
 from ottla.server.requests.data.large_frame import Part, read_slice, send_or_copy, size_of
 
-_FLEXIBLE_FROM = 12
-_HEAD = Struct(">ii")
-_INT32 = Struct(">i")
-COPIED_MAX = 64 * 1024
+_FLEXIBLE_FROM: Final = 12
+_HEAD: Final = Struct(">ii")
+_INT32: Final = Struct(">i")
+COPIED_MAX: Final = 64 * 1024
 """Records up to this total size in bytes are simply copied into the response, which is cheaper when they are
 small.
 
 `FrameMemory` only reuses buffers that are larger than this.
 """
-_LEADERS_FROM = 16
-_NOT_LEADER: frozenset[int] = frozenset({ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH})
-_UNFOUND = frozenset(
+_LEADERS_FROM: Final = 16
+_NOT_LEADER: Final[frozenset[int]] = frozenset(
+    {ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH}
+)
+_UNFOUND: Final = frozenset(
     {
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
         ErrorCode.UNKNOWN_TOPIC_ID,

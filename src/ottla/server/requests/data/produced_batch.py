@@ -1,5 +1,7 @@
 """Checks that a produce request has exactly one batch per partition (`ProduceRequest.validateRecords`)."""
 
+from typing import Final
+
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import MAGIC, MAGIC_AT, TRANSACTIONAL_FLAG, batch_size, check_magic
 from ottla.protocol.records.compression import Codec
@@ -7,11 +9,11 @@ from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.wire.messages.produce_request import ProduceRequest
 
 Records = bytes | bytearray | memoryview
-_ATTRIBUTES_LOW_BYTE = 22
-_CODEC = 0x07
-_ZSTD_FROM = 7
-_SIZED = 12
-_CHEAP_BYTES_MAX = 32 * 1024
+_ATTRIBUTES_LOW_BYTE: Final = 22
+_CODEC: Final = 0x07
+_ZSTD_FROM: Final = 7
+_SIZED: Final = 12
+_CHEAP_BYTES_MAX: Final = 32 * 1024
 
 
 class BatchRefused(Exception):

@@ -14,6 +14,7 @@ coordinator, are rejected by the partition, or contain records that are slow to 
 from collections.abc import Sequence
 from functools import partial
 from struct import Struct
+from typing import Final
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
@@ -47,24 +48,24 @@ from ottla.server.requests.fast.template import AFTER_CORRELATION, CORRELATION_A
 from ottla.server.requests.transactional_writes import is_in_transaction
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 
-_CLIENT = Origin.CLIENT  # an enum member lookup costs as much as a function call
-_ZSTD_FROM = 7
-_FLEXIBLE_FROM = 9
-_TOPIC_IDS_FROM = 13
-_ATTRIBUTES_LOW_BYTE = 22
-_INT32 = Struct(">i").unpack_from
-_BASE_OFFSET = Struct(">q").unpack_from
+_CLIENT: Final = Origin.CLIENT  # an enum member lookup costs as much as a function call
+_ZSTD_FROM: Final = 7
+_FLEXIBLE_FROM: Final = 9
+_TOPIC_IDS_FROM: Final = 13
+_ATTRIBUTES_LOW_BYTE: Final = 22
+_INT32: Final = Struct(">i").unpack_from
+_BASE_OFFSET: Final = Struct(">q").unpack_from
 """Reads a batch's base offset, which must be 0 on this path.
 
 After a rejection, `append` resets the base offset to 0, which would hide an invalid value.
 """
-_ACKS_AND_TIMEOUT_BYTES = 6
-_INDEX_BYTES = 4
-_NO_ERROR = b"\0\0"
-_TAGS = b"\0\0\0"
+_ACKS_AND_TIMEOUT_BYTES: Final = 6
+_INDEX_BYTES: Final = 4
+_NO_ERROR: Final = b"\0\0"
+_TAGS: Final = b"\0\0\0"
 """The last bytes of a flexible request: empty tag lists for the partition, the topic and the request."""
 
-RUN_MAX = 64
+RUN_MAX: Final = 64
 """The maximum number of repeated requests in one write.
 
 The number is limited because, when one request is rejected, all the requests after it have to be parsed

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable, Iterator, Sequence
 from itertools import groupby
-from typing import Any, Generic, TypeVar
+from typing import Any, Final, Generic, TypeVar
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch
@@ -25,7 +25,7 @@ Record = TypeVar("Record")
 _Encoded = tuple[bytes, bytes | None]
 """A record's encoded key and value."""
 _log = logging.getLogger("ottla.coordinators")
-_RECORD_OVERHEAD_MAX = 32
+_RECORD_OVERHEAD_MAX: Final = 32
 """The maximum size of a record without its key and value. The remaining fields are seven varints."""
 
 

@@ -62,9 +62,10 @@ class LocalFile:
         return os.fstat(self._descriptors.get(self.path)).st_size
 
     def write(self, position: int, data: Buffer) -> None:
-        written = os.pwrite(self._descriptors.get(self.path), data, position)
-        if written < len(data):
-            self.write(position + written, memoryview(data)[written:])
+        fd = self._descriptors.get(self.path)
+        written = os.pwrite(fd, data, position)
+        while written < len(data):
+            written += os.pwrite(fd, memoryview(data)[written:], position + written)
 
     def writev(self, position: int, parts: Sequence[Buffer]) -> None:
         written = os.pwritev(self._descriptors.get(self.path), parts[:_PARTS_MAX], position)
@@ -165,4 +166,4 @@ class LocalFile:
                 return
 
         now_s = _CLOCK.mono_s()
-        self._loaded = (positions, now_s + _RECENT_S), *(entry for entry in self._loaded if entry[1] > now_s)
+        self._loaded = (positions, now_s + _RECENT_S), *[entry for entry in self._loaded if entry[1] > now_s]

@@ -2,10 +2,11 @@
 
 import time
 from collections.abc import Callable
+from typing import Final
 
 from ottla.server.core.state_machine.now import Now
 
-_new = tuple.__new__  # twice as fast as calling `Now(…)`, which every request needs
+_new: Final = tuple.__new__  # twice as fast as calling `Now(…)`, which every request needs
 
 
 class Clock:

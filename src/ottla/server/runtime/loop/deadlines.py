@@ -10,17 +10,18 @@ are postponed in that case, so that those messages are read before anything time
 import asyncio
 from collections.abc import Callable
 from heapq import heapify, heappop, heappush
+from typing import Final
 
 from ottla.server.runtime.loop.clock import Clock
 
-_LATE_MS = 200
+_LATE_MS: Final = 200
 """How late a timer must be for the event loop to count as blocked.
 
 When that happens, deadlines are postponed by this same amount.
 """
-_POSTPONEMENTS_MAX = 5
+_POSTPONEMENTS_MAX: Final = 5
 """The maximum number of consecutive postponements, so that deadlines still fire under sustained overload."""
-DEADLINES_PER_ITERATION_MAX = 250
+DEADLINES_PER_ITERATION_MAX: Final = 250
 """The maximum number of deadlines to run in one event loop iteration.
 
 Thousands of partitions can have deadlines due at once.
@@ -77,6 +78,9 @@ class Deadlines:
     def __len__(self) -> int:
         return len(self._heap)
 
+    def __bool__(self) -> bool:
+        return len(self) > 0
+
     def at(self, at_ms: int, action: Callable[[], None]) -> Deadline:
         """Run `action` at the monotonic time `at_ms`."""
         deadline = Deadline(self, at_ms, action)
@@ -104,9 +108,7 @@ class Deadlines:
             self._cancelled = 0
 
     def _reset_timer(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None
+        self._stop_timer()
 
         while self._heap and self._heap[0][2].action is None:  # don't wake an idle node for these
             heappop(self._heap)
@@ -116,6 +118,11 @@ class Deadlines:
             return
         self._timer_ms = self._heap[0][0]
         self._start_timer(max(0, self._timer_ms - self._clock.mono_ms()))
+
+    def _stop_timer(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
 
     def _start_timer(self, delay_ms: int) -> None:
         self._timer_fires_ms = self._clock.mono_ms() + delay_ms
@@ -130,7 +137,7 @@ class Deadlines:
             self._start_timer(_LATE_MS)
             return
 
-        self._timer = None
+        self._stop_timer()  # an action may start it again
         try:
             self._run_due(now_ms)
         finally:  # keep the other deadlines running even if an action raises

@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Callable, Iterable
 from functools import partial
+from typing import Final
 
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.server.core.log.batches.append_refused import AppendRefused
@@ -27,7 +28,7 @@ from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.partitions.partition import Partition
 
 _log = logging.getLogger("kafka.server.ReplicaFetcherThread")
-UNSOUND = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
+UNSOUND: Final = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
 """Errors raised for batches that can't be replicated. They don't affect other logs."""
 
 
@@ -53,9 +54,9 @@ def apply_effects(
                 yield from _remove_records(partition, effect)
     except LogGone:
         return None
-    except UNSOUND as error:
+    except UNSOUND as damage:
         _log.error(
-            "Found invalid messages during fetch for partition %s: %s", partition.topic_partition, error
+            "Found invalid messages during fetch for partition %s: %s", partition.topic_partition, damage
         )
         replica.step(AppendFailed(), now)
     except OSError as error:
@@ -120,13 +121,15 @@ def append_copied(
     """
     try:
         log.append_as_follower(records, epoch, now)
+        return
     except UnexpectedOffset as unexpected:
         # An empty log's start offset may fall in the middle of a batch. In that case, the log stores the
         # whole batch but keeps its start offset.
         if log.log_end_offset != log.log_start_offset or unexpected.last_offset < log.log_end_offset:
             raise
+        first_offset = Offset(unexpected.first_offset)
 
-        start = log.log_start_offset
-        yield from restart_at(Offset(unexpected.first_offset))
-        log.append_as_follower(records, epoch, now)
-        log.advance_log_start(min(start, log.log_end_offset))
+    start = log.log_start_offset
+    yield from restart_at(first_offset)
+    log.append_as_follower(records, epoch, now)
+    log.advance_log_start(min(start, log.log_end_offset))

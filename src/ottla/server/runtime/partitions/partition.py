@@ -4,7 +4,7 @@ import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Protocol
+from typing import Final, Protocol
 
 from ottla.host.ports import ColdRead
 from ottla.protocol.errors import ErrorCode
@@ -32,7 +32,7 @@ from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 
 _log = logging.getLogger("kafka.cluster.Partition")
-ALL_IN_SYNC = -1
+ALL_IN_SYNC: Final = -1
 """`acks=all`: all in-sync replicas must acknowledge the records."""
 Watcher = Callable[[], None]
 
@@ -286,18 +286,16 @@ class Partition:
     def wait_flushed(self) -> Deferred[ErrorCode]:
         """Return a result that settles once all records are on the leader's disk, ignoring followers."""
         flushed: Deferred[ErrorCode] = Deferred()
-        log = self.log
-
-        def on_flushed(error: OSError | None) -> None:
-            if self.leader is None:  # a follower may have to truncate the records
-                flushed.settle(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-            elif self.log is not log:  # the partition has moved to another log directory
-                self.wait_flushed().on_result(flushed.settle)
-            else:
-                flushed.settle(ErrorCode.KAFKA_STORAGE_ERROR if error else ErrorCode.NONE)
-
-        log.sync_later(on_flushed)
+        self.log.sync_later(partial(self._settle_flushed, flushed, self.log))
         return flushed
+
+    def _settle_flushed(self, flushed: Deferred[ErrorCode], log: PartitionLog, error: OSError | None) -> None:
+        if self.leader is None:  # a follower may have to truncate the records
+            flushed.settle(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        elif self.log is not log:  # the partition has moved to another log directory
+            self.wait_flushed().on_result(flushed.settle)
+        else:
+            flushed.settle(ErrorCode.KAFKA_STORAGE_ERROR if error else ErrorCode.NONE)
 
     # Following
 
@@ -410,18 +408,16 @@ class Partition:
 
     def load(self, cold: ColdRead) -> None:
         """Load the data that a reader couldn't find in the page cache, then wake all readers."""
+        if cold.path not in self._loading:
+            self._loading += (cold.path,)
+            cold.load(partial(self._on_loaded, cold.path))
 
-        def on_loaded(error: OSError | None) -> None:
-            self._loading = tuple(other for other in self._loading if other != path)
-            if error is not None:
-                self.disk_failed("reading records of", error)
-            self.wake()
-            _call(self._append_watchers)
-
-        path = cold.path
-        if path not in self._loading:
-            self._loading += (path,)
-            cold.load(on_loaded)
+    def _on_loaded(self, path: str, error: OSError | None) -> None:
+        self._loading = tuple(other for other in self._loading if other != path)
+        if error is not None:
+            self.disk_failed("reading records of", error)
+        self.wake()
+        _call(self._append_watchers)
 
     def preload(self, read: Callable[[PartitionLog], object]) -> DiskSteps[None]:
         """Call `read` without blocking the event loop, so that the log caches the values that are read.

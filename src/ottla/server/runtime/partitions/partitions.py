@@ -95,6 +95,9 @@ class Partitions:
     def __len__(self) -> int:
         return sum(map(len, self._by_name.values()))
 
+    def __bool__(self) -> bool:
+        return len(self) > 0
+
     def find(self, topic: str, index: int) -> Partition | None:
         partitions = self._by_name.get(topic)
         return None if partitions is None else partitions.get(index)

@@ -225,6 +225,7 @@ def test_a_registration_rejected_by_the_runner_is_not_answered_twice() -> None:
     assert 7 not in cluster.responses
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("elr", [False, True])
 def test_a_pass_builds_no_changes_for_partitions_that_stay_leaderless(elr: bool) -> None:
     cluster = Cluster(elr=elr).start_brokers(1, 2)

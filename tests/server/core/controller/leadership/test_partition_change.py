@@ -60,7 +60,7 @@ def changed(partition: PartitionRegistration, **how: Any) -> dict[str, Any]:
     if record is None:
         return {}
     plain = PartitionChangeRecord(topic_id=TOPIC, partition_id=3)
-    fields = {name: getattr(record.message, name) for name in PartitionChangeRecord.__slots__}
+    fields = {name: getattr(record.message, name) for name in PartitionChangeRecord.FIELDS}
     return {name: value for name, value in fields.items() if value != getattr(plain, name)}
 
 

@@ -58,6 +58,7 @@ def the_index_ignores_other_open_transactions(patch: pytest.MonkeyPatch) -> None
     patch.setattr(ProducerState, "stable_offset_after", lambda self, completed: completed.last_offset + 1)
 
 
+@pytest.mark.interpreted
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "bug",

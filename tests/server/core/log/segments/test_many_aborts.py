@@ -50,6 +50,7 @@ def count_lines(work: Callable[[], object]) -> int:
     return count
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("is_remote", [False, True], ids=["local", "remote"])
 def test_a_read_does_not_scan_earlier_aborts(is_remote: bool) -> None:
     def cost_after(count: int) -> int:

@@ -1,6 +1,6 @@
 """OffsetCommit: store a group's offsets."""
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, TopicPartition
@@ -11,11 +11,11 @@ from ottla.server.core.groups.records import offset_commit
 from ottla.server.core.groups.types.group import Group
 from ottla.server.core.state_machine.decision import CommandRefused
 
-_GROUP_ID_NOT_FOUND_FROM = 9
-_LONG_MAX = 2**63 - 1
-_GROUP_ID_BYTES_MAX = 16_000_000
+_GROUP_ID_NOT_FOUND_FROM: Final = 9
+_LONG_MAX: Final = 2**63 - 1
+_GROUP_ID_BYTES_MAX: Final = 16_000_000
 """The maximum bytes that the group id may take up in one commit. Every record repeats the id."""
-_NOT_APPLIED = -1
+_NOT_APPLIED: Final = -1
 """The placeholder offset for a record that hasn't been appended to the log yet."""
 
 

@@ -4,6 +4,8 @@ The batch is usually written unchanged. It is only rewritten if the maximum time
 or if `compression.type` requires a different codec.
 """
 
+from typing import Final
+
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import (
@@ -26,7 +28,7 @@ from ottla.protocol.records.compression import codec_of, compress, decompress
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import InvalidRecord, UnsupportedCompression
 from ottla.protocol.records.record_scan import RecordScan, scan_plain_batch
-from ottla.protocol.records.work import WorkBudget, WorkBudgetExceeded
+from ottla.protocol.records.work import WorkBudget
 from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.batches.record_errors import check_each_record
@@ -35,8 +37,8 @@ from ottla.server.core.log.config import FOREVER, RECORD_BYTES_MAX, LogConfig
 Batch = memoryview | bytearray
 CheckedBatch = tuple[Batch, BatchHeader]
 
-_CLIENT = Origin.CLIENT  # looking up an enum member costs as much as a function call
-_ANY_LEVEL_BYTES_PER_STEP = 8
+_CLIENT: Final = Origin.CLIENT  # looking up an enum member costs as much as a function call
+_ANY_LEVEL_BYTES_PER_STEP: Final = 8
 """How many bytes to compress in one step. This is low because high compression levels are slow."""
 
 
@@ -116,8 +118,7 @@ def _check_records(
     size_max = RECORD_BYTES_MAX if start else config.max_decompressed_message_bytes
     scan = RecordScan(content, start, header.record_count, size_max)
     while not scan.is_complete:
-        if allowance.steps <= 0:
-            raise WorkBudgetExceeded
+        allowance.require(1)  # this call is interpreted, so a worker thread can release the GIL in it
         allowance.steps -= scan.advance()
 
     smallest = header.base_timestamp + scan.timestamp_delta_min

@@ -4,16 +4,16 @@ Entries are immutable. An append creates new entries and only applies them after
 changes nothing.
 """
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.records.batch import NO_PRODUCER_EPOCH, NO_SEQUENCE, NO_TIMESTAMP
 
-BATCHES_KEPT = 5
+BATCHES_KEPT: Final = 5
 """How many batches to remember per producer. A client has at most five in flight, so this catches every
 retry."""
-NO_OFFSET = -1
-_SEQUENCES = 1 << 31
-_new = tuple.__new__  # twice as fast as calling `ProducerEntry(…)`
+NO_OFFSET: Final = -1
+_SEQUENCES: Final = 1 << 31
+_new: Final = tuple.__new__  # twice as fast as calling `ProducerEntry(…)`
 
 
 class BatchMetadata(NamedTuple):

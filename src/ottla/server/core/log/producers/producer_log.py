@@ -2,8 +2,8 @@
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from functools import cache
 from itertools import islice
+from typing import Final
 
 from ottla.server.core.log.files.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.producers.copies import ProducerCopies, ProducerCopy
@@ -21,10 +21,10 @@ from ottla.server.core.log.segments.segments import Segments
 from ottla.server.core.log.segments.transaction_index import AbortedTransaction
 from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 
-PRODUCER_EXPIRATION_MS = 24 * 60 * 60 * 1000
+PRODUCER_EXPIRATION_MS: Final = 24 * 60 * 60 * 1000
 """Kafka's default for `producer.id.expiration.ms`."""
-_PRODUCERS_PER_STEP = 1000
-_OFFSET_MAX = 2**63 - 1
+_PRODUCERS_PER_STEP: Final = 1000
+_OFFSET_MAX: Final = 2**63 - 1
 
 
 class ProducerLog:
@@ -206,7 +206,8 @@ class ProducerLog:
                 self.snapshots.remove(offset)
                 continue
 
-            yield from self._load(offset, entries, _is_active_after(now_ms - self.expiration_ms, segments))
+            active = _ActiveProducers(now_ms - self.expiration_ms, segments)
+            yield from self._load(offset, entries, active.includes)
             self.snapshot_offset = offset
             return
 
@@ -216,23 +217,27 @@ class ProducerLog:
         self.damage = str(damage)
 
 
-def _is_active_after(limit_ms: int, segments: Segments) -> Callable[[ProducerEntry], bool]:
-    """Return a predicate for producers that are in a transaction or may have written after `limit_ms`.
+class _ActiveProducers:
+    """Recognizes the producers that are in a transaction or may have written after `limit_ms`.
 
     A snapshot only stores record timestamps, which can be much older than the append itself. The segment's
     modification time is never older than the append, so we check that time too.
     """
 
-    @cache
-    def is_recent(segment: Segment) -> bool:
-        return (segment.file.modified_ms() or limit_ms) > limit_ms
+    def __init__(self, limit_ms: int, segments: Segments) -> None:
+        self._limit_ms = limit_ms
+        self._segments = segments
+        self._modified_ms: dict[Segment, int] = {}
 
-    def is_active(entry: ProducerEntry) -> bool:
+    def includes(self, entry: ProducerEntry) -> bool:
         offset = entry.last_data_offset
         return (
             entry.transaction_start != NO_OFFSET
-            or entry.last_timestamp > limit_ms
-            or any(map(is_recent, segments.between(offset, offset + 1)))
+            or entry.last_timestamp > self._limit_ms
+            or any(map(self._is_recent, self._segments.between(offset, offset + 1)))
         )
 
-    return is_active
+    def _is_recent(self, segment: Segment) -> bool:
+        if segment not in self._modified_ms:
+            self._modified_ms[segment] = segment.file.modified_ms() or self._limit_ms
+        return self._modified_ms[segment] > self._limit_ms

@@ -4,7 +4,7 @@ Client batches are fully checked, coordinator batches only have their epoch chec
 aren't checked at all.
 """
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -15,9 +15,9 @@ from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.producers.entry import NO_OFFSET, BatchMetadata, ProducerEntry
 
-_EPOCH_MAX = 0x7FFF
-_SEQUENCE_MAX = 0x7FFFFFFF
-_new = tuple.__new__  # twice as fast as calling a named tuple's constructor
+_EPOCH_MAX: Final = 0x7FFF
+_SEQUENCE_MAX: Final = 0x7FFFFFFF
+_new: Final = tuple.__new__  # twice as fast as calling a named tuple's constructor
 
 
 class CompletedTransaction(NamedTuple):

@@ -151,8 +151,8 @@ class ProducerState:
         # One append can contain transactions that start after this marker, and those transactions don't count
         # yet.
         end = completed.last_offset + 1
-        others = (start for start in self.ongoing if start != completed.first_offset)
-        return min(next(others, end), end)
+        oldest_other = next((start for start in self.ongoing if start != completed.first_offset), end)
+        return min(oldest_other, end)
 
     @property
     def first_unstable_offset(self) -> int | None:

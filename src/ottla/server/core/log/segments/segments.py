@@ -38,6 +38,9 @@ class Segments:
     def __len__(self) -> int:
         return len(self._bases)
 
+    def __bool__(self) -> bool:
+        return len(self) > 0
+
     def __iter__(self) -> Iterator[Segment]:
         return iter([self._by_base[base] for base in self._bases])
 
@@ -90,8 +93,9 @@ class Segments:
 
     def reaching(self, timestamp: int, start: int) -> Iterator[Segment]:
         """Yield the segments, from offset `start` onwards, that contain `timestamp` or a later time."""
-        later = self.between(start, self.active.base_offset + 1)
-        return (segment for segment in later if segment.largest_timestamp >= timestamp)
+        for segment in self.between(start, self.active.base_offset + 1):
+            if segment.largest_timestamp >= timestamp:
+                yield segment
 
     def newest(self) -> Segment:
         """Return the first segment with the largest timestamp."""

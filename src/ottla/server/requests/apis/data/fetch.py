@@ -15,14 +15,13 @@ Every fetch is decoded and encoded. Skipping that for repeated fetches would nee
 helps consumers that read one partition without a fetch session.
 """
 
-from collections import Counter
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection
 
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.fetch_request import FetchRequest
 from ottla.protocol.wire.messages.fetch_response import FetchableTopicResponse, FetchResponse, PartitionData
-from ottla.server.core.replication.fetch_plan import FetchingFollower, FetchParams
+from ottla.server.core.replication.fetch_plan import FetchParams
 from ottla.server.core.replication.fetch_sessions import (
     FINAL_EPOCH,
     INITIAL_EPOCH,
@@ -40,6 +39,7 @@ from ottla.server.requests.data.fetch_params import (
     fetched_partitions,
     forgotten_partitions,
 )
+from ottla.server.requests.data.fetch_permissions import permission_check
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse, build_fetch_response
 from ottla.server.requests.data.implicit_sessions import ImplicitSession
 from ottla.server.requests.data.useless_sessions import has_too_many_unreadable
@@ -80,15 +80,25 @@ def _fetch_changes(
     session: ImplicitSession, params: FetchParams, context: RequestContext
 ) -> _Response | Deferred[_Response]:
     """Serve a consumer that didn't ask for a session, reading only the partitions that have changed."""
+    return _read(
+        session.due_partitions(),
+        params,
+        context,
+        session=session,
+        respond=lambda results: _respond_for_all(results, session, context),
+    )
 
-    def respond(results: list[FetchResult]) -> _Response:
-        all_results = session.complete(results)
-        if throttle_ms := _throttle_ms(results, context):
-            return FetchResponse(throttle_time_ms=throttle_ms)
-        count_sent(results)
-        return build_fetch_response(context, INVALID_SESSION, all_results)
 
-    return _read(session.due_partitions(), params, context, session=session, respond=respond)
+def _respond_for_all(
+    changed: list[FetchResult], session: ImplicitSession, context: RequestContext
+) -> _Response:
+    """Respond for every requested partition, because the consumer doesn't know about its session."""
+    results = session.complete(changed)
+    if throttle_ms := _throttle_ms(changed, context):
+        return FetchResponse(throttle_time_ms=throttle_ms)
+
+    count_sent(changed)
+    return build_fetch_response(context, INVALID_SESSION, results)
 
 
 def _fetch_as_requested(
@@ -96,28 +106,40 @@ def _fetch_as_requested(
 ) -> _Response | Deferred[_Response]:
     """Serve a request using the session that it opens or continues, if any."""
     session, named = _session(request, context, is_consumer=params.follower is None)
-    continued = session if request.session_epoch != INITIAL_EPOCH else None
+    is_incremental = session is not None and request.session_epoch != INITIAL_EPOCH
+    return _read(
+        named.values(),
+        params,
+        context,
+        session=session if is_incremental else None,
+        respond=lambda results: _respond(results, params, session, context, is_incremental=is_incremental),
+    )
 
-    def respond(results: list[FetchResult]) -> _Response:
-        throttle_ms = _throttle_ms(results, context) if params.follower is None else 0
-        if throttle_ms:
-            # The client will ask for the same records again. If the session is new, close it, because it
-            # wouldn't know that those records were never sent.
-            if session is not None and continued is None:
-                context.broker.fetch_sessions.close(session.session_id)
-            session_id = INVALID_SESSION if continued is None else continued.session_id
-            return FetchResponse(session_id=session_id, throttle_time_ms=throttle_ms)
 
-        if continued is not None:
-            results = [result for result in results if result.is_unsent]
-        if session is not None:
-            session.record_sent(results)
-        count_sent(results)
-        return build_fetch_response(
-            context, INVALID_SESSION if session is None else session.session_id, results
-        )
+def _respond(
+    results: list[FetchResult],
+    params: FetchParams,
+    session: FetchSession | None,
+    context: RequestContext,
+    *,
+    is_incremental: bool,
+) -> _Response:
+    session_id = INVALID_SESSION if session is None else session.session_id
+    throttle_ms = _throttle_ms(results, context) if params.follower is None else 0
+    if throttle_ms:
+        # The client will ask for the same records again. If the session is new, close it, because it wouldn't
+        # know that those records were never sent.
+        if session is not None and not is_incremental:
+            context.broker.fetch_sessions.close(session_id)
+            session_id = INVALID_SESSION
+        return FetchResponse(session_id=session_id, throttle_time_ms=throttle_ms)
 
-    return _read(named.values(), params, context, session=continued, respond=respond)
+    if is_incremental:
+        results = [result for result in results if result.is_unsent]
+    if session is not None:
+        session.record_sent(results)
+    count_sent(results)
+    return build_fetch_response(context, session_id, results)
 
 
 def _read(
@@ -135,7 +157,7 @@ def _read(
         partitions,
         params,
         session,
-        may_read=_check(partitions, params.follower, context),
+        may_read=permission_check(partitions, params.follower, context),
         memory=context.response_memory,
     )
 
@@ -173,39 +195,6 @@ def _error_response(request: FetchRequest, error: ErrorCode, version: int) -> Fe
             for topic in request.topics
         ]
     return response
-
-
-def _check(
-    partitions: Iterable[RequestedPartition], follower: FetchingFollower | None, context: RequestContext
-) -> Callable[[RequestedPartition], bool] | None:
-    """Return a function that checks whether the client may currently read a partition.
-
-    The ACLs can change while the request is waiting, so decisions are cached per ACL version.
-    """
-    authorizer = context.authorizer
-    if authorizer is None:
-        return None
-    if follower is not None:
-        by_version = {authorizer.version: True}  # `fetch` has just authorized the follower
-
-        def may_copy(_: RequestedPartition) -> bool:
-            if (version := authorizer.version) not in by_version:
-                by_version[version] = context.authorize(Operation.CLUSTER_ACTION, CLUSTER)
-            return by_version[version]
-
-        return may_copy
-
-    references = Counter([(partition.topic, partition.topic_id) for partition in partitions])
-    decisions: dict[tuple[str, bytes, int], bool] = {}
-
-    def may_read(requested: RequestedPartition) -> bool:
-        name, topic_id = requested.topic, requested.topic_id
-        if (key := (name, topic_id, authorizer.version)) not in decisions:
-            count = references.get((name, topic_id), 1)  # sessions can hold topics that the request omits
-            decisions[key] = context.authorize_topic(Operation.READ, name, topic_id, references=count)
-        return decisions[key]
-
-    return may_read
 
 
 def _session(

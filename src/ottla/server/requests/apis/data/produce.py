@@ -19,6 +19,8 @@ Permissions: WRITE on the topics, and on the transactional id for transactional 
 """
 
 from collections.abc import Mapping
+from functools import partial
+from typing import Final
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
@@ -45,6 +47,7 @@ from ottla.server.core.log.batches.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Appended, Origin
 from ottla.server.core.state_machine.deferred import Deferred, gather_deferreds
 from ottla.server.core.state_machine.now import Now
+from ottla.server.network.connection import Connection
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.checked_ahead import PrevalidationResults, check_ahead
@@ -62,12 +65,12 @@ from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition, wa
 
 __all__ = ["produce", "remember"]
 
-_ADMIN_CLIENT = "__admin_client"
-_BEFORE_VALIDATION = frozenset(
+_ADMIN_CLIENT: Final = "__admin_client"
+_BEFORE_VALIDATION: Final = frozenset(
     {ErrorCode.CORRUPT_MESSAGE, ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE}
 )
 """Errors for which the response does not contain the log start offset."""
-_VERIFICATION_RETRIABLE = frozenset(
+_VERIFICATION_RETRIABLE: Final = frozenset(
     {
         ErrorCode.NETWORK_EXCEPTION,
         ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -76,10 +79,9 @@ _VERIFICATION_RETRIABLE = frozenset(
         ErrorCode.CONCURRENT_TRANSACTIONS,
     }
 )
-_NEW_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
-_ABORTABLE_FROM = 11
-_ADDED_BY_BROKER_FROM = 12
-_TOPIC_IDS_FROM = 13
+_ABORTABLE_FROM: Final = 11
+_ADDED_BY_BROKER_FROM: Final = 12
+_TOPIC_IDS_FROM: Final = 13
 _Result = ProduceResponse | Deferred[ProduceResponse | None] | None
 _Waiting = tuple[PartitionProduceResponse, Deferred[ErrorCode]]
 
@@ -112,26 +114,28 @@ def _verify_and_append(
         return _append_all(request, context, {}, checked)
 
     partitions = _transactional_partitions(request, context)
-
-    def append(refused: Mapping[TopicPartition, ErrorCode]) -> _Result:
-        # In the meantime, this broker may have become the leader for more partitions, which haven't been
-        # verified.
-        new = {
-            partition.topic_partition
-            for partition in _transactional_partitions(request, context)
-            if partition not in partitions
-        }
-        return _append_all(request, context, {**refused, **dict.fromkeys(new, _NEW_LEADER)}, checked)
-
     return write_when_verified(
         request.transactional_id,
         producer,
         partitions,
-        append,
-        lambda: _keep_records(request),
+        lambda refused: _append_all(
+            request, context, {**refused, **_newly_led(request, context, partitions)}, checked
+        ),
+        partial(_keep_records, request),
         context,
         add=context.version >= _ADDED_BY_BROKER_FROM,
     )
+
+
+def _newly_led(
+    request: ProduceRequest, context: RequestContext, verified: list[Partition]
+) -> dict[TopicPartition, ErrorCode]:
+    """Return an error for each partition that this broker started to lead during the verification."""
+    return {
+        partition.topic_partition: ErrorCode.NOT_LEADER_OR_FOLLOWER
+        for partition in _transactional_partitions(request, context)
+        if partition not in verified
+    }
 
 
 def _append_all(
@@ -151,12 +155,8 @@ def _append_all(
 
     if request.acks == 0:
         _close_on_error(response, context)
-        if waiting:  # there is no response to delay, so pause the connection to apply backpressure
-            connection = context.connection
-            connection.pause(PauseReason.FLUSH)
-            gather_deferreds([flushed for _, flushed in waiting]).on_result(
-                lambda _: connection.resume(PauseReason.FLUSH)
-            )
+        if waiting:
+            _pause_until_flushed(context.connection, waiting)
         return None
 
     if not waiting:
@@ -164,6 +164,13 @@ def _append_all(
     return gather_deferreds([deferred for _, deferred in waiting]).then(
         lambda errors: _add_leaders(_set_commit_errors(response, waiting, errors), context)
     )
+
+
+def _pause_until_flushed(connection: Connection, waiting: list[_Waiting]) -> None:
+    """Apply backpressure to a producer with acks=0, which has no response that could be delayed."""
+    connection.pause(PauseReason.FLUSH)
+    flushed = gather_deferreds([deferred for _, deferred in waiting])
+    flushed.on_result(lambda _: connection.resume(PauseReason.FLUSH))
 
 
 def _append_topic(
@@ -204,8 +211,8 @@ def _append(
 
     try:
         records = extract_single_batch(data.records, context.version)
-    except BatchRefused as refused:
-        return _error_result(data.index, refused.error, None)
+    except BatchRefused as invalid:
+        return _error_result(data.index, invalid.error, None)
     if request.acks not in (-1, 0, 1):
         return PartitionProduceResponse(
             index=data.index,

@@ -12,6 +12,8 @@ COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
 Permissions: READ on the group and on the topic.
 """
 
+from typing import Final
+
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.offset_commit_request import OffsetCommitRequest
@@ -21,14 +23,13 @@ from ottla.protocol.wire.messages.offset_commit_response import (
     OffsetCommitResponseTopic,
 )
 from ottla.server.core.groups.offsets.commit import CommitOffsets
-from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.offset_commits import OffsetCommits, ResponseTypes, topic_error_response
 
-_TOPIC_IDS_FROM = 10
-_RETENTION_UNTIL = 4
-_TYPES = ResponseTypes(OffsetCommitResponseTopic, OffsetCommitResponsePartition)
+_TOPIC_IDS_FROM: Final = 10
+_RETENTION_UNTIL: Final = 4
+_TYPES: Final = ResponseTypes(OffsetCommitResponseTopic, OffsetCommitResponsePartition)
 
 
 def offset_commit(
@@ -42,9 +43,9 @@ def offset_commit(
 
     version = context.version
     commits = OffsetCommits(request.topics, _TYPES, context, by_id=version >= _TOPIC_IDS_FROM)
-    response = OffsetCommitResponse(topics=commits.topics)
-    if not commits.accepted:
-        return response
+    accepted = commits.accepted
+    if not accepted:
+        return OffsetCommitResponse(topics=commits.topics)
 
     command = CommitOffsets(
         request.group_id,
@@ -52,12 +53,8 @@ def offset_commit(
         request.member_id,
         request.group_instance_id,
         request.retention_time_ms if version <= _RETENTION_UNTIL else -1,
-        commits.accepted,
+        accepted,
         version,
     )
-
-    def respond(errors: tuple[ErrorCode, ...] | CommandRefused) -> OffsetCommitResponse:
-        commits.fill(errors)
-        return response
-
-    return context.broker.groups.submit(request.group_id, command).then(respond)
+    decided = context.broker.groups.submit(request.group_id, command)
+    return decided.then(lambda errors: OffsetCommitResponse(topics=commits.fill(errors)))

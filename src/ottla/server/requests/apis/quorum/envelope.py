@@ -26,7 +26,6 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.network.waiting_responses import ResponseFrame
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_cluster
-from ottla.server.requests.request_metrics import count_errors
 
 
 def envelope(
@@ -87,7 +86,7 @@ def _wrap_late(
         errors = defaultdict[int, int](int)
         _, body_at = read_response_header(body, response_header_version(header.key, header.version))
         source = Reader(body, body_at, elements_max=len(body))
-        count_errors(response_class(header.key).read(source, header.version), errors)
+        response_class(header.key).read(source, header.version).count_errors(errors)
         if ErrorCode.NOT_CONTROLLER in errors:
             return EnvelopeResponse(error_code=ErrorCode.NOT_CONTROLLER)
     return _wrap(response)
