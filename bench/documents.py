@@ -13,7 +13,18 @@ from bench.chart import Bar, chart
 from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, rounded
 from bench.highlights import ENGLISH, MEMORY, SPANISH, START, found
 from bench.nodes import ROOT
-from bench.results import KAFKA, OURS, PEERS, Results, Row, flaws_of, main_figures, titles_of
+from bench.results import (
+    KAFKA,
+    OURS,
+    PEERS,
+    WITH_FSYNC,
+    WITHOUT_FSYNC,
+    Results,
+    Row,
+    flaws_of,
+    main_figures,
+    titles_of,
+)
 from bench.standings import NOISE, standings
 from ottla import KAFKA_VERSION
 
@@ -28,7 +39,7 @@ _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 def update(results: Results, root: Path = ROOT) -> None:
     """Write the results of a complete run into docs/performance.md, its chart and the READMEs."""
     results = replace(results, rows=without_before(results.rows))
-    tables = [_hospital(results), summary(results), _sizing(results), sections(results)]
+    tables = [_hospital(results), summary(results), _defaults(results), _sizing(results), sections(results)]
     _fill(root / "docs/performance.md", [f"\n\n{text}\n" for text in tables])
     bars = [Bar(_cost_label(row), row.cost or 1, row.peer) for row in standings(results.rows)]
     (root / "docs/images/performance.svg").write_text(chart(bars), encoding="utf-8")
@@ -77,6 +88,18 @@ def _hospital(results: Results) -> str:
         if any(ratios):
             lines.append(_line("Ottla / Kafka", ratios))
     return _paragraphs("".join(lines), _list("Without a ratio", flaws_of(rows)), _origin(results))
+
+
+def _defaults(results: Results) -> str:
+    """Return a table that compares Ottla's figures with fsync to Apache Kafka's without it."""
+    kafkas = {(row.case, row.figure): row.by.get(KAFKA) for row in results.rows}
+    lines = [_head("Measurement", "Ottla, with fsync", "Apache Kafka, without fsync", "Ottla / Apache Kafka")]
+    for row in main_figures(results.rows):
+        work = row.case.removesuffix(WITH_FSYNC)
+        if OURS in row.by and (theirs := kafkas.get((work + WITHOUT_FSYNC, row.figure))):
+            mixed = replace(row, by={OURS: row.by[OURS], KAFKA: theirs})
+            lines.append(_line(f"{work}: {row.figure.name}", _cells(mixed, [OURS, KAFKA], [KAFKA])))
+    return "".join(lines)
 
 
 def _sizing(results: Results) -> str:
@@ -139,7 +162,7 @@ def _section(title: str, rows: Sequence[Row]) -> str:
 def _origin(results: Results) -> str:
     """Describe what ran, and on which machine."""
     origin = (
-        f"Apache Kafka {KAFKA_VERSION}, {results.machine}, "
+        f"Apache Kafka {KAFKA_VERSION}, {results.machine}, Ottla's nodes on the wide build, "
         f"n = {results.repetitions}, {rounded(results.duration_s / 60, decimals_max=0)} min"
     )
     return fill(f"`{results.command}`, {origin}", _WIDTH, break_on_hyphens=False) + "\n"

@@ -57,16 +57,19 @@ def produce_error(response: bytes) -> int:
     return error
 
 
-def fetch_frame(topic: str) -> bytes:
+def fetch_frame(topic: str, partitions: int = 1) -> bytes:
     """Return a Fetch frame without a fetch session. The node waits up to half a second for records."""
-    partition = FetchPartition(partition=0, fetch_offset=0, partition_max_bytes=MIB)
+    wanted = [
+        FetchPartition(partition=index, fetch_offset=0, partition_max_bytes=MIB)
+        for index in range(partitions)
+    ]
     return _frame(
         FetchRequest(
             max_wait_ms=500,
             min_bytes=1,
             max_bytes=MIB,
             session_epoch=-1,
-            topics=[FetchTopic(topic=topic, partitions=[partition])],
+            topics=[FetchTopic(topic=topic, partitions=wanted)],
         )
     )
 

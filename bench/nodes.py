@@ -1,5 +1,7 @@
 """Controls running nodes, and reads their CPU time and memory usage from the kernel."""
 
+import multiprocessing
+import os
 import signal
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -7,7 +9,7 @@ from contextlib import closing, contextmanager
 from functools import partial
 from itertools import count
 from pathlib import Path
-from typing import Self
+from typing import NamedTuple, Self
 
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.waiting import wait_until
@@ -32,6 +34,15 @@ ROOT = Path(__file__).parent.parent
 _NO_CONFIGS: Mapping[str, str] = {}
 _CLOSING_S = 300
 _names = count()
+
+
+class Usage(NamedTuple):
+    """What some work cost, in seconds."""
+
+    took_s: float
+    nodes_s: float
+    machine_s: float
+    """The CPU time of all processes and of the kernel."""
 
 
 class Nodes:
@@ -73,12 +84,21 @@ class Nodes:
         """The total user and system time that the nodes have used, in seconds."""
         return sum(map(cpu_s, (*self.each, *self.controllers)))
 
+    def usage(self, work: Callable[[], object]) -> Usage:
+        """Run `work`, and return what was used meanwhile."""
+        idle_before_s = idle_s()
+        nodes_before_s = self.cpu_s
+        began_s = time.perf_counter()
+        work()
+
+        took_s = time.perf_counter() - began_s
+        busy_s = took_s - (idle_s() - idle_before_s)
+        return Usage(took_s, self.cpu_s - nodes_before_s, busy_s * multiprocessing.cpu_count())
+
     def timed(self, work: Callable[[], object]) -> Figures:
         """Run `work`, and return the elapsed time and the CPU time that the nodes used meanwhile."""
-        before = self.cpu_s
-        began = time.perf_counter()
-        work()
-        return {TIME: time.perf_counter() - began, CPU_TIME: self.cpu_s - before}
+        usage = self.usage(work)
+        return {TIME: usage.took_s, CPU_TIME: usage.nodes_s}
 
     def pids(self) -> list[int]:
         return [node.process.pid for node in (*self.each, *self.controllers) if node.process is not None]
@@ -157,6 +177,12 @@ class Nodes:
 def cpu_s(node: OttlaNode) -> float:
     """Return a node's user and system time, using the clock id that clock_getcpuclockid(3) would."""
     return 0.0 if node.process is None else time.clock_gettime(~node.process.pid << 3 | 2)
+
+
+def idle_s() -> float:
+    """Return the average idle time per core, including I/O wait."""
+    idle, waiting = map(int, Path("/proc/stat").read_text().split()[4:6])
+    return (idle + waiting) / os.sysconf("SC_CLK_TCK") / multiprocessing.cpu_count()
 
 
 def memory_mb(pids: Sequence[int], kind: str) -> float:

@@ -1,22 +1,17 @@
 """Ottla and Apache Kafka clusters with production settings."""
 
 import asyncio
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 from tests.support.certificates import Certificates, create_certificates
 from tests.support.nodes import production
 
-from bench.cases.case import BOTH, Case
 from bench.contenders import Contender
-from bench.figures import Figures
 from bench.nodes import TIMEOUT_S, Nodes
 from ottla import client
-from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-
-_NEVER = 2**63 - 1
 
 
 @dataclass(frozen=True)
@@ -64,24 +59,3 @@ async def _create_user_and_topics(cluster: ProductionCluster, topics: Mapping[st
         await production.create_user(admin)
         for name, partitions in topics.items():
             await admin.create_topic(name, partitions)
-
-
-async def set_syncs(administrator: Mapping[str, Any], *, syncs: bool) -> None:
-    """Make all brokers fsync each write before acknowledging it, or restore Kafka's default."""
-    async with client.Admin(**administrator) as admin:
-        brokers = ConfigResource(ConfigResourceType.BROKER, "")
-        await admin.alter_configs(brokers, {"log.flush.interval.messages": str(1 if syncs else _NEVER)}, [])
-
-
-def with_syncs(case: Case, nodes_of: Callable[[Contender], Nodes] = Contender.shared) -> Case:
-    """Return a variant of `case` that fsyncs before each ack, on the nodes that `nodes_of` returns."""
-
-    def measure(contender: Contender) -> Figures:
-        administrator = {"bootstrap_servers": nodes_of(contender).bootstrap}
-        asyncio.run(set_syncs(administrator, syncs=True))
-        try:
-            return case.measure(contender)
-        finally:
-            asyncio.run(set_syncs(administrator, syncs=False))
-
-    return replace(case, title=f"{case.title}, with fsync", measure=measure, on=BOTH)

@@ -8,7 +8,7 @@ from pathlib import Path
 from statistics import median
 from typing import Any, Self
 
-from bench.figures import LOOP_PAUSE, P99, P99_RISE, RESIDENT, RESTART, Figure
+from bench.figures import LOOP_PAUSE, MACHINE_CPU, P99, P99_RISE, RESIDENT, RESTART, Figure
 
 OURS = "Ottla"
 KAFKA = "Apache Kafka"
@@ -21,6 +21,10 @@ PEERS = (FASTSTREAM, QUIX, CONFLUENT, BASELINE, KAFKA)
 """The contenders that get a ratio. A Python user would choose the earlier ones first, if they do the job."""
 POSTGRES = "PostgreSQL"
 KCAT = "kcat"
+WITH_FSYNC = ", with fsync"
+"""Ends the title of a case in which both systems have Ottla's default durability."""
+WITHOUT_FSYNC = ", without fsync"
+"""Ends the title of a case in which both systems have Apache Kafka's default durability."""
 AGING = "Aging"
 """The section for which reports show all figures."""
 _FURTHER_MAIN_FIGURES = {
@@ -67,7 +71,9 @@ class Row:
     @property
     def is_always_shown(self) -> bool:
         is_main = self.section == AGING or self.figure in _FURTHER_MAIN_FIGURES.get(self.case, ())
-        return is_main or self.figure.is_condition
+        # The kernel threads that perform Ottla's fsyncs are missing from the nodes' CPU time.
+        shows_fsyncs = self.figure in MACHINE_CPU and self.case.endswith(WITH_FSYNC)
+        return is_main or shows_fsyncs or self.figure.is_condition
 
     @property
     def cost(self) -> float | None:

@@ -32,7 +32,7 @@ from bench.cases import (
     transactions,
 )
 from bench.cases.case import Case
-from bench.results import AGING, OURS, PEERS
+from bench.results import AGING, OURS, PEERS, WITH_FSYNC, WITHOUT_FSYNC
 
 SECTIONS: dict[str, list[Case]] = {
     "A hospital": hospital.CASES,
@@ -60,19 +60,13 @@ WORKS = (
     ("start of a formatted node",),
     ("a node at rest",),
     ("kafka-topics --list",),
-    (
-        "produce 100 B, 64 connections",
-        "produce 100 B, 64 connections, with fsync",
-    ),
-    ("fetch 100 B, 64 connections",),
-    (
-        "offset commit, 8 connections",
-        "offset commit, 8 connections, with fsync",
-    ),
+    ("produce 100 B, 64 connections, with fsync",),
+    ("fetch 100 B, 64 connections", "fetch 100 quiet partitions"),
+    ("offset commit, 8 connections, with fsync",),
     (
         "librdkafka produces 1 kB, with fsync",
         "librdkafka produces 1 kB over TLS, with fsync",
-        "three nodes, librdkafka produces 1 kB, acks=all",
+        "three nodes, librdkafka produces 1 kB, acks=all, with fsync",
     ),
     ("librdkafka consumes 1 kB",),
     ("a Python client writes 100 B",),
@@ -83,19 +77,22 @@ WORKS = (
     tuple(case.title for case in python_clients.INSERTING_HANDLERS),
     ("Streams: group_by and a mean per minute",),
     ("change data capture with Avro",),
-    ("three nodes, produce 100 B, acks=all, 1 connection",),
-    (
-        "50 producers commit transactions",
-        "50 producers commit transactions, with fsync",
-    ),
+    ("three nodes, produce 100 B, acks=all, 1 connection, with fsync",),
+    ("50 producers commit transactions, with fsync",),
     ("back up 2 GB",),
+    tuple(case.title for case in requests.BACKLOGS),
 )
-"""The workloads that users ask about. The cases within a workload differ only in setup or size.
+"""The workloads that users ask about, at Ottla's default durability.
 
-Cases with fsync and small requests are too slow to warm up a JVM, so each is preceded by the same case
-without fsync.
+The cases within a workload differ only in setup or size.
 """
-DEFAULT = frozenset(title for titles in WORKS for title in titles)
+DEFAULT = frozenset(
+    variant
+    for titles in WORKS
+    for title in titles
+    for variant in (title, title.replace(WITH_FSYNC, WITHOUT_FSYNC))
+)
+"""These workloads, and the same ones at Apache Kafka's default durability."""
 
 
 def chosen(words: list[str], *, is_all: bool) -> dict[str, list[Case]]:

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Sequence
 from bench.figures import shown
 from bench.results import OURS, Row, Summary, main_figures, titles_of
 
-_CASE = 52
-_FIGURE = 28
+_CASE = 64
+_FIGURE = 34
 _CELL = 19
 _RATIO = 10
 

@@ -2,7 +2,6 @@
 
 import re
 import subprocess
-import time
 from collections.abc import Callable
 from functools import partial
 
@@ -11,9 +10,9 @@ from tests.support.oracle.apache_kafka import KAFKA_LIB
 
 from bench.cases.case import Case
 from bench.contenders import Contender
-from bench.figures import CPU_PER_MB, P50, P99, P999, RECORDS, THROUGHPUT, Figures
+from bench.durability import at_both_durabilities
+from bench.figures import CPU_PER_MB, MACHINE_CPU_PER_MB, P50, P99, P999, RECORDS, THROUGHPUT, Figures
 from bench.nodes import Nodes
-from bench.production import with_syncs
 
 BYTES = 400_000_000
 """The total size of the record values in each measurement."""
@@ -65,14 +64,14 @@ def text(size: int) -> bytes:
 
 def timed(nodes: Nodes, size: int, count: int, work: Callable[[], None]) -> Figures:
     """Measure `work`, which transfers `count` records of `size` bytes."""
-    before = nodes.cpu_s
-    began = time.perf_counter()
-    work()
-    took_s = time.perf_counter() - began
-    cpu_s = nodes.cpu_s - before
-
+    usage = nodes.usage(work)
     megabytes = count * size / 1e6
-    return {CPU_PER_MB: cpu_s / megabytes * 1e3, RECORDS: count / took_s, THROUGHPUT: megabytes / took_s}
+    return {
+        CPU_PER_MB: usage.nodes_s / megabytes * 1e3,
+        RECORDS: count / usage.took_s,
+        MACHINE_CPU_PER_MB: usage.machine_s / megabytes * 1e3,
+        THROUGHPUT: megabytes / usage.took_s,
+    }
 
 
 def _produce(contender: Contender, size: int) -> Figures:
@@ -137,11 +136,10 @@ def _java(tool: str, *arguments: str) -> str:
 
 
 CASES = [
-    Case("librdkafka produces 100 B", partial(_produce, size=100)),
-    Case("librdkafka produces 1 kB", partial(_produce, size=1_000)),
-    with_syncs(Case("librdkafka produces 1 kB", partial(_produce, size=1_000))),
+    *at_both_durabilities(Case("librdkafka produces 100 B", partial(_produce, size=100))),
+    *at_both_durabilities(Case("librdkafka produces 1 kB", partial(_produce, size=1_000))),
     Case("librdkafka consumes 100 B", partial(_consume, size=100)),
     Case("librdkafka consumes 1 kB", partial(_consume, size=1_000)),
-    Case("Java produces 1 kB", partial(_java_produce, size=1_000)),
+    *at_both_durabilities(Case("Java produces 1 kB", partial(_java_produce, size=1_000))),
     Case("Java consumes 1 kB", partial(_java_consume, size=1_000)),
 ]

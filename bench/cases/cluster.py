@@ -3,17 +3,32 @@
 from bench.cases.case import EVERY_BUILD, case
 from bench.cases.clients import BYTES, produce, text, timed
 from bench.contenders import Contender
-from bench.figures import CPU_PER_REQUEST, P50, P99, P999, PROPORTIONAL, RESIDENT, Figures
+from bench.durability import at_both_durabilities
+from bench.figures import (
+    CPU_PER_REQUEST,
+    MACHINE_CPU_PER_REQUEST,
+    P50,
+    P99,
+    P999,
+    PROPORTIONAL,
+    RESIDENT,
+    Figures,
+)
 from bench.frames import produce_frame
 from bench.load import load
+from bench.nodes import Nodes
 
 _NODES = 3
 _ALL = -1
 
 
+def _three_nodes(contender: Contender) -> Nodes:
+    return contender.shared(_NODES)
+
+
 @case("three nodes, librdkafka produces 1 kB, acks=all")
 def throughput(contender: Contender) -> Figures:
-    nodes = contender.shared(_NODES)
+    nodes = _three_nodes(contender)
     count = int(BYTES / 1_000 * contender.scale)
     with nodes.topic(partitions=_NODES) as topic:
         return timed(nodes, 1_000, count, lambda: produce(nodes.bootstrap, topic, count, text(1_000)))
@@ -21,11 +36,11 @@ def throughput(contender: Contender) -> Figures:
 
 @case("three nodes, produce 100 B, acks=all, 1 connection", EVERY_BUILD)
 def latency(contender: Contender) -> Figures:
-    nodes = contender.shared(_NODES)
+    nodes = _three_nodes(contender)
     with nodes.topic() as topic:
         nodes.append(topic, 100, _ALL)
         figures = load(nodes, produce_frame(topic, 100, _ALL), 1, 1, contender.scale)
-    return {figure: figures[figure] for figure in (P50, P99, P999, CPU_PER_REQUEST)}
+    return {figure: figures[figure] for figure in (P50, P99, P999, CPU_PER_REQUEST, MACHINE_CPU_PER_REQUEST)}
 
 
 @case("three nodes, memory")
@@ -38,4 +53,8 @@ def memory(contender: Contender) -> Figures:
         return {RESIDENT: nodes.memory_mb(), PROPORTIONAL: nodes.memory_mb("Pss")}
 
 
-CASES = [memory, throughput, latency]
+CASES = [
+    memory,
+    *at_both_durabilities(throughput, _three_nodes),
+    *at_both_durabilities(latency, _three_nodes),
+]

@@ -11,7 +11,6 @@ compiler time instead of using `when_warm`.
 import asyncio
 import math
 import multiprocessing
-import os
 import time
 import warnings
 from collections.abc import Iterator
@@ -20,7 +19,6 @@ from contextlib import AsyncExitStack, closing, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from itertools import cycle
-from pathlib import Path
 from statistics import median
 from typing import Any, NamedTuple
 
@@ -30,6 +28,7 @@ from bench.cases.case import BOTH, EVERY_BUILD, Case
 from bench.cases.clients import text
 from bench.cases.latency import percentiles
 from bench.contenders import Contender
+from bench.durability import set_syncs
 from bench.figures import (
     BUSIEST_BROKER,
     CPU_OF_NODES,
@@ -40,8 +39,9 @@ from bench.figures import (
     Figures,
     Unrepresentative,
 )
-from bench.nodes import TIMEOUT_S, Nodes, cpu_s
-from bench.production import ProductionCluster, production_cluster, set_syncs
+from bench.nodes import TIMEOUT_S, Nodes, cpu_s, idle_s
+from bench.production import ProductionCluster, production_cluster
+from bench.results import WITH_FSYNC, WITHOUT_FSYNC
 from bench.warm_up import compiling_s
 from ottla import client
 
@@ -144,7 +144,7 @@ class _Hospital:
         """Wait for `seconds`, and return the nodes' and the machine's resource usage over that period."""
         nodes = self.cluster.nodes
         before = _work_s(nodes)
-        idle_before_s = _idle_s()
+        idle_before_s = idle_s()
         began_s = time.monotonic()
         time.sleep(seconds)
 
@@ -153,7 +153,7 @@ class _Hospital:
         return {
             CPU_OF_NODES: sum(used_s) * percent,
             BUSIEST_BROKER: max(used_s[: len(nodes.each)]) * percent,
-            MACHINE_IDLE: (_idle_s() - idle_before_s) * percent,
+            MACHINE_IDLE: (idle_s() - idle_before_s) * percent,
             RESIDENT: nodes.memory_mb(),
         }
 
@@ -193,12 +193,6 @@ def _running(contender: Contender) -> Iterator[_Hospital]:
         while nodes.cpu_s < enough_s:
             hospital.run(_WARM_UP, _MEASURED_S, syncs=next(syncs))
         yield hospital
-
-
-def _idle_s() -> float:
-    """Return the average idle time per core, including I/O wait."""
-    idle, waiting = map(int, Path("/proc/stat").read_text().split()[4:6])
-    return (idle + waiting) / os.sysconf("SC_CLK_TCK") / multiprocessing.cpu_count()
 
 
 async def _send(settings: dict[str, Any], load: _Load, first_s: int, turns: int) -> None:
@@ -255,12 +249,12 @@ def _read(
 
 
 def _case(load: _Load, on: tuple[type[Contender], ...], *, syncs: bool) -> Case:
-    title = f"a hospital of {load.beds:,} beds, {'with' if syncs else 'without'} fsync"
+    title = f"a hospital of {load.beds:,} beds{WITH_FSYNC if syncs else WITHOUT_FSYNC}"
     return Case(title, partial(_measure, load=load, syncs=syncs), on, alone=True)
 
 
 def _quiet_case(flow: Flow) -> Case:
-    title = f"{flow.per_second} records a second over {flow.partitions} partitions, with fsync"
+    title = f"{flow.per_second} records a second over {flow.partitions} partitions{WITH_FSYNC}"
     return Case(title, partial(_measure, load=_QUIET._replace(flows=(flow,)), syncs=True), alone=True)
 
 

@@ -4,13 +4,13 @@ from collections.abc import Callable
 from contextlib import closing
 from functools import partial
 
-from bench.cases.case import BOTH, EVERY_BUILD, Case
+from bench.cases.case import EVERY_BUILD, Case
 from bench.contenders import Contender
+from bench.durability import at_both_durabilities, without_fsync
 from bench.figures import Figures
 from bench.frames import KIB, MIB, commit_frame, fetch_frame, produce_frame
 from bench.load import load
 from bench.nodes import Nodes
-from bench.production import with_syncs
 
 _SIZES = {"100 B": 100, "16 KiB": 16 * KIB, "1 MiB": MIB}
 _CONCURRENCY = {
@@ -21,6 +21,7 @@ _CONCURRENCY = {
 }
 _LARGE_S = 0.4
 """The run time for large requests. Longer runs would fill the page cache."""
+_QUIET_PARTITIONS = 100
 _PREPARED_BYTES = 1 << 30
 _PREPARED_S = 0.15
 """A run time short enough that the requests don't fill a segment of `_PREPARED_BYTES`."""
@@ -59,6 +60,14 @@ def _fetch(contender: Contender, size: int, concurrency: tuple[int, int]) -> Fig
         return load(nodes, fetch_frame(topic), *concurrency, _seconds(contender, size))
 
 
+def _fetch_quiet(contender: Contender) -> Figures:
+    """Ask for many partitions without a fetch session, as librdkafka does. Only one has a record."""
+    nodes = contender.shared()
+    with nodes.topic(_QUIET_PARTITIONS) as topic:
+        nodes.append(topic, 100)
+        return load(nodes, fetch_frame(topic, _QUIET_PARTITIONS), 1, 1, contender.scale)
+
+
 def _fetch_backlog(contender: Contender, size: int, *, is_verified: bool) -> Figures:
     """Fetch a mebibyte of batches repeatedly. A node verifies them only if it hasn't just written them."""
     with contender.new() as nodes:
@@ -87,7 +96,7 @@ def _seconds(contender: Contender, size: int) -> float:
     return (_LARGE_S if size == MIB else 1) * contender.scale
 
 
-def _rows(verb: str, measure: Callable[..., Figures], on: tuple[type[Contender], ...] = BOTH) -> list[Case]:
+def _rows(verb: str, measure: Callable[..., Figures]) -> list[Case]:
     """Return cases for small requests at every concurrency, and larger requests on one connection."""
     variants = [("100 B", concurrency) for concurrency in _CONCURRENCY] + [
         (size, "1 connection") for size in ("16 KiB", "1 MiB")
@@ -96,27 +105,28 @@ def _rows(verb: str, measure: Callable[..., Figures], on: tuple[type[Contender],
         Case(
             f"{verb} {size}, {concurrency}",
             partial(measure, size=_SIZES[size], concurrency=_CONCURRENCY[concurrency]),
-            on,
+            EVERY_BUILD,
         )
         for size, concurrency in variants
     ]
 
 
-_COMMIT = Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1)), EVERY_BUILD)
+BACKLOGS = [
+    Case(
+        f"fetch 1 MiB of {size} batches, {'from a backlog' if is_verified else 'just written'}",
+        partial(_fetch_backlog, size=_SIZES[size], is_verified=is_verified),
+        on=(Contender,),
+    )
+    for size in ("100 B", "16 KiB")
+    for is_verified in (False, True)
+]
 CASES = [
-    *_rows("produce", _produce),
-    with_syncs(Case("produce 100 B, 64 connections", partial(_produce, size=100, concurrency=(64, 1)))),
-    Case("produce 1 MiB into pages that exist", _produce_into_pages),
-    *_rows("fetch", _fetch, EVERY_BUILD),
-    *(
-        Case(
-            f"fetch a backlog of {size} batches, {'verified' if is_verified else 'just written'}",
-            partial(_fetch_backlog, size=_SIZES[size], is_verified=is_verified),
-            on=(Contender,),
-        )
-        for size in ("100 B", "16 KiB")
-        for is_verified in (False, True)
+    *(variant for case in _rows("produce", _produce) for variant in at_both_durabilities(case)),
+    without_fsync(Case("produce 1 MiB into pages that exist", _produce_into_pages)),
+    *_rows("fetch", _fetch),
+    Case(f"fetch {_QUIET_PARTITIONS} quiet partitions", _fetch_quiet, EVERY_BUILD),
+    *BACKLOGS,
+    *at_both_durabilities(
+        Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1)), EVERY_BUILD)
     ),
-    _COMMIT,
-    with_syncs(_COMMIT),
 ]

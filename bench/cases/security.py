@@ -12,9 +12,9 @@ from tests.support.oracle.ports import free_ports
 from bench.cases.case import case
 from bench.cases.clients import BYTES, produce, text, timed
 from bench.contenders import Contender
+from bench.durability import at_both_durabilities
 from bench.figures import Figures
 from bench.nodes import Nodes
-from bench.production import with_syncs
 from ottla.client.core.admin.scram import alter_credentials, salted_credential
 
 _RECORD_BYTES = 1_000
@@ -87,4 +87,4 @@ def encrypted(contender: Contender) -> Figures:
         return timed(nodes, _RECORD_BYTES, count, work)
 
 
-CASES = [encrypted, with_syncs(encrypted, _secured)]
+CASES = at_both_durabilities(encrypted, _secured)

@@ -1,6 +1,5 @@
 """The cost of transactions, measured with librdkafka."""
 
-import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
@@ -8,9 +7,9 @@ from confluent_kafka import Producer
 
 from bench.cases.case import Case
 from bench.contenders import Contender
-from bench.figures import COMMITS, CPU_PER_COMMIT, Figures
+from bench.durability import with_fsync, without_fsync
+from bench.figures import COMMITS, CPU_PER_COMMIT, MACHINE_CPU_PER_COMMIT, Figures
 from bench.nodes import Nodes
-from bench.production import with_syncs
 
 _PARTITIONS = 3
 _PRODUCERS = 50
@@ -53,20 +52,18 @@ def _at_once(contender: Contender, transactions: int) -> Figures:
 
     with nodes.topic(_PARTITIONS) as topic, ThreadPoolExecutor(_PRODUCERS) as threads:
         started = list(threads.map(partial(_start, nodes, topic), range(_PRODUCERS)))
-        before = nodes.cpu_s
-        began = time.perf_counter()
-        list(threads.map(commit_all, started))
-        took_s = time.perf_counter() - began
-        cpu_s = nodes.cpu_s - before
+        usage = nodes.usage(lambda: list(threads.map(commit_all, started)))
 
+    commits = per_producer * _PRODUCERS
     return {
-        COMMITS: per_producer * _PRODUCERS / took_s,
-        CPU_PER_COMMIT: cpu_s / (per_producer * _PRODUCERS) * 1e3,
+        COMMITS: commits / usage.took_s,
+        CPU_PER_COMMIT: usage.nodes_s / commits * 1e3,
+        MACHINE_CPU_PER_COMMIT: usage.machine_s / commits * 1e3,
     }
 
 
 _TITLE = "50 producers commit transactions"
 CASES = [
-    Case(_TITLE, partial(_at_once, transactions=_TRANSACTIONS)),
-    with_syncs(Case(_TITLE, partial(_at_once, transactions=_SYNCED_TRANSACTIONS))),
+    without_fsync(Case(_TITLE, partial(_at_once, transactions=_TRANSACTIONS))),
+    with_fsync(Case(_TITLE, partial(_at_once, transactions=_SYNCED_TRANSACTIONS))),
 ]

@@ -10,6 +10,7 @@ from bench.figures import (
     CPU_OF_NODES,
     CPU_PER_RECORD,
     CPU_PER_REQUEST,
+    MACHINE_CPU_PER_REQUEST,
     MACHINE_IDLE,
     P50,
     P99,
@@ -25,6 +26,7 @@ from tests.support.paths import ROOT
 
 PAGES = ("README.md", "README.es.md", "docs/performance.md")
 GENERATED = re.compile("<!-- make bench -->(.*?)<!-- end -->", re.DOTALL)
+COMMITS = "offset commit, 8 connections"
 SMALL = "a hospital of 200 beds, with fsync"
 
 
@@ -93,12 +95,37 @@ def test_hospital_results_show_the_range_across_runs(tmp_path: Path) -> None:
 
 
 def test_variants_of_a_workload_count_as_one_using_the_worst_result_for_ottla() -> None:
-    commits = "offset commit, 8 connections"
     rows = [
-        row("Single requests", commits, CPU_PER_REQUEST, 30, 20),
-        row("Single requests", f"{commits}, with fsync", CPU_PER_REQUEST, 10, 20),
+        row("Single requests", "fetch 100 B, 64 connections", CPU_PER_REQUEST, 30, 20),
+        row("Single requests", "fetch 100 quiet partitions", CPU_PER_REQUEST, 10, 20),
     ]
     assert "in 2 of 3 workloads, and worse in 1." in documents.summary(results_of(rows))
+
+
+def commits() -> Results:
+    return results_of(
+        [
+            row("Single requests", f"{COMMITS}, {durability} fsync", figure, ours * factor, theirs * factor)
+            for durability, ours, theirs in (("without", 30, 20), ("with", 40, 80))
+            for figure, factor in ((CPU_PER_REQUEST, 1), (P50, 1), (MACHINE_CPU_PER_REQUEST, 2))
+        ]
+    )
+
+
+def test_the_summary_compares_both_systems_with_fsync() -> None:
+    assert "in 3 of 3 workloads" in documents.summary(commits())
+
+
+def test_the_page_also_compares_each_system_with_its_own_default_durability(tmp_path: Path) -> None:
+    page = written(commits(), tmp_path)["docs/performance.md"]
+    assert f"| {COMMITS}: CPU per request | 40 µs | 20 µs | **2.0** |" in page
+    assert f"| {COMMITS}, without fsync: CPU per request | 30 µs | 20 µs | **1.5** |" in page
+
+
+def test_a_row_with_fsync_shows_the_cpu_time_of_the_whole_machine(tmp_path: Path) -> None:
+    page = written(commits(), tmp_path)["docs/performance.md"]
+    assert f"| {COMMITS}, with fsync: machine's CPU per request | 80 µs | 160 µs | 0.50 |" in page
+    assert "without fsync: machine's" not in page
 
 
 def test_the_chart_compares_process_with_faststream_and_streams_with_quix(tmp_path: Path) -> None:
@@ -150,7 +177,7 @@ def test_a_published_value_has_two_significant_digits(value: float, text: str) -
 
 
 def test_the_tables_and_the_chart_round_values_but_calculate_ratios_first(tmp_path: Path) -> None:
-    rows = [row("Single requests", "offset commit, 8 connections", CPU_PER_REQUEST, 274, 106)]
+    rows = [row("Single requests", f"{COMMITS}, with fsync", CPU_PER_REQUEST, 274, 106)]
     assert "| 270 µs | 110 µs | **2.6** |" in written(results_of(rows), tmp_path)["docs/performance.md"]
     assert ">2.6</text>" in (tmp_path / "docs/images/performance.svg").read_text()
 
