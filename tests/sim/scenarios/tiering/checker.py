@@ -15,6 +15,8 @@ from tests.sim.scenarios.tiering.store import SimObjects
 
 _CHECK_INTERVAL_S: Final = 0.1
 _CLEAN_WITHIN_S: Final = 60
+_RIGHT_AFTER_S: Final = 10
+"""How long a fault can keep an uploader from learning that its upload is no longer wanted."""
 _LATE_UPLOAD_S: Final = 3600
 """How long an upload may stay if it arrived after its own deletion, and its broker was killed."""
 
@@ -36,10 +38,14 @@ class StoreChecker:
         self._partitions = partitions
         self._described: dict[str, tuple[TopicPartition, range]] = {}
         """What each manifest has said, by the name that the objects of its copy share."""
+        self._nodes = {broker.host: broker.node for broker in brokers}
+        self._exits_s: defaultdict[str, list[float]] = defaultdict(list)
+        """The times at which each broker's process has ended."""
 
     async def watch(self) -> None:
         """Check that the store has all records that a replica has deleted only from its disk."""
         while True:
+            self._note_exits()
             copied: defaultdict[TopicPartition, list[range]] = defaultdict(list)
             for partition, offsets in self._complete_copies().values():
                 copied[partition].append(offsets)
@@ -50,7 +56,7 @@ class StoreChecker:
     async def until_only_history_is_left(self) -> None:
         """Wait until each object belongs to a complete copy with records that have not expired."""
         orphans = await self._lasting_orphans()
-        if orphans and self._store.deleted.issuperset(orphans):
+        if orphans and all(map(self._has_lost_its_uploader, orphans)):
             for broker in self._brokers:  # simulating the hour would take minutes
                 broker.clock_error_s += _LATE_UPLOAD_S
             orphans = await self._lasting_orphans()
@@ -61,6 +67,17 @@ class StoreChecker:
     def forget_partitions(self) -> None:
         """Allow the deletion of all history, because the topics are about to be deleted."""
         self._partitions = ()
+
+    def _note_exits(self) -> None:
+        for broker in self._brokers:
+            if self._nodes[broker.host] not in (None, broker.node):
+                self._exits_s[broker.host].append(asyncio.get_running_loop().time())
+            self._nodes[broker.host] = broker.node
+
+    def _has_lost_its_uploader(self, key: str) -> bool:
+        """Return whether the object's writer died before it could delete the object again."""
+        host, written_s = self._store.last_changes[key]
+        return any(written_s <= exit_s <= written_s + _RIGHT_AFTER_S for exit_s in self._exits_s[host])
 
     async def _lasting_orphans(self) -> list[str]:
         for _ in range(_CLEAN_WITHIN_S):

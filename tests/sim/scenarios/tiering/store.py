@@ -20,8 +20,8 @@ class SimObjects(SimStore):
     def __init__(self, random: Random, hosts: Sequence[str]) -> None:
         super().__init__(random)
         self.stopping = False
-        self.deleted: set[str] = set()
-        """Every key whose deletion has succeeded, even if it had no object."""
+        self.last_changes: dict[str, tuple[str, float]] = {}
+        """The host that last changed each key, and the loop's time of that change."""
         self._random = random
         self._hosts = hosts
         self._mean_delay_s = random.choice([0.001, 0.02, 0.1])
@@ -42,9 +42,9 @@ class SimObjects(SimStore):
         await self._travel()
         return content
 
-    async def delete(self, keys: Sequence[str]) -> None:
-        await super().delete(keys)
-        self.deleted.update(keys)
+    def _change(self, key: str, content: bytes | None) -> None:
+        super()._change(key, content)
+        self.last_changes[key] = current_host(), asyncio.get_running_loop().time()
 
     async def _travel(self) -> None:
         await asyncio.sleep(self._random.expovariate(1 / self._mean_delay_s))
