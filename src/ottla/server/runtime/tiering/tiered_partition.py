@@ -8,6 +8,7 @@ from functools import partial
 from typing import Final
 
 from ottla.host.ports import Entropy, StoreUnavailable
+from ottla.net.backoff import Backoff
 from ottla.protocol.ids import Offset
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import PartitionLog
@@ -27,7 +28,7 @@ from ottla.server.runtime.tiering.tier import DELETIONS_MAX, Tier
 from ottla.server.runtime.tiering.uploader import Uploader
 
 _log = logging.getLogger("kafka.log.UnifiedLog")
-_BACKOFF_S: Final = 0.25
+_BACKOFF_MS: Final = 250
 _QUIET_S: Final = 15
 """How long to wait before logging failed peer requests, to allow for topic creation or an election."""
 _CHECKPOINT_S: Final = 60
@@ -77,18 +78,18 @@ class TieredPartition:
 
     async def run(self) -> None:
         """Run rounds of work until the partition leaves this broker or is no longer tiered."""
-        backoff_s = _BACKOFF_S
+        backoff = Backoff(_BACKOFF_MS, round(self._tier.interval_s * 1000))
+        failures = 0
         while self.is_active or self._uploader.current is not None:
             self._is_failing = False
             has_more = await self._attempt("Tiered topics are staying on the local disks.", self._work)
 
-            is_failing = self._is_failing
-            self._failing_since_ms = self._failing_since_ms if is_failing else None
+            failures = failures + 1 if self._is_failing else 0
+            self._failing_since_ms = self._failing_since_ms if failures else None
             if not has_more:
                 await asyncio.sleep(
-                    min(self._tier.interval_s, backoff_s) if is_failing else self._tier.interval_s
+                    (backoff.without_jitter_ms(failures) if failures else backoff.max_ms) / 1000
                 )
-            backoff_s = min(2 * backoff_s, self._tier.interval_s) if is_failing else _BACKOFF_S
 
     async def _work(self) -> bool:
         """Do one round of work, and return whether the next round should start immediately."""
@@ -185,7 +186,7 @@ class TieredPartition:
         try:
             await self._refresh()
         except (PeerUnavailable, LogGone):  # the periodic rounds report these
-            await asyncio.sleep(_BACKOFF_S)
+            await asyncio.sleep(_BACKOFF_MS / 1000)
             return False
         return True
 
