@@ -3,8 +3,11 @@
 from datetime import timedelta
 from typing import Any
 
+from ottla.client import Double, Integer
+from ottla.client.schemas import Avro, JsonSchema, Protobuf
+from ottla.client.serdes.serde import format_name
 from ottla.streams import App, SessionWindows, SlidingWindows, TimeWindows, Topic
-from ottla.streams.topology.stored_formats import store_formats
+from ottla.streams.topology.stored_formats import STORED_NAMES, store_formats
 
 MINUTE, HOUR = timedelta(minutes=1), timedelta(hours=1)
 PULSES = Topic("pulses", key=str, value=int)
@@ -58,6 +61,16 @@ def test_format_names_never_change() -> None:
         "sliding": "SlidingWindows of 60000 ms of text, integer",
         "wards": "KeyValueStore of text, JSON",
     }
+
+
+def test_the_stored_names_of_stores_windows_and_serdes_never_change() -> None:
+    assert " ".join(STORED_NAMES.values()) == (
+        "ClosingSessionStore ClosingWindowStore ExpiringStore KeyValueStore PairStore PendingStore "
+        "RecordBuffer SessionStore SubscriptionStore UnmatchedStore VersionedStore WindowStore "
+        "SessionWindows SlidingWindows TimeWindows"
+    )
+    serdes = (object.__new__(kind) for kind in (Integer, Double, Avro, JsonSchema, Protobuf))
+    assert " ".join(map(format_name, serdes)) == "Integer Double Avro JsonSchema Protobuf"
 
 
 def test_each_window_kind_and_size_has_its_own_format() -> None:

@@ -338,10 +338,13 @@ _FORMAT_NAMES: dict[type, str] = {
     UuidText: "UUID",
     Long: "integer",
     _InputLong: "integer",
+    Integer: "Integer",
+    Double: "Double",
     Json: "JSON",
     DataclassUnionJson: "JSON",
     PydanticJson: "JSON",
 }
+"""Streams stores these names, so they must never change."""
 
 
 def format_name(serde: Serde[Any]) -> str:

@@ -34,6 +34,7 @@ from ottla.streams.state.window_definitions import (
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology.change_serde import ChangeSerde
 from ottla.streams.topology.graph import Processor, ProcessorFactory, Sink, Source, Store, TopologyError
+from ottla.streams.topology.stored_formats import STORED_NAMES
 from ottla.streams.topology.table_values import ComputedValues, StoredValues, Values
 from ottla.streams.topology.types import Format, require_serde
 from ottla.streams.topology.user_function import UserFunction
@@ -168,7 +169,7 @@ def _window_store(
     name: str, key: Serde[Any], value: Serde[Any], windows: Windows, emit: Emit, extra_ms: int
 ) -> tuple[Store, Serde[Any]]:
     """Return the store for windowed results, and the serde for its keys."""
-    kind = type(windows).__name__
+    kind = STORED_NAMES.get(type(windows), type(windows).__name__)  # a subclass has its own name
     delay_ms = windows.closing_delay_ms
     retention_ms = minimum_retention_ms(windows) + extra_ms
 

@@ -9,6 +9,18 @@ from functools import partial
 from typing import Any, Final
 
 from ottla.client.serdes.serde import format_name
+from ottla.streams.state.stores.buffer import RecordBuffer
+from ottla.streams.state.stores.closing import ClosingSessionStore, ClosingWindowStore
+from ottla.streams.state.stores.expiring import ExpiringStore
+from ottla.streams.state.stores.key_value import KeyValueStore
+from ottla.streams.state.stores.pairs import PairStore
+from ottla.streams.state.stores.pending import PendingStore
+from ottla.streams.state.stores.sessions import SessionStore
+from ottla.streams.state.stores.subscriptions import SubscriptionStore
+from ottla.streams.state.stores.unmatched import UnmatchedStore
+from ottla.streams.state.stores.versions import VersionedStore
+from ottla.streams.state.stores.windows import WindowStore
+from ottla.streams.state.window_definitions import SessionWindows, SlidingWindows, TimeWindows
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology.graph import Store, Subtopology, Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata
@@ -16,7 +28,25 @@ from ottla.streams.topology.reset_advice import RESET_OR_UNDO
 
 _RENAME_OR_UNDO: Final = "Rename the step so that it starts with empty state, or undo the change."
 _CURRENT: Final = "/@current"
-_SAME_CHANGELOGS: Final = {"ExpiringStore": "KeyValueStore"}
+STORED_NAMES: Final[dict[type, str]] = {
+    ClosingSessionStore: "ClosingSessionStore",
+    ClosingWindowStore: "ClosingWindowStore",
+    ExpiringStore: "ExpiringStore",
+    KeyValueStore: "KeyValueStore",
+    PairStore: "PairStore",
+    PendingStore: "PendingStore",
+    RecordBuffer: "RecordBuffer",
+    SessionStore: "SessionStore",
+    SubscriptionStore: "SubscriptionStore",
+    UnmatchedStore: "UnmatchedStore",
+    VersionedStore: "VersionedStore",
+    WindowStore: "WindowStore",
+    SessionWindows: "SessionWindows",
+    SlidingWindows: "SlidingWindows",
+    TimeWindows: "TimeWindows",
+}
+"""The names that committed offsets and state directories contain. They must survive renaming a class."""
+_SAME_CHANGELOGS: Final[dict[type, type]] = {ExpiringStore: KeyValueStore}
 """Store types that share another type's changelog format, but differ on disk."""
 
 
@@ -155,7 +185,7 @@ def _format(store: Store) -> str:
         return f"copy of the topic {store.source_topic}"
 
     assert isinstance(store.create, partial), "all steps create their stores in this way"
-    kind = store.windows or _SAME_CHANGELOGS.get(store.kind.__name__, store.kind.__name__)
+    kind = store.windows or STORED_NAMES[_SAME_CHANGELOGS.get(store.kind, store.kind)]
     size_ms = store.create.keywords.get("size_ms") if store.windows else None
     size = "" if size_ms is None else f" of {size_ms} ms"
     advance = "" if store.advance_ms is None else f" every {store.advance_ms} ms"
@@ -168,7 +198,8 @@ def _layout(store: Store) -> str:
     The layout's segment length depends on the store's retention or history.
     """
     kept_ms = store.history_ms or store.retention_ms
-    return store.kind.__name__ if kept_ms is None else f"{store.kind.__name__} for {kept_ms} ms"
+    name = STORED_NAMES[store.kind]
+    return name if kept_ms is None else f"{name} for {kept_ms} ms"
 
 
 def _name(serde: Any) -> str:
