@@ -1,28 +1,14 @@
-"""Parses the addresses in the controller quorum's configuration (`QuorumConfig`, `Utils.getHost`)."""
+"""Parses the addresses in the controller quorum's configuration (`QuorumConfig`)."""
 
-import re
 from collections.abc import Iterable
-from typing import Final, NamedTuple
+from typing import Final
 
 from ottla.config.config_exception import ConfigException
+from ottla.config.host_port import PORT_MAX, HostPort, parse_host_port
 
-_HOST_PORT: Final = r"(?:[0-9a-zA-Z\-%._]*://)?\[?([0-9a-zA-Z\-%._:]*)]?:([0-9]+)"
-_HOST: Final = r"[0-9a-zA-Z\-%._:]*"
 QUORUM_VOTERS: Final = "controller.quorum.voters"
 QUORUM_BOOTSTRAP_SERVERS: Final = "controller.quorum.bootstrap.servers"
 NON_ROUTABLE_HOST: Final = "0.0.0.0"
-
-
-class HostPort(NamedTuple):
-    """An unresolved address."""
-
-    host: str
-    port: int
-
-
-def is_host(text: str) -> bool:
-    """Return whether `text` contains only characters that are valid in host names and IP addresses."""
-    return re.fullmatch(_HOST, text) is not None
 
 
 def quorum_voters(entries: Iterable[str]) -> dict[int, HostPort]:
@@ -44,13 +30,13 @@ def quorum_bootstrap_servers(entries: Iterable[str]) -> list[HostPort]:
     """Parse `host:port` entries. Raises ConfigException."""
     servers = []
     for entry in entries:
-        address = re.fullmatch(_HOST_PORT, entry)
+        address = parse_host_port(entry)
         if address is None:
             raise ConfigException(
                 f"Failed to parse host name from {entry} for the configuration {QUORUM_BOOTSTRAP_SERVERS}. "
                 'Each entry should be in the form "{host}:{port}"'
             )
-        servers.append(HostPort(address[1], int(address[2])))
+        servers.append(address)
     return servers
 
 
@@ -61,15 +47,14 @@ def _voter_id(text: str) -> int:
         raise ConfigException(f"Failed to parse voter ID as an integer from {text}", QUORUM_VOTERS) from None
 
 
-def _voter_address(entry: str, address: str) -> HostPort:
-    parts = re.fullmatch(_HOST_PORT, address)
-    if parts is None:
+def _voter_address(entry: str, text: str) -> HostPort:
+    address = parse_host_port(text)
+    if address is None:
         raise ConfigException(
             f"Failed to parse host name from entry {entry} for the configuration {QUORUM_VOTERS}. Each entry "
             "should be in the form `{id}@{host}:{port}`."
         )
 
-    port = int(parts[2])
-    if port > 65_535:
-        raise ConfigException(f"port out of range:{port}", QUORUM_VOTERS)
-    return HostPort(parts[1], port)
+    if address.port > PORT_MAX:
+        raise ConfigException(f"port out of range:{address.port}", QUORUM_VOTERS)
+    return address

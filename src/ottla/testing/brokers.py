@@ -13,6 +13,7 @@ from importlib.util import find_spec
 from tempfile import TemporaryDirectory
 from typing import IO, Any
 
+from ottla.client.core.settings import read_address
 from ottla.extras import MissingExtra, check_server_is_installed
 from ottla.host.entropy import SystemEntropy
 from ottla.host.windows import require_unix
@@ -125,8 +126,7 @@ def broker_process(**config: Setting) -> Iterator[Kafka]:
             if not wait([ready], _TIMEOUT_S).done:
                 process.kill()
                 raise TimeoutError(f"The broker did not start within {_TIMEOUT_S} s and was killed.")
-            host, _, port = ready.result().rpartition(":")
-            yield Kafka(host, int(port), loop)
+            yield Kafka(*read_address("The broker's output", ready.result(), "localhost:9092"), loop)
             if process.poll() is not None:
                 raise RuntimeError(f"The broker exited with code {process.returncode}.")
         finally:

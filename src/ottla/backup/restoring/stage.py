@@ -12,7 +12,7 @@ from enum import Enum, auto
 from typing import Final
 
 from ottla.backup.restoring.new_cluster import BROKER_EPOCH
-from ottla.config.quorum_addresses import HostPort
+from ottla.config.host_port import HostPort
 from ottla.net.connection_security import Security
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.wire.messages.alter_partition_request import AlterPartitionRequest, TopicData

@@ -1,7 +1,6 @@
 """Connects a tool to a cluster, and runs the tool's coroutine."""
 
 import asyncio
-import re
 import socket
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -13,10 +12,9 @@ from ottla.cli.shared.log_line import log
 from ottla.client.connecting.cluster import Address, Cluster
 from ottla.client.connecting.notices import Notice, TopicErrors, Unreachable
 from ottla.config.config_exception import ConfigException
+from ottla.config.host_port import PORT_MAX, parse_host_port
 
 Result = TypeVar("Result")
-_HOST_PORT = re.compile(r"(?:[0-9a-zA-Z\-]+://)?\[?([0-9a-zA-Z\-%._:]*)\]?:([0-9]+)")
-_PORT_MAX = 65_535
 _SILENCE_S = 5
 _CLIENT_LOGGER = "org.apache.kafka.clients.NetworkClient"
 
@@ -112,12 +110,12 @@ def notice_logger(kind: str, client_id: str) -> Callable[[Notice], None]:
 def parse_bootstrap(bootstrap: str) -> Iterator[tuple[str, Address]]:
     """Yield each entry in a bootstrap list with its address. Raises ConfigException for a bad entry."""
     for url in filter(None, map(str.strip, bootstrap.split(","))):
-        parts = _HOST_PORT.fullmatch(url)
-        if parts is None:
+        address = parse_host_port(url)
+        if address is None:
             raise ConfigException(f"Invalid url in bootstrap.servers: {url}")
-        if int(parts[2]) > _PORT_MAX:
+        if address.port > PORT_MAX:
             raise ConfigException(f"Invalid port in bootstrap.servers: {url}")
-        yield url, (parts[1], int(parts[2]))
+        yield url, (address.host, address.port)
 
 
 def resolve_bootstrap(bootstrap: str) -> list[Address]:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from ottla.cli.shared.files import UnreadableFile
 from ottla.config.config_exception import ConfigException
+from ottla.config.host_port import parse_host_port
 from ottla.net.channel import Channel, Disconnected, ResponseTimedOut, Unreachable
 from ottla.net.connection_security import PLAINTEXT, Security
 from ottla.ottla_command import ottla_command
@@ -44,9 +45,8 @@ def _address(node: str) -> tuple[str, int, list[Security]]:
     An ApiVersions request doesn't need authentication. The node's certificate isn't verified, because nothing
     secret is sent, and the certificate might not be valid for localhost.
     """
-    host, colon, port = node.rpartition(":")
-    if colon and port.isdecimal():
-        return host.strip("[]"), int(port), [PLAINTEXT, Security(_unverified)]
+    if address := parse_host_port(node):
+        return address.host, address.port, [PLAINTEXT, Security(_unverified)]
 
     config = node_config(read_properties_file(node))
     listener = config.listeners[0]

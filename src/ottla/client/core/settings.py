@@ -5,12 +5,13 @@ from dataclasses import dataclass, fields
 from inspect import iscoroutinefunction
 from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
+from ottla.config.host_port import PORT_MAX, parse_host_port
+
 Address = tuple[str, int]
 SecurityProtocol = Literal["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]
 SaslMechanism = Literal["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI"]
 _REQUIRED_SETTINGS = {"OAUTHBEARER": ["sasl_oauth_token"], "GSSAPI": list[str]()}
 _PASSWORD_SETTINGS = ["sasl_username", "sasl_password"]
-_PORT_MAX = 65_535
 _NEEDS_PROTOCOL = {
     "SASL": ["sasl_mechanism", *_PASSWORD_SETTINGS, "sasl_oauth_token"],
     "SSL": [
@@ -165,8 +166,8 @@ def check_choice(name: str, value: Any, choices: Sequence[Any]) -> None:
 
 def read_address(name: str, text: str, example: str) -> Address:
     """Parse a setting's `host:port` value. Raises ValueError if it is invalid."""
-    host, separator, port = str(text).rpartition(":")
-    if not separator or "/" in host or not port.isdecimal() or int(port) > _PORT_MAX:
+    address = parse_host_port(str(text))
+    if address is None or "/" in str(text) or address.port > PORT_MAX:
         # Don't quote the value: it may be a URL that contains a password.
         raise ValueError(f"{name} contains a value that is not an address like {example!r}.")
-    return host.removeprefix("[").removesuffix("]"), int(port)
+    return address.host, address.port

@@ -8,10 +8,10 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import CONTROLLERS, DescribedCluster, describe_cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.cluster_view import NodeAddress
+from ottla.config.host_port import HostPort
 from ottla.config.quorum_addresses import (
     QUORUM_BOOTSTRAP_SERVERS,
     QUORUM_VOTERS,
-    HostPort,
     quorum_bootstrap_servers,
     quorum_voters,
 )

@@ -3,7 +3,8 @@
 from collections.abc import Iterable
 
 from ottla.config.config_exception import ConfigException, RequirementFailed
-from ottla.config.quorum_addresses import HostPort, is_host, quorum_voters
+from ottla.config.host_port import PORT_MAX, HostPort, is_host, parse_host_port
+from ottla.config.quorum_addresses import quorum_voters
 from ottla.java.inet_address import format_java_address
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.group_checks import check_groups
@@ -56,14 +57,14 @@ def metrics_listener(values: BrokerValues) -> HostPort | None:
     if not text:
         return None
 
-    host, colon, port = text.removeprefix("http://").rpartition(":")
-    host = host.removeprefix("[").removesuffix("]")
-    if not (colon and is_host(host) and port.isdecimal() and len(port) <= 5 and 0 < int(port) <= 65_535):
+    address = parse_host_port(text)
+    has_other_scheme = "/" in text.removeprefix("http://")
+    if address is None or has_other_scheme or not 0 < address.port <= PORT_MAX:
         raise ConfigException(
             f"ottla.metrics.listener must be HOST:PORT, such as localhost:9404 or :9404, not '{text}'."
         )
 
-    return HostPort(host, int(port))
+    return address
 
 
 def log_roll_ms(values: BrokerValues) -> int:

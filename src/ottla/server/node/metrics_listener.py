@@ -5,7 +5,7 @@ import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-from ottla.config.quorum_addresses import HostPort
+from ottla.config.host_port import HostPort
 from ottla.net.listening import bind_hosts, stop_listening
 from ottla.server.node.system.ports import PortTaken
 

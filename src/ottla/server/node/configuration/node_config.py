@@ -5,7 +5,8 @@ from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple
 
 from ottla.config.config_exception import ConfigException
-from ottla.config.quorum_addresses import HostPort, quorum_bootstrap_servers, quorum_voters
+from ottla.config.host_port import HostPort
+from ottla.config.quorum_addresses import quorum_bootstrap_servers, quorum_voters
 from ottla.protocol.security_protocol import SecurityProtocol
 from ottla.server.config.broker_checks import check_values, log_dirs
 from ottla.server.config.broker_values import BrokerValues

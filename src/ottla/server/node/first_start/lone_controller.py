@@ -4,7 +4,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from ottla.config.config_exception import ConfigException
-from ottla.config.quorum_addresses import HostPort, quorum_voters
+from ottla.config.host_port import HostPort
+from ottla.config.quorum_addresses import quorum_voters
 from ottla.protocol.security_protocol import SecurityProtocol
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listeners import PROTOCOL_MAP, ConfiguredEndpoint, Listeners, read_listeners

@@ -10,7 +10,7 @@ import socket
 from collections.abc import Callable
 from typing import Any, Final
 
-from ottla.config.quorum_addresses import HostPort
+from ottla.config.host_port import HostPort
 from ottla.host.entropy import SystemEntropy
 from ottla.net.channel import Channel
 from ottla.net.connection_security import Security

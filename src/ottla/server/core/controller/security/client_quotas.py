@@ -4,7 +4,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ottla.config.quorum_addresses import is_host
+from ottla.config.host_port import is_host
 from ottla.java.hash_order import hash_order
 from ottla.protocol.client_quotas import CLIENT_ID, CLIENT_QUOTAS, IP, IP_QUOTAS, USER
 from ottla.protocol.errors import ApiError, ErrorCode
