@@ -7,10 +7,11 @@ import pytest
 from ottla.cli.commands import transactions
 from ottla.cli.commands.status.cluster import as_json, screen
 from ottla.cli.commands.topics import show as topics
-from ottla.cli.toolkit.output import format_size, render, styled, table
+from ottla.cli.toolkit.output import render, styled, table
 from ottla.cli.toolkit.search_summary import describe_skipped_topics
 from ottla.client.core.admin.topics import DescribedPartition
 from ottla.ottla_command import ottla_command
+from ottla.overview.phrases import format_size
 from ottla.overview.topics import PartitionState, TopicsState
 from ottla.overview.transactions import HeldPartition, OpenTransaction, TransactionsState
 from ottla.protocol.ids import TopicPartition
@@ -115,7 +116,7 @@ def test_transactions_with_long_ids_and_many_partitions_fit_in_80_columns() -> N
     lines = render(transactions.screen(TransactionsState([transaction], "a:9092"))).splitlines()
     assert lines[:3] == [
         name,
-        "  PrepareCommit for 1 min 5 s (timeout: 15 min 0 s)",
+        "  PrepareCommit for 65 s (timeout: 15 min)",
         "  blocks ward-monitor-pulses-changelog-0 from offset 1,234,567 (12 records)",
     ]
     assert len(lines) == 8

@@ -1,4 +1,4 @@
-"""Shared helpers for formatting lists and durations in messages."""
+"""Shared helpers for formatting lists, durations and sizes in messages."""
 
 from collections.abc import Iterable
 
@@ -41,6 +41,23 @@ def in_largest_unit(duration_ms: float) -> tuple[float, str]:
         amount = amount / factor
         unit = larger
     return amount, unit
+
+
+def format_size(size: int) -> str:
+    """Format a size in bytes using a suitable unit and at most three digits."""
+    amount, decimals, unit = in_three_digits(size)
+    return f"{amount:.{decimals}f} {unit}"
+
+
+def in_three_digits(size: float) -> tuple[float, int, str]:
+    """Convert a size in bytes to a suitable unit. Return the amount, the decimals to show, and the unit."""
+    unit = "B"
+    for larger in ("kB", "MB", "GB", "TB", "PB"):
+        if size < 999.5:
+            break
+        size = size / 1000
+        unit = larger
+    return size, int(unit != "B" and size < 99.95), unit
 
 
 def joined(first: Text, *others: Text) -> Text:

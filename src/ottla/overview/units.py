@@ -1,4 +1,4 @@
-"""Parses and formats setting values with units, such as `30d` or `10GB` for a topic's retention."""
+"""Parses and formats amounts with units, such as `30d` or `10GB` for a topic's retention."""
 
 import re
 from collections.abc import Mapping
@@ -30,16 +30,25 @@ _BARE_RETENTION_MIN: Final = 10_000
 bytes, and would delete everything."""
 
 
+def parse_duration(text: str) -> int | None:
+    """Parse a duration such as `15min` into milliseconds, and return None if the text isn't one."""
+    return _parse_amount(text, _DURATIONS_MS)
+
+
+def _parse_amount(text: str, units: Mapping[str, int]) -> int | None:
+    match = _AMOUNT.fullmatch(text.strip())
+    return round(Decimal(match[1]) * units[match[2]]) if match and match[2] in units else None
+
+
 def to_base_unit(key: str, text: str) -> str:
     """Convert a value to the plain number that brokers expect. Raises ApiError if the unit is unclear."""
     units = _units_of(key)
     if not units or (match := _AMOUNT.fullmatch(text.strip())) is None:
         return text
 
-    amount = Decimal(match[1])
-    if match[2] in units:
-        return str(round(amount * units[match[2]]))
-    if match[2] or (key.startswith("retention.") and 0 < amount < _BARE_RETENTION_MIN):
+    if (amount := _parse_amount(text, units)) is not None:
+        return str(amount)
+    if match[2] or (key.startswith("retention.") and 0 < Decimal(match[1]) < _BARE_RETENTION_MIN):
         problem = Text(
             "{key}={value} needs one of these units: {units}.", key=key, value=text, units=", ".join(units)
         )

@@ -40,7 +40,6 @@ from ottla.cli.toolkit.output import (
     EXIT_PROBLEMS,
     Screen,
     escape_control_chars,
-    format_size,
     progress_bar,
     render,
     styled,
@@ -54,6 +53,7 @@ from ottla.host.object_stores.urls import store_from_url
 from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.system_calls import full_sync
 from ottla.ottla_command import ottla_command
+from ottla.overview.phrases import format_size
 from ottla.protocol.topics import is_internal
 from ottla.server.node.system.stop_signals import on_stop_signal
 

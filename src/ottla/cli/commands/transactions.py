@@ -9,6 +9,7 @@ from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.hints import format_hint, with_config
 from ottla.cli.toolkit.output import Screen, styled, wrap_paragraph
 from ottla.cli.toolkit.overview import Overview, view_options
+from ottla.overview.phrases import format_duration
 from ottla.overview.text import fill
 from ottla.overview.transactions import OpenTransaction, TransactionsState, fetch_transactions, findings
 
@@ -45,9 +46,9 @@ def _wrapped(paragraph: str) -> str:
 
 def _describe(transaction: OpenTransaction) -> Screen:
     """Describe a transaction on several lines, because ids and topic names are often too long for a table."""
-    timing = f" for {_format_duration(transaction.duration_ms)}"
+    timing = f" for {format_duration(transaction.duration_ms)}"
     if transaction.timeout_ms is not None:
-        timing += f" (timeout: {_format_duration(transaction.timeout_ms)})"
+        timing += f" (timeout: {format_duration(transaction.timeout_ms)})"
     lines: Screen = [
         styled(transaction.transactional_id or "(unknown id)", "bold"),
         styled(f"  {transaction.state}", "red" if transaction.state == "Hanging" else "", timing),
@@ -79,14 +80,3 @@ def as_json(state: TransactionsState) -> Any:
         }
         for transaction in state.transactions
     ]
-
-
-def _format_duration(duration_ms: int) -> str:
-    """Format a duration for display, such as 1 min 5 s."""
-    seconds = duration_ms // 1_000
-    if seconds < 60:
-        return f"{duration_ms / 1_000:.1f} s"
-    minutes, seconds = divmod(seconds, 60)
-    if minutes < 60:
-        return f"{minutes} min {seconds} s"
-    return f"{minutes // 60} h {minutes % 60} min"

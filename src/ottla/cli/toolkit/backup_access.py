@@ -22,7 +22,8 @@ from ottla.host.ports import StoreUnavailable
 from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import format_duration
 from ottla.overview.records.scanning.cursor import ReadRefused
-from ottla.overview.records.scanning.times import parse_duration, parse_time
+from ottla.overview.records.scanning.times import parse_time
+from ottla.overview.units import parse_duration
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.tiering import StoreSettings, store_settings
@@ -66,7 +67,7 @@ def duration_ms(text: str) -> int:
     """Parse the `--keep` or `--window` option."""
     if parsed_ms := parse_duration(text):
         return parsed_ms
-    raise click.BadParameter(f"Invalid duration {text!r}. Use a value such as 30d or 12h.")
+    raise click.BadParameter(f"Invalid duration {text!r}. Use a value such as 30d, 12h or 15min.")
 
 
 at_option = click.option(

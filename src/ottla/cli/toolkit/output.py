@@ -30,7 +30,6 @@ SEVERITY_STYLES: Final = {
     Severity.UNKNOWN: "yellow",
     Severity.INFO: "cyan",
 }
-_UNITS: Final = ("B", "kB", "MB", "GB", "TB", "PB")
 _UNLIMITED: Final = 10**8
 _YEAR_MAX: Final = 9999
 _COLUMN_GAP: Final = "  "
@@ -160,16 +159,6 @@ def format_suggestion(suggestion: Suggestion | None, separator: str = " ") -> st
 def format_number(number: int | None) -> str:
     """Format a number, or `?` if it is unknown."""
     return "?" if number is None else str(number)
-
-
-def format_size(size: int) -> str:
-    """Format a size in bytes using a suitable unit and at most three digits."""
-    amount = float(size)
-    unit = 0
-    while amount >= 999.5 and unit < len(_UNITS) - 1:
-        amount = amount / 1000
-        unit = unit + 1
-    return f"{amount:.{0 if unit == 0 or amount >= 99.95 else 1}f} {_UNITS[unit]}"
 
 
 def format_local_time(time_ms: int | None, *, with_ms: bool = False) -> str:

@@ -8,9 +8,10 @@ from rich.console import Console
 from rich.progress import BarColumn, TextColumn, TimeRemainingColumn
 from rich.progress import Progress as Bar
 
-from ottla.cli.toolkit.output import Screen, format_size, table
+from ottla.cli.toolkit.output import Screen, table
 from ottla.operations.mover.mover import MoveProgress
 from ottla.operations.planner.layout import Layout, Move, Replicas
+from ottla.overview.phrases import format_size
 from ottla.protocol.ids import TopicPartition
 
 _MOVES_SHOWN_MAX: Final = 20

@@ -29,11 +29,11 @@ from ottla.overview.records.decoding.decoding import DisplayRecord
 from ottla.overview.records.scanning.counts import estimate_counts
 from ottla.overview.records.scanning.cursor import TOPICS_MAX, TimelineCursor
 from ottla.overview.records.scanning.threads import run_in_thread
-from ottla.overview.records.scanning.times import parse_duration
 from ottla.overview.records.timeline import Timeline
 from ottla.overview.records.topic_patterns import ALL_EXCLUDED, ResolvedTopics, resolve_topics
 from ottla.overview.records.uncommitted import mark_uncommitted
 from ottla.overview.text import Text
+from ottla.overview.units import parse_duration
 from ottla.web.messages import Response
 
 _DEFAULTS: Final = {"topics": "*", "period": "1h", "order": "oldest"}

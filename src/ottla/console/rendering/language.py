@@ -10,12 +10,11 @@ from typing import Final
 
 from markupsafe import Markup, escape
 
-from ottla.overview.phrases import in_largest_unit
+from ottla.overview.phrases import in_largest_unit, in_three_digits
 from ottla.overview.text import Text, fill
 
 NAMES: Final = {"en": "English", "es": "Español"}
 UNKNOWN: Final = "\N{EN DASH}"
-_UNITS: Final = ("B", "kB", "MB", "GB", "TB", "PB")
 _UTC_TIME: Final = re.compile(r"(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC")
 _MARKDOWN_LINK: Final = re.compile(r"\[([^][]*)\]\([^()]*\)")
 _HTML_TAG: Final = re.compile(r"</?[a-z][^<>]*>")
@@ -67,11 +66,8 @@ class Language:
         if size is None:
             return UNKNOWN
 
-        unit = 0
-        while size >= 999.5 and unit < len(_UNITS) - 1:
-            size = size / 1000
-            unit = unit + 1
-        return f"{self._digits(size, 0 if unit == 0 or size >= 99.95 else 1)}\N{NO-BREAK SPACE}{_UNITS[unit]}"
+        amount, decimals, unit = in_three_digits(size)
+        return f"{self._digits(amount, decimals)}\N{NO-BREAK SPACE}{unit}"
 
     def duration(self, duration_ms: float | None) -> str:
         """Format a duration with the largest unit that fits, such as `5 min`."""

@@ -8,11 +8,12 @@ import click
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.hints import hint_command
 from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.output import Screen, format_number, format_size, styled, table
+from ottla.cli.toolkit.output import Screen, format_number, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigEntry
+from ottla.overview.phrases import format_size
 from ottla.overview.text import fill
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topics import PartitionState, TopicsState, create_command, fetch_topics
