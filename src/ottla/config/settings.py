@@ -76,7 +76,7 @@ def setting(
     Args:
         default: The value to use if the key is missing. Without a default, the setting is required.
         key: The configuration key. Defaults to the attribute's name, with underscores replaced by dots.
-        other_key: An alternative key for the setting, such as its former name. It is used only if `key` is
+        other_key: An alternative key for the setting. It is used only if `key` is
             missing from the configuration.
         type: The Kafka type, such as `INT`. By default, it is inferred from the annotation.
         syntax: The value's syntax, if it may contain a secret. Responses hide a `URL` that has user info or a

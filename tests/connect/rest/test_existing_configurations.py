@@ -5,14 +5,19 @@ import asyncio
 import pytest
 
 from ottla.connect import ConfigException
+from ottla.connect.api.plugin import Plugin
 from ottla.connect.connectors.generator import GeneratorSource
+from ottla.connect.connectors.postgres.source import PostgresSource
+from ottla.connect.connectors.postgres.transforms.event_router import EventRouter
+from ottla.connect.connectors.postgres.transforms.new_record_state import ExtractNewRecordState
 from ottla.connect.rest.validation import validate
+from ottla.connect.transforms.replace_field import ReplaceField
 from ottla.testing import SourceDriver
 from tests.connect.rest.test_validation import errors_of, validated
 from tests.connect.tasks.running import worker_config
 
 BASES = {
-    "capture": "Postgres database.server.name=a database.hostname=h database.user=u database.dbname=d",
+    "capture": "Postgres topic.prefix=a database.hostname=h database.user=u database.dbname=d",
     "source": "JdbcSource connection.url=jdbc:mysql://h/lab mode=bulk",
     "sink": "JdbcSink connection.url=jdbc:postgresql://h/lab topics=a",
     "s3": "S3Sink s3.bucket.name=b topics=a",
@@ -23,13 +28,14 @@ BASES = {
     "value.converter=AvroConverter value.converter.schema.registry.url=http://h",
 }
 APPLIED = {
-    "capture": "table.whitelist=a column.blacklist=b column.mask.with.3.chars=c config.action.reload=none",
+    "capture": "table.include.list=a column.exclude.list=b column.mask.with.3.chars=c "
+    "config.action.reload=none",
     "source": "catalog.pattern=lab dialect.name=MySqlDatabaseDialect "
     "connection.url=jdbc:mysql://h/lab?useSSL=true",
     "s3": "store.kafka.keys=true store.kafka.headers=true behavior.on.null.values=write s3.ssea.name=AES256",
     "http": "reporter.bootstrap.servers=k:1 reporter.producer.acks=1 behavior.on.error=log "
     "https.ssl.key.password=p",
-    "helpers": "transforms.t.blacklist=a value.converter.schema.registry.basic.auth.user.info=a:b",
+    "helpers": "transforms.t.exclude=a value.converter.schema.registry.basic.auth.user.info=a:b",
 }
 HARMLESS = {
     "capture": """poll.interval.ms=1 max.queue.size=1 database.history.producer.ssl.key.password=p
@@ -47,7 +53,9 @@ REFUSED = [
     ("capture", "provide.transaction.metadata=true", "workers.md"),
     ("capture", "database.sslfactory=a", "database.sslmode"),
     ("capture", "plugin.name=wal2json", "needs a publication"),
-    ("capture", "table.whitelst=a", "Did you mean table.whitelist"),
+    ("capture", "table.include.lst=a", "Did you mean table.include.list"),
+    ("capture", "column.blacklist=a", "column.exclude.list"),
+    ("helpers", "transforms.t.blacklist=a", "exclude"),
     ("capture", "colum.mask.with.3.chars=a", "Did you mean column.mask.with.3.chars"),
     ("capture", "column.mask.with.3.char=a", "column.mask.with.N.chars"),
     ("capture", "column.mask.hash.CRC.with.salt.a=a", "SHA-256"),
@@ -104,9 +112,37 @@ def test_excluding_a_column_requires_a_table_include_list(entry: str, tables: st
     assert "table.include.list" in str(errors("capture", f"{entry} {tables}"))
 
 
-def test_the_current_setting_name_overrides_its_former_name(caplog: pytest.LogCaptureFixture) -> None:
-    assert not errors("capture", "topic.prefix=b database.server.name=?")
-    assert "['database.server.name']" in caplog.text
+def test_a_setting_overrides_its_alternative_name(caplog: pytest.LogCaptureFixture) -> None:
+    assert not errors("http", "ssl.cipher.suites=a https.ssl.cipher.suites=b")
+    assert "['https.ssl.cipher.suites']" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("plugin", "obsolete", "current"),
+    [
+        (PostgresSource, "database.server.name", "topic.prefix"),
+        (PostgresSource, "schema.whitelist", "schema.include.list"),
+        (PostgresSource, "schema.blacklist", "schema.exclude.list"),
+        (PostgresSource, "table.whitelist", "table.include.list"),
+        (PostgresSource, "table.blacklist", "table.exclude.list"),
+        (PostgresSource, "column.whitelist", "column.include.list"),
+        (PostgresSource, "column.blacklist", "column.exclude.list"),
+        (PostgresSource, "sanitize.field.names", "field.name.adjustment.mode"),
+        (PostgresSource, "toasted.value.placeholder", "unavailable.value.placeholder"),
+        (EventRouter, "table.field.event.payload.id", "table.field.event.key"),
+        (EventRouter, "debezium.op.invalid.behavior", "table.op.invalid.behavior"),
+        (ExtractNewRecordState, "delete.handling.mode", "delete.tombstone.handling.mode"),
+        (ExtractNewRecordState, "drop.tombstones", "delete.tombstone.handling.mode"),
+        (ReplaceField, "blacklist", "exclude"),
+        (ReplaceField, "whitelist", "include"),
+    ],
+)
+def test_an_obsolete_setting_in_a_stored_configuration_is_never_ignored(
+    plugin: type[Plugin], obsolete: str, current: str
+) -> None:
+    """A worker validates only submitted configurations, not those that it finds in its topic."""
+    with pytest.raises(ConfigException, match=f"{obsolete}.*{current}"):
+        plugin.from_properties({obsolete: "a"})
 
 
 def test_reporter_clients_can_read_only_allowed_files() -> None:

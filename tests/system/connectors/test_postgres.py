@@ -269,10 +269,9 @@ def test_a_mask_with_a_malformed_column_name_fails_the_task(database: Database, 
         source.read(1)
 
 
-@pytest.mark.parametrize("keys", [{"field.name.adjustment.mode": "avro"}, {"sanitize.field.names": "true"}])
-def test_field_names_are_adjusted_for_avro(database: Database, keys: dict[str, str]) -> None:
+def test_field_names_are_adjusted_for_avro(database: Database) -> None:
     database.execute('create table t ("1st" int primary key, "año x" text); insert into t values (1, 2)')
-    with capture(database, **keys, column_mask_with_1_chars=".*año x") as source:
+    with capture(database, field_name_adjustment_mode="avro", column_mask_with_1_chars=".*año x") as source:
         (record,) = source.read(1)
         assert (record.key, record.value["after"]) == ({"_1st": 1}, {"_1st": 1, "a_o_x": "*"})
         database.execute("alter table t add a_o_x int; insert into t values (2)")

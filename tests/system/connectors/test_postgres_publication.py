@@ -23,7 +23,6 @@ LISTS = [
     {"table.exclude.list": "app.notes"},
     {"schema.include.list": "public"},
     {"schema.exclude.list": "app"},
-    {"table.whitelist": "public.beds.*"},
 ]
 PARTITIONED = f"{BEDS} partition by list (id); create table beds_1 partition of beds for values in (1)"
 

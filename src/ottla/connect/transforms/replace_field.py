@@ -1,9 +1,10 @@
 """The `ReplaceField` transformation."""
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from ottla.config.settings import setting
+from ottla.connect.api.obsolete_keys import HasObsoleteKeys
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
 from ottla.connect.converters.values.hash_map import hash_map
@@ -23,12 +24,14 @@ def _parse_renames(renames: list[str]) -> dict[str, str]:
     return dict(map(split_pair, renames))
 
 
-class ReplaceField(KeyOrValue, HidesFields):
+class ReplaceField(KeyOrValue, HidesFields, HasObsoleteKeys):
     """Removes and renames fields."""
 
-    exclude: list[str] = setting(default=[], other_key="blacklist", check=check_no_empty_names)
+    obsolete_keys: ClassVar[Mapping[str, str]] = {"blacklist": "exclude", "whitelist": "include"}
+
+    exclude: list[str] = setting(default=[], check=check_no_empty_names)
     """The fields to remove. This takes precedence over `include`."""
-    include: list[str] = setting(default=[], other_key="whitelist", check=check_no_empty_names)
+    include: list[str] = setting(default=[], check=check_no_empty_names)
     """The fields to keep. If empty, all fields are kept."""
     renames: list[str] = setting(default=[], check=_parse_renames)
     """The fields to rename, as `old:new` pairs such as `hr:bpm,room:bed`."""

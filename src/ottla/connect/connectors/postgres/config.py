@@ -79,7 +79,7 @@ def _is_wanted(included: list[str], excluded: list[str], *names: str) -> bool:
 class CaptureConfig(Configurable):
     """Settings that control which data is captured, and how it appears in events."""
 
-    topic_prefix: str = setting(other_key="database.server.name", check=_check_prefix, importance="HIGH")
+    topic_prefix: str = setting(check=_check_prefix, importance="HIGH")
     """The prefix for topic names. Each table's changes go to the topic `PREFIX.SCHEMA.TABLE`.
 
     Don't change it later, because the connector's offset is stored under this prefix.
@@ -131,23 +131,21 @@ class CaptureConfig(Configurable):
     signal_data_collection: str = ""
     """The signal table, as `SCHEMA.TABLE`. Inserting a row requests a snapshot. The table needs the columns
     `id`, `type` and `data`."""
-    schema_include_list: list[str] = setting(default=[], other_key="schema.whitelist", check=check_regexes)
+    schema_include_list: list[str] = setting(default=[], check=check_regexes)
     """Regular expressions for the schemas to capture. By default, all are captured except pg_repack's
     `repack` schema."""
-    schema_exclude_list: list[str] = setting(default=[], other_key="schema.blacklist", check=check_regexes)
+    schema_exclude_list: list[str] = setting(default=[], check=check_regexes)
     """Regular expressions for the schemas to exclude."""
-    table_include_list: list[str] = setting(
-        default=[], other_key="table.whitelist", check=check_regexes, importance="HIGH"
-    )
+    table_include_list: list[str] = setting(default=[], check=check_regexes, importance="HIGH")
     """Regular expressions for the tables (`SCHEMA.TABLE`) to capture. By default, all are captured."""
-    table_exclude_list: list[str] = setting(default=[], other_key="table.blacklist", check=check_regexes)
+    table_exclude_list: list[str] = setting(default=[], check=check_regexes)
     """Regular expressions for the tables (`SCHEMA.TABLE`) to exclude."""
-    column_include_list: list[str] = setting(default=[], other_key="column.whitelist", check=check_regexes)
+    column_include_list: list[str] = setting(default=[], check=check_regexes)
     """Regular expressions for the columns (`SCHEMA.TABLE.COLUMN`) to include in record values.
 
     By default, all columns are included.
     """
-    column_exclude_list: list[str] = setting(default=[], other_key="column.blacklist", check=check_regexes)
+    column_exclude_list: list[str] = setting(default=[], check=check_regexes)
     """Regular expressions for the columns (`SCHEMA.TABLE.COLUMN`) to exclude from record values. An excluded
     key column also needs a mask."""
     message_key_columns: str = setting(default="", check=_key_columns)
@@ -173,14 +171,10 @@ class CaptureConfig(Configurable):
     """How to represent `hstore` values."""
     field_name_adjustment_mode: Literal["none", "avro"] = "none"
     """How to adjust field names. `avro` replaces each character that Avro doesn't allow with `_`."""
-    sanitize_field_names: bool = setting(default=False, importance="LOW")
-    """The legacy equivalent of `field.name.adjustment.mode=avro`."""
     include_unknown_datatypes: bool | None = None
     """Whether to include columns of unsupported types, as the bytes of their text representation, or to omit
     them. If unset, such a column stops capture."""
-    unavailable_value_placeholder: str = setting(
-        default=PLACEHOLDER, other_key="toasted.value.placeholder", check=check_not_empty, importance="LOW"
-    )
+    unavailable_value_placeholder: str = setting(default=PLACEHOLDER, check=check_not_empty, importance="LOW")
     """The placeholder for a large (TOAST) value that an update left unchanged."""
     extended_headers_enabled: bool = setting(default=True, importance="LOW")
     """Whether to add the `__debezium.context.*` headers to records, along with `__ottla.*.types` for the SQL
@@ -267,7 +261,7 @@ class CaptureConfig(Configurable):
         return matches(self.column_exclude_list, *names) or self.mask_of(*names) is not None
 
     def field_name(self, column: str) -> str:
-        is_adjusted = self.field_name_adjustment_mode == "avro" or self.sanitize_field_names
+        is_adjusted = self.field_name_adjustment_mode == "avro"
         return re.sub(r"[^A-Za-z0-9_]|^(?=[0-9])", "_", column) if is_adjusted else column
 
     def key_patterns(self, table: str) -> list[str]:

@@ -33,6 +33,13 @@ IGNORED: Final = (
     "sourceinfo.struct.maker=io.debezium.connector.postgresql.postgressourceinfostructmaker",
     "openlineage.integration.enabled=false",
 )
+OBSOLETE: Final = {
+    "database.server.name": "topic.prefix",
+    **{f"{kind}.whitelist": f"{kind}.include.list" for kind in ("schema", "table", "column")},
+    **{f"{kind}.blacklist": f"{kind}.exclude.list" for kind in ("schema", "table", "column")},
+    "sanitize.field.names": "field.name.adjustment.mode",
+    "toasted.value.placeholder": "unavailable.value.placeholder",
+}
 REFUSED: Final = {
     **refused("For TLS, use database.sslmode and database.sslrootcert.", "*ssl*", "*tls*"),
     **refused(

@@ -9,6 +9,7 @@ from typing import Final
 from ottla import __version__
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.api.obsolete_keys import HasObsoleteKeys
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.snapshot_source import SnapshotRequest, SnapshotSource
 from ottla.connect.connectors.postgres import foreign_settings
@@ -79,13 +80,14 @@ _BLOCKERS: Final = """
 _log: Final = logging.getLogger("ottla.connect")
 
 
-class PostgresSource(SnapshotSource, CaptureConfig):
+class PostgresSource(SnapshotSource, HasObsoleteKeys, CaptureConfig):
     """Takes a snapshot of PostgreSQL tables, and then captures every insert, update and delete."""
 
     class_name = "io.debezium.connector.postgresql.PostgresConnector"
     plugin_version = __version__
     ignored_keys = foreign_settings.IGNORED
     refused_keys = foreign_settings.REFUSED
+    obsolete_keys = foreign_settings.OBSOLETE
     key_prefixes = MASK_PREFIXES
     can_resume_exactly = True
     poll_interval_ms = 0

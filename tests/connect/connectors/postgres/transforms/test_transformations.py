@@ -26,8 +26,7 @@ def event(op: str, before: Any = None, after: Any = None) -> Record:
             {"delete.tombstone.handling.mode": "rewrite-with-tombstone"},
             [{"id": 1, "__deleted": "true"}, None],
         ),
-        ({"drop.tombstones": "false"}, [None]),
-        ({"delete.handling.mode": "rewrite"}, [{"id": 1, "__deleted": "true"}]),
+        ({"delete.tombstone.handling.mode": "rewrite"}, [{"id": 1, "__deleted": "true"}]),
     ],
 )
 def test_the_mode_decides_how_deletes_are_handled(keys: dict[str, str], values: list[object]) -> None:
@@ -83,7 +82,9 @@ def test_an_outbox_update_can_fail_the_task() -> None:
 
 
 def test_a_tombstone_carries_the_delete_operation_header() -> None:
-    extract = ExtractNewRecordState.from_properties({"add.headers": "op,table", "drop.tombstones": "false"})
+    extract = ExtractNewRecordState.from_properties(
+        {"add.headers": "op,table", "delete.tombstone.handling.mode": "rewrite-with-tombstone"}
+    )
     tombstone = extract.apply(Record(topic="t", value=None))
     assert tombstone is not None
     assert [each[:2] for each in tombstone.headers] == [("__op", "d")]

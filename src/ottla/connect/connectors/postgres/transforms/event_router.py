@@ -13,6 +13,7 @@ from ottla.config.key_rules import refused
 from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.java_worker import USE_JAVA
+from ottla.connect.api.obsolete_keys import HasObsoleteKeys
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
@@ -37,7 +38,7 @@ def _placements(entries: list[str]) -> list[tuple[str, str, str]]:
     return [(column, placement, alias[0] if alias else column) for column, placement, *alias in parts]
 
 
-class EventRouter(Transformation):
+class EventRouter(Transformation, HasObsoleteKeys):
     """Turns each new row of an outbox table into the event that it describes. Deletes are dropped.
 
     The rows can come from change data capture, or from the SQL source, which polls any database.
@@ -54,12 +55,14 @@ class EventRouter(Transformation):
             "table.field.additional.missing",
         ),
     }
+    obsolete_keys: ClassVar[Mapping[str, str]] = {
+        "table.field.event.payload.id": "table.field.event.key",
+        "debezium.op.invalid.behavior": "table.op.invalid.behavior",
+    }
 
     table_field_event_id: str = setting(default="id", check=check_not_empty)
     """The column that holds the event id, which becomes the `id` header."""
-    table_field_event_key: str = setting(
-        default="aggregateid", other_key="table.field.event.payload.id", check=check_not_empty
-    )
+    table_field_event_key: str = setting(default="aggregateid", check=check_not_empty)
     """The column to use as the record key."""
     table_field_event_payload: str = setting(default="payload", check=check_not_empty)
     """The column to use as the record value."""
@@ -73,9 +76,7 @@ class EventRouter(Transformation):
     """
     table_expand_json_payload: bool = False
     """Whether to expand a payload that is a JSON object into a struct, rather than leaving it as a string."""
-    table_op_invalid_behavior: Literal["warn", "error", "fatal"] = setting(
-        default="warn", other_key="debezium.op.invalid.behavior"
-    )
+    table_op_invalid_behavior: Literal["warn", "error", "fatal"] = "warn"
     """What to do when an outbox row is updated.
 
     `fatal` fails the task. Otherwise the update is logged and dropped.

@@ -5,9 +5,9 @@ from dataclasses import replace
 from typing import Any, ClassVar, Final, Literal, NamedTuple
 
 from ottla import __version__
-from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
+from ottla.connect.api.obsolete_keys import HasObsoleteKeys
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.typed_fields.debezium import is_event
@@ -45,7 +45,7 @@ def _addition(text: str, prefix: str) -> _Addition:
     return _Addition(prefix + (alias or path.replace(".", "_")), struct or None, field)
 
 
-class ExtractNewRecordState(ReadsFields):
+class ExtractNewRecordState(ReadsFields, HasObsoleteKeys):
     """Replaces a change event with its row. Drops truncate events, and leaves other records unchanged."""
 
     class_name = "io.debezium.transforms.ExtractNewRecordState"
@@ -56,19 +56,18 @@ class ExtractNewRecordState(ReadsFields):
         "add.source.fields": "Use add.fields.",
         "operation.header": "Use add.headers=op.",
     }
+    obsolete_keys = dict.fromkeys(
+        ("delete.handling.mode", "drop.tombstones"), "delete.tombstone.handling.mode"
+    )
 
-    delete_tombstone_handling_mode: (
-        Literal["tombstone", "delete-to-tombstone", "drop", "rewrite", "rewrite-with-tombstone"] | None
-    ) = None
+    delete_tombstone_handling_mode: Literal[
+        "tombstone", "delete-to-tombstone", "drop", "rewrite", "rewrite-with-tombstone"
+    ] = "tombstone"
     """How to handle a delete event and its tombstone.
 
-    `tombstone`, the default, emits a single record with a null value. `delete-to-tombstone` does the same,
+    `tombstone` emits a single record with a null value. `delete-to-tombstone` does the same,
     but also sets the value schema to null. `rewrite` emits the old row with an added `__deleted` field.
     """
-    delete_handling_mode: Literal["drop", "rewrite", "none"] | None = setting(default=None, importance="LOW")
-    """The legacy setting for handling deletes. With `none`, the record value becomes null."""
-    drop_tombstones: bool | None = setting(default=None, importance="LOW")
-    """The legacy setting that controls whether tombstones are dropped."""
     add_fields: list[str] = setting(default=[], check=check_no_empty_names)
     """Fields of the event to add to the row, such as `op,table,source.ts_ms:changed`."""
     add_fields_prefix: str = "__"
@@ -81,18 +80,8 @@ class ExtractNewRecordState(ReadsFields):
     """A field in the row whose value to use as the topic name."""
 
     def __post_init__(self) -> None:
-        mode = self.delete_tombstone_handling_mode
-        if self.delete_handling_mode is None and self.drop_tombstones is None:
-            self._deletes = (mode or "tombstone").removesuffix("-with-tombstone")
-            self._keeps_tombstones = mode == "rewrite-with-tombstone"
-        elif mode is None:
-            self._deletes = self.delete_handling_mode or "drop"
-            self._keeps_tombstones = self.drop_tombstones is False
-        else:
-            raise ConfigException(
-                "delete.tombstone.handling.mode replaces delete.handling.mode and drop.tombstones."
-            )
-
+        self._deletes = self.delete_tombstone_handling_mode.removesuffix("-with-tombstone")
+        self._keeps_tombstones = self.delete_tombstone_handling_mode == "rewrite-with-tombstone"
         self._fields = [_addition(entry, self.add_fields_prefix) for entry in self.add_fields]
         self._headers = [_addition(entry, self.add_headers_prefix) for entry in self.add_headers]
         self._schemas = SchemaCache(self._row_schema, size=1000)
