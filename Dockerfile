@@ -34,7 +34,7 @@ COPY LICENSE NOTICE pyproject.toml /opt/kafka/
 COPY bin /opt/kafka/bin
 COPY src /opt/kafka/src
 COPY deploy/docker/run deploy/docker/bash-config deploy/docker/server.properties /etc/kafka/docker/
-COPY deploy/docker/production /etc/kafka/production
+COPY deploy/docker/secure-cluster /etc/kafka/production
 COPY deploy/docker/confluent deploy/docker/bash-config /etc/confluent/docker/
 
 # Reset the file modes, because a checkout's modes depend on its umask and operating system.

@@ -137,7 +137,7 @@ settings: $(VENV)/run $(KAFKA)/complete
 	$(RUN) -m tools.config --jars $(KAFKA)
 
 json-fields: $(VENV)/run $(KAFKA)/complete
-	$(RUN) -m tools.json --jars $(KAFKA) --out src/ottla/cli/shared/record_json/fields.py
+	$(RUN) -m tools.json --jars $(KAFKA) --out src/ottla/cli/tool_formats/record_json/fields.py
 
 usage: $(VENV)/test $(KAFKA)/complete
 	$(RUN) -m tests.cli.kafka.record --usage

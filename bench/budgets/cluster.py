@@ -22,7 +22,7 @@ INPUT = f"{USER}.input"
 OUTPUT = f"{USER}.output"
 GROUP = f"{USER}.service"
 LOGIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
-_PRODUCTION = parse_properties((ROOT / "deploy/docker/production/node.properties").read_bytes())
+_PRODUCTION = parse_properties((ROOT / "deploy/docker/secure-cluster/node.properties").read_bytes())
 _AS_IN_PRODUCTION = (
     "default.replication.factor",
     "min.insync.replicas",

@@ -16,7 +16,7 @@ fullnameOverride: ""
 commonLabels: {}
 commonAnnotations: {}
 
-# Kafka settings for all nodes, such as `log.retention.hours: 720`. They override ../docker/production/node.properties.
+# Kafka settings for all nodes, such as `log.retention.hours: 720`. They override ../docker/secure-cluster/node.properties.
 config: {}
 
 # Defaults for every group of pods, such as `priorityClassName` or `env`. You can also set these on each group below.

@@ -1,5 +1,5 @@
 # A durable, secure and monitored cluster. See docs/operations/docker.md for how to run, upgrade and scale it.
-# The settings that it shares with the Helm chart are in ../docker/production/.
+# The settings that it shares with the Helm chart are in ../docker/secure-cluster/.
 # Any copy of this file controls the same containers and volumes, so use ../drill/compose.yaml for restore drills.
 name: ottla-production
 

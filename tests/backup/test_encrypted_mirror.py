@@ -14,8 +14,8 @@ from ottla.backup.mirror.mirror import MirrorStores
 from ottla.backup.repository.points import find_point
 from ottla.backup.restoring.standby import Standby
 from ottla.cli.commands import backup, restore, standby
-from ottla.cli.toolkit.backup_access import open_backup
-from ottla.cli.toolkit.new_nodes import NewNodes
+from ottla.cli.recovery.backup_access import open_backup
+from ottla.cli.recovery.new_nodes import NewNodes
 from ottla.client.runtime.ports import wall_ms
 from ottla.server.config.tiering import URL
 from tests.backup.test_mirror import TieredSite, keys_with, with_history

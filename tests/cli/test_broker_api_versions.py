@@ -1,6 +1,6 @@
 """Tests for the output of kafka-broker-api-versions."""
 
-from ottla.cli.shared.api_versions import version_lines
+from ottla.cli.tool_formats.api_versions import version_lines
 
 
 def version_lines_of(**served: tuple[int, int]) -> list[str]:

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from ottla.cli.clients.client_properties import ClientProperties, key_values, read_properties
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared.client_properties import ClientProperties, key_values, read_properties
 from ottla.config.config_exception import ConfigException
 
 

@@ -1,7 +1,7 @@
 """Tests for the `ottla connect` output."""
 
 from ottla.cli.commands.connect.show import screen
-from ottla.cli.toolkit.output import render
+from ottla.cli.terminal.output import render
 
 
 def shown(**fields: object) -> str:

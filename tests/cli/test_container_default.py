@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
-from ottla.cli.toolkit.addresses import resolve_target
+from ottla.cli.targets.addresses import resolve_target
 
 pytestmark = pytest.mark.integration
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.integration
 @pytest.fixture(autouse=True)
 def container(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("OTTLA_CONTAINER", "test")
-    monkeypatch.setattr("ottla.cli.toolkit.container_node._CONFIG", tmp_path / "server.properties")
+    monkeypatch.setattr("ottla.cli.targets.container_node._CONFIG", tmp_path / "server.properties")
 
 
 def configure(protocol: str = "PLAINTEXT") -> None:

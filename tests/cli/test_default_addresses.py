@@ -3,8 +3,8 @@
 import pytest
 
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared.registered_json import RegisteredJson
-from ottla.cli.toolkit.addresses import REGISTRY, resolve_target
+from ottla.cli.targets.addresses import REGISTRY, resolve_target
+from ottla.cli.tool_formats.registered_json import RegisteredJson
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,8 @@ import click
 import pytest
 
 from ottla.cli.main import run
-from ottla.cli.toolkit.addresses import CONNECT, REGISTRY, resolve_target
-from ottla.cli.toolkit.service_command import service_target
+from ottla.cli.targets.addresses import CONNECT, REGISTRY, resolve_target
+from ottla.cli.workflows.service_command import service_target
 
 FILE = """bootstrap.servers=one:9092, localhost:9093
 schema.registry.url=https://own:tiger@registry:8081

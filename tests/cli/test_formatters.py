@@ -2,9 +2,9 @@
 
 import pytest
 
+from ottla.cli.console_consumers.deserializers import deserializer
+from ottla.cli.console_consumers.formatters import DEFAULT_FORMATTER, formatter
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared.console_consumers.deserializers import deserializer
-from ottla.cli.shared.console_consumers.formatters import DEFAULT_FORMATTER, formatter
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.records.batch import CREATE_TIME, LOG_APPEND_TIME
 

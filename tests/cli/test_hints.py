@@ -6,8 +6,8 @@ import pytest
 
 from ottla.cli.commands import transactions
 from ottla.cli.main import run
-from ottla.cli.toolkit.hints import hint_command
-from ottla.cli.toolkit.output import render
+from ottla.cli.targets.hints import hint_command
+from ottla.cli.terminal.output import render
 from ottla.ottla_command import ottla_command
 from ottla.overview.transactions import HeldPartition, OpenTransaction, TransactionsState
 from ottla.protocol.ids import TopicPartition

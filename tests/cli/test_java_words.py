@@ -9,8 +9,8 @@ from ottla.cli.java.number import LONG, is_number, number
 from ottla.cli.java.split import split
 from ottla.cli.java.time import duration_ms, parse_date_time_ms
 from ottla.cli.java.uuid import uuid_argument
-from ottla.cli.shared.bootstrap_list import bootstrap_error
-from ottla.cli.shared.topic_filter import IncludeList
+from ottla.cli.tool_formats.bootstrap_list import bootstrap_error
+from ottla.cli.tool_formats.topic_filter import IncludeList
 from ottla.java.hash_order import hash_order, partition_hash, string_hash
 from ottla.protocol.ids import TopicPartition
 

@@ -7,8 +7,8 @@ import pytest
 from ottla.cli.commands import transactions
 from ottla.cli.commands.status.cluster import as_json, screen
 from ottla.cli.commands.topics import show as topics
-from ottla.cli.toolkit.output import render, styled, table
-from ottla.cli.toolkit.search_summary import describe_skipped_topics
+from ottla.cli.terminal.output import render, styled, table
+from ottla.cli.terminal.search_summary import describe_skipped_topics
 from ottla.client.core.admin.topics import DescribedPartition
 from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import format_size

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from ottla.cli.shared.record_json.coordinator_record import UnknownType, Unreadable, read_record
-from ottla.cli.shared.record_json.message_json import format_json, message_json
+from ottla.cli.tool_formats.record_json.coordinator_record import UnknownType, Unreadable, read_record
+from ottla.cli.tool_formats.record_json.message_json import format_json, message_json
 from ottla.protocol.wire.messages.offset_commit_key import OffsetCommitKey
 from ottla.protocol.wire.messages.offset_commit_value import OffsetCommitValue
 from ottla.protocol.wire.messages.partition_record import PartitionRecord

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from ottla.cli.group_tools.csv_plan import Plan, format_plan, read_plan
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared.group_tools.csv_plan import Plan, format_plan, read_plan
 from ottla.protocol.ids import TopicPartition
 
 some_offsets = st.dictionaries(

@@ -13,14 +13,14 @@ from typing import NamedTuple
 
 import pytest
 
+from ottla.cli.clients import client_properties
 from ottla.cli.commands.connect.apply import _read_directory
 from ottla.cli.commands.container import use_secrets
+from ottla.cli.connect_worker import files as connect_files
+from ottla.cli.group_tools import csv_plan
 from ottla.cli.java.exceptions import JavaException, format_stack_trace
 from ottla.cli.kafka.reassign_partitions import plan_file
 from ottla.cli.main import run
-from ottla.cli.shared import client_properties
-from ottla.cli.shared.connect import files as connect_files
-from ottla.cli.shared.group_tools import csv_plan
 from ottla.client.configuring.properties import with_properties
 from ottla.config.providers import resolve_variables
 from ottla.net.jaas_file import login_modules

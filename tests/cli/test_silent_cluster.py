@@ -9,8 +9,8 @@ from threading import Thread
 
 import pytest
 
+from ottla.cli.clients import cluster_connection
 from ottla.cli.main import run
-from ottla.cli.shared import cluster_connection
 from ottla.testing import broker
 
 

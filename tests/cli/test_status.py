@@ -10,9 +10,9 @@ import pytest
 
 from ottla.cli.commands.status.explanations import screen
 from ottla.cli.main import run
-from ottla.cli.toolkit.addresses import resolve_target
-from ottla.cli.toolkit.cluster_access import run_connected
-from ottla.cli.toolkit.output import render
+from ottla.cli.targets.addresses import resolve_target
+from ottla.cli.targets.cluster_access import run_connected
+from ottla.cli.terminal.output import render
 from ottla.client.blocking import Admin
 from ottla.net.channel import Channel
 from ottla.overview.explanations.explanation import Explanation, option, status_command

@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.cli.commands.status.subjects import cluster_reports
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, render
+from ottla.cli.terminal.output import EXIT_PROBLEMS, render
 from ottla.client.core.admin.topics import create_topic
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
 

@@ -4,7 +4,7 @@ import pytest
 
 from ottla import KAFKA_VERSION
 from ottla.cli.main import run
-from ottla.cli.shared.tool_parser import with_full_command
+from ottla.cli.tool_formats.tool_parser import with_full_command
 
 
 @pytest.mark.parametrize(

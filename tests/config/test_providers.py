@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.shared.client_properties import ClientProperties
+from ottla.cli.clients.client_properties import ClientProperties
 from ottla.client.configuring.properties import with_properties
 from ottla.config.config_exception import ConfigException
 from ottla.config.providers import resolve_variables

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.toolkit.migration.advice import GENERATED
+from ottla.cli.container.migration.advice import GENERATED
 from tests.docs.deployment import shell
 from tests.docs.page import Block, blocks
 from tests.docs.page_runner import PageRunner

@@ -110,7 +110,7 @@ def test_documented_audit_logs_are_in_the_directory_that_the_unit_creates() -> N
 
 
 def test_all_production_setups_use_the_same_small_segments() -> None:
-    settings = parse_properties((ROOT / "deploy/docker/production/node.properties").read_bytes())
+    settings = parse_properties((ROOT / "deploy/docker/secure-cluster/node.properties").read_bytes())
     sizes = {name: int(value) for name, value in settings.items() if name.endswith("segment.bytes")}
     assert sorted(sizes.values()) == [16 * 1024**2] * 3 + [128 * 1024**2]
 
@@ -121,7 +121,7 @@ def test_all_production_setups_use_the_same_small_segments() -> None:
 
 
 def test_containerized_nodes_write_the_audit_log_to_stdout() -> None:
-    settings = parse_properties((ROOT / "deploy/docker/production/node.properties").read_bytes())
+    settings = parse_properties((ROOT / "deploy/docker/secure-cluster/node.properties").read_bytes())
     assert settings["ottla.audit.log.file"] == "/dev/stdout"
 
 

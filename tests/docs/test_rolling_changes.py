@@ -31,7 +31,7 @@ _ADMIN = "kubectl exec deploy/kafka-admin -- ottla-admin"
 
 
 def test_every_docker_variable_and_setting_is_covered_by_a_test_case() -> None:
-    settings = read_properties_file(str(ROOT / "deploy/docker/production/node.properties"))
+    settings = read_properties_file(str(ROOT / "deploy/docker/secure-cluster/node.properties"))
     settings |= environment_properties(dict.fromkeys(re.findall(r"(KAFKA_\w+):", _COMPOSE), ""))
     assert set(settings) <= {
         *changes.HARMLESS_SETTINGS,

@@ -21,10 +21,10 @@ MAY_USE_UNIX = (
     # Nodes, Connect workers, and what starts them
     "server/",
     "connect/",
-    "cli/shared/connect/process.py",
-    "cli/toolkit/migration/",
-    "cli/toolkit/on_demand.py",
-    "cli/toolkit/service_command.py",
+    "cli/connect_worker/process.py",
+    "cli/container/migration/",
+    "cli/local_node/on_demand.py",
+    "cli/workflows/service_command.py",
     "streams/program/pool.py",
 )
 IMPORT_WITHOUT_UNIX = """

@@ -61,24 +61,24 @@ Each row lists a command's options, including those of its subcommands.
 {options}
 """
 JSON_OF_COMMANDS: Final = {
-    "acls": "cli/commands/acls/subcommands.py cli/toolkit/acl_display.py cli/toolkit/confirmation.py",
-    "apply": "cli/toolkit/changes.py",
+    "acls": "cli/commands/acls/subcommands.py cli/terminal/acl_display.py cli/workflows/confirmation.py",
+    "apply": "cli/terminal/changes.py",
     "backup": "cli/commands/backup.py",
     "connect": "cli/commands/connect/confirm_offsets.py cli/commands/connect/snapshot.py "
-    "cli/toolkit/changes.py",
+    "cli/terminal/changes.py",
     "dead-letters": "cli/commands/dead_letters.py",
-    "groups": "cli/commands/groups/*.py cli/toolkit/waits.py cli/toolkit/confirmation.py",
+    "groups": "cli/commands/groups/*.py cli/workflows/waits.py cli/workflows/confirmation.py",
     "may-stop": "cli/commands/may_stop.py",
     "produce": "cli/commands/produce.py",
-    "rebalance decommission": "cli/toolkit/move_command.py cli/toolkit/plan_display.py",
-    "restore": "cli/commands/restore.py cli/toolkit/node_restore.py",
+    "rebalance decommission": "cli/workflows/move_command.py cli/terminal/plan_display.py",
+    "restore": "cli/commands/restore.py cli/recovery/node_restore.py",
     "schemas": "cli/commands/schemas/*.py",
-    "standby": "cli/commands/standby.py cli/toolkit/node_restore.py",
+    "standby": "cli/commands/standby.py cli/recovery/node_restore.py",
     "status": "cli/commands/status/*.py",
     "tail": "overview/records/export.py",
     "topics": "cli/commands/topics/*.py",
     "transactions": "cli/commands/transactions.py",
-    "users": "cli/commands/users.py cli/toolkit/acl_display.py cli/toolkit/confirmation.py",
+    "users": "cli/commands/users.py cli/terminal/acl_display.py cli/workflows/confirmation.py",
 }
 """For each command, the files whose functions build its JSON output as dictionary literals."""
 _JSON_OF_SERVICES: Final = {
@@ -88,7 +88,7 @@ _JSON_OF_SERVICES: Final = {
 }
 _NOT_PRINTED: Final = {"bootstrap_servers", "properties", "origin", "ranges"}
 """Dictionary keys that commands pass to clients or the audit trail, and never print."""
-_METRICS: Final = "server/node/monitoring/*.py */*/metrics.py cli/toolkit/standby.py"
+_METRICS: Final = "server/node/monitoring/*.py */*/metrics.py cli/recovery/standby.py"
 _ACTION: Final = (
     r"login|logout|(acl|change|connector|consumer|dead-letters|group|login|messages|topic|transaction|user)"
     r"\.(?!html|class)[a-z]+"
@@ -169,7 +169,7 @@ def _values() -> _Rows:
         # "permission" is reported as an error.
         "`cause` in `may-stop`": {*_choices(StopBlocker, "cause")} - {"permission"},
         "`action` in `apply`": _choices(PlannedChange, "action"),
-        "`status` of a change": _strings("cli/toolkit/move_command.py", "planned|cancelled|done"),
+        "`status` of a change": _strings("cli/workflows/move_command.py", "planned|cancelled|done"),
         "`keyFormat`, `valueFormat`": get_args(Format),
         "Application health": _choices(Health, "status"),
     }
@@ -189,7 +189,7 @@ def _audit() -> _Rows:
     of_nodes = "server/requests/audit_log.py"
     return {
         "Actions": _strings(console, _ACTION) | {f"connector.{verb}" for verb in verbs},
-        "Action fields": {"sub", *details} | _keys("overview/audit.py cli/toolkit/audit.py web/audit.py"),
+        "Action fields": {"sub", *details} | _keys("overview/audit.py cli/workflows/audit.py web/audit.py"),
         "Events": _strings(of_nodes, "login|failed login|allowed|denied|changed|omitted"),
         "Event fields": _keys(of_nodes) | {*AuditedChange._fields},
     }
@@ -200,7 +200,7 @@ def _urls() -> _Rows:
     of_connect = _strings("connect/rest/server.py", r"[A-Z]+ /(ottla/.+|metrics)")
     return {
         "Nodes, consumers": _strings(probes, "/.+"),
-        "Standby": _strings("cli/toolkit/standby.py", "/.+"),
+        "Standby": _strings("cli/recovery/standby.py", "/.+"),
         "Streams": _strings("streams/queries/server.py", "/.+"),
         "Connect": of_connect,
         "Registry": _strings("registry/rest/routes.py", "/metrics"),

@@ -13,7 +13,7 @@ from ottla.cli.catalogue import (
     TOOL_MODULES,
     summary,
 )
-from ottla.cli.toolkit.options import ConnectionOption
+from ottla.cli.terminal.options import ConnectionOption
 from ottla.ottla_command import ottla_command
 
 if TYPE_CHECKING:

@@ -32,4 +32,4 @@ def test_the_json_field_table_matches_the_kafka_schemas(tmp_path: Path) -> None:
     out = tmp_path / "fields.py"
     command = [sys.executable, "-m", "tools.json", "--jars", str(KAFKA_LIB), "--out", str(out)]
     subprocess.run(command, cwd=ROOT, check=True, timeout=60)
-    assert out.read_text() == (ROOT / "src/ottla/cli/shared/record_json/fields.py").read_text()
+    assert out.read_text() == (ROOT / "src/ottla/cli/tool_formats/record_json/fields.py").read_text()

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.shared.connect.process import standalone
+from ottla.cli.connect_worker.process import standalone
 from ottla.connect.config.worker_config import WorkerConfig
 
 

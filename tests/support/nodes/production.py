@@ -1,4 +1,4 @@
-"""Our recommended production settings (`deploy/docker/production/`), for Ottla and Apache Kafka."""
+"""Our recommended production settings (`deploy/docker/secure-cluster/`), for Ottla and Apache Kafka."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -11,7 +11,7 @@ from tests.support.certificates import Certificates
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.paths import ROOT
 
-_PROPERTIES = ROOT / "deploy/docker/production/node.properties"
+_PROPERTIES = ROOT / "deploy/docker/secure-cluster/node.properties"
 _ONLY_IN_CONTAINERS = ("log.dirs", "ottla.audit.log.file", "ottla.metrics.listener")
 _JAAS = "scram-sha-512.sasl.jaas.config"
 _USER = "hospital"

@@ -43,7 +43,7 @@ KINDS = {
         supports_tls=False,
         clients_max=16,
     ),
-    "standby": Kind("cli/toolkit/standby.py", Deployment.standby, PROBE, supports_tls=False),
+    "standby": Kind("cli/recovery/standby.py", Deployment.standby, PROBE, supports_tls=False),
     "streams": Kind("streams/queries/server.py", partial(Deployment.application, kind="streams"), PROBE),
     "console": Kind(
         "console/service.py",
@@ -92,7 +92,7 @@ OTHER_MODULES = {
     "web/listeners.py": "binds for the services",
     "web/server.py": "listens for the services",
     "connect/worker.py": "starts Connect's REST interface",
-    "cli/toolkit/on_demand.py": "passes its sockets to the console and the registry",
+    "cli/local_node/on_demand.py": "passes its sockets to the console and the registry",
     "server/node/first_start/quorum_founder.py": "closes its socket at once",
     "host/health_socket.py": "a Unix socket, which reads nothing",
     "backup/restoring/stage.py": "reads a few bytes with a timeout, and only before a restore",

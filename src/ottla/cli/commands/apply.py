@@ -11,13 +11,13 @@ from typing import Any
 import click
 
 from ottla.cli.commands.connect.rest_client import worker_client
-from ottla.cli.toolkit.addresses import CONNECT, REGISTRY
-from ottla.cli.toolkit.changes import apply_plan
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.http_access import HttpEndpoint, service_url_options
-from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, run_moves_with_progress
-from ottla.cli.toolkit.options import json_option, reject_json_with_prompt, yes_option
-from ottla.cli.toolkit.output import escape_control_chars, progress
+from ottla.cli.targets.addresses import CONNECT, REGISTRY
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.http_access import HttpEndpoint, service_url_options
+from ottla.cli.terminal.changes import apply_plan
+from ottla.cli.terminal.options import json_option, reject_json_with_prompt, yes_option
+from ottla.cli.terminal.output import escape_control_chars, progress
+from ottla.cli.workflows.move_command import DEFAULT_BYTES_PER_S, run_moves_with_progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.operations.apply.acls import plan_acls
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, resource_error_context

@@ -19,8 +19,8 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point, format_point_time, last_manifests, restore_points
 from ottla.backup.repository.repository import Repository
 from ottla.backup.verification import VerifiedSeries, is_restorable, verify
-from ottla.cli.shared.client_properties import ClientProperties, read_properties
-from ottla.cli.toolkit.backup_access import (
+from ottla.cli.clients.client_properties import ClientProperties, read_properties
+from ottla.cli.recovery.backup_access import (
     at_option,
     backup_command,
     duration_ms,
@@ -34,9 +34,9 @@ from ottla.cli.toolkit.backup_access import (
     tier_settings,
     time_ms,
 )
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.options import FILE, confirm, json_option, yes_option
-from ottla.cli.toolkit.output import (
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.terminal.options import FILE, confirm, json_option, yes_option
+from ottla.cli.terminal.output import (
     EXIT_PROBLEMS,
     Screen,
     escape_control_chars,

@@ -2,7 +2,7 @@
 
 import click
 
-from ottla.cli.toolkit.options import FILE
+from ottla.cli.terminal.options import FILE
 from ottla.server.node.security.certificate_files import create_certificate, create_client_properties
 from ottla.server.runtime.loop.clock import Clock
 

@@ -56,7 +56,7 @@ def completions(root: click.Command, words: list[str], incomplete: str) -> list[
 
 def _tool_options(tool: str) -> click.Command:
     """Build a Click command from the options that a Kafka tool lists in its help."""
-    from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
+    from ottla.cli.targets.name_completion import complete_groups, complete_topics
 
     with redirect_stdout(io.StringIO()) as output, redirect_stderr(output):
         run_tool(tool, ["--help"])

@@ -4,8 +4,8 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.addresses import CONNECT, REGISTRY
-from ottla.cli.toolkit.service_command import ServiceCommand, service_options, socket_option
+from ottla.cli.targets.addresses import CONNECT, REGISTRY
+from ottla.cli.workflows.service_command import ServiceCommand, service_options, socket_option
 from ottla.console.config import ConsoleConfig
 from ottla.console.service import running_console
 from ottla.extras import check_server_is_installed

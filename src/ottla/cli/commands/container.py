@@ -13,8 +13,7 @@ from typing import NamedTuple
 import click
 
 from ottla.backup.errors import BackupError
-from ottla.cli.toolkit.container_node import config_path
-from ottla.cli.toolkit.migration.advice import (
+from ottla.cli.container.migration.advice import (
     GENERATED,
     compose_lines,
     foreign_variables,
@@ -23,7 +22,7 @@ from ottla.cli.toolkit.migration.advice import (
     renaming_advice,
     unused_data_advice,
 )
-from ottla.cli.toolkit.migration.data import (
+from ottla.cli.container.migration.data import (
     APACHE_DEFAULT,
     IMAGE_VOLUME,
     cluster_id_in,
@@ -34,6 +33,7 @@ from ottla.cli.toolkit.migration.data import (
     other_node_advice,
     write_access_advice,
 )
+from ottla.cli.targets.container_node import config_path
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.config.text_files import read_text_file
@@ -229,7 +229,7 @@ def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
         _check_quorum(config)
         cluster_id = environment["CLUSTER_ID"]
         if any(value for name, value in environment.items() if name.startswith("OTTLA_RESTORE_")):
-            from ottla.cli.toolkit.container_restore import ContainerRestore, standby_arguments  # slow
+            from ottla.cli.container.restore import ContainerRestore, standby_arguments  # slow
 
             if arguments := standby_arguments(environment, config):
                 return ["standby", "run", *arguments, f"--config={properties}"]

@@ -9,11 +9,11 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.default_group import DefaultGroup
-from ottla.cli.toolkit.hints import hint_command
-from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.options import (
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.hints import hint_command
+from ottla.cli.targets.name_completion import complete_topics
+from ottla.cli.terminal.default_group import DefaultGroup
+from ottla.cli.terminal.options import (
     combined,
     confirm,
     filter_option,
@@ -21,8 +21,8 @@ from ottla.cli.toolkit.options import (
     reject_json_with_prompt,
     yes_option,
 )
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, format_local_time, table
-from ottla.cli.toolkit.overview import Overview, view_options
+from ottla.cli.terminal.output import EXIT_PROBLEMS, Screen, format_local_time, table
+from ottla.cli.workflows.overview import Overview, view_options
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.dead_letter import LetterId
 from ottla.client.dead_letters.states import State

@@ -7,10 +7,10 @@ from pathlib import Path
 import click
 
 from ottla.cli.commands.connect.rest_client import worker_client
-from ottla.cli.toolkit.addresses import CONNECT, REGISTRY, Service
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.http_access import HttpEndpoint, service_url_options
-from ottla.cli.toolkit.output import escape_control_chars, progress
+from ottla.cli.targets.addresses import CONNECT, REGISTRY, Service
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.http_access import HttpEndpoint, service_url_options
+from ottla.cli.terminal.output import escape_control_chars, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.serdes.serde import RegistryError
 from ottla.operations.apply.acls import export_acls

@@ -2,7 +2,7 @@
 
 import click
 
-from ottla.cli.toolkit.options import FILE, explicit_config_option
+from ottla.cli.terminal.options import FILE, explicit_config_option
 from ottla.host.health_socket import is_in_container, query_health_problem
 
 _CONFIG = "/opt/kafka/config/server.properties"
@@ -21,7 +21,7 @@ def command(node: str | None, command_config: str | None) -> int:
     worker, registry, console or backup is ready.
     """
     if node or command_config or not is_in_container():
-        from ottla.cli.toolkit.node_check import check_node  # too slow for a check every few seconds
+        from ottla.cli.targets.node_check import check_node  # too slow for a check every few seconds
 
         return check_node(node or _CONFIG, command_config)
 

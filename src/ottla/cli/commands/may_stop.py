@@ -7,10 +7,10 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.hints import format_hint
-from ottla.cli.toolkit.options import json_option, node_id_of
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, format_suggestion, render, styled
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.hints import format_hint
+from ottla.cli.terminal.options import json_option, node_id_of
+from ottla.cli.terminal.output import EXIT_PROBLEMS, Screen, format_suggestion, render, styled
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview.cluster.stop_check import check_stop

@@ -11,13 +11,13 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from ottla.cli.toolkit.addresses import REGISTRY
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.options import pairs_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, progress, progress_bar
-from ottla.cli.toolkit.permissions import describe_denial, explaining_denial
-from ottla.cli.toolkit.record_schemas import record_schemas
+from ottla.cli.targets.addresses import REGISTRY
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.name_completion import complete_topics
+from ottla.cli.targets.permissions import describe_denial, explaining_denial
+from ottla.cli.targets.record_schemas import record_schemas
+from ottla.cli.terminal.options import pairs_option
+from ottla.cli.terminal.output import EXIT_PROBLEMS, progress, progress_bar
 from ottla.client.blocking import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.serdes.serde import RegistryError

@@ -4,8 +4,8 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
-from ottla.cli.toolkit.move_command import MoveCommand, move_options
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options
+from ottla.cli.workflows.move_command import MoveCommand, move_options
 from ottla.operations.planner.layout import Goal
 
 

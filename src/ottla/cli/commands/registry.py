@@ -6,7 +6,7 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.service_command import ServiceCommand, service_options, socket_option
+from ottla.cli.workflows.service_command import ServiceCommand, service_options, socket_option
 from ottla.extras import check_server_is_installed
 from ottla.registry.config import RegistryConfig
 from ottla.registry.service import running_registry

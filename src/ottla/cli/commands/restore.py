@@ -13,7 +13,7 @@ from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.tier_check import require_mirror
 from ottla.backup.restoring.topic import RECORD_BYTES_MAX, RestoredTopic, TopicRestore
-from ottla.cli.toolkit.backup_access import (
+from ottla.cli.recovery.backup_access import (
     at_option,
     keep_expired_option,
     key_option,
@@ -21,17 +21,17 @@ from ottla.cli.toolkit.backup_access import (
     tier_settings,
     warn_about_point,
 )
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
-from ottla.cli.toolkit.new_nodes import NewNodes, node_options
-from ottla.cli.toolkit.node_restore import (
+from ottla.cli.recovery.new_nodes import NewNodes, node_options
+from ottla.cli.recovery.node_restore import (
     check_history,
     finish_restore,
     plan_new_cluster,
     require_exact_point,
     write_nodes,
 )
-from ottla.cli.toolkit.options import FILE, combined, json_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, escape_control_chars, progress_bar
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options
+from ottla.cli.terminal.options import FILE, combined, json_option
+from ottla.cli.terminal.output import EXIT_PROBLEMS, escape_control_chars, progress_bar
 from ottla.client import Admin, Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.host.object_stores.urls import store_from_url

@@ -21,7 +21,7 @@ from ottla.backup.restoring.nodes import check_nodes
 from ottla.backup.restoring.space import require_space
 from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.backup.restoring.standby import WINDOW_MS, Standby
-from ottla.cli.toolkit.backup_access import (
+from ottla.cli.recovery.backup_access import (
     at_option,
     duration_ms,
     keep_expired_option,
@@ -30,17 +30,17 @@ from ottla.cli.toolkit.backup_access import (
     open_backup,
     run_reporting_errors,
 )
-from ottla.cli.toolkit.new_nodes import NewNodes, node_options
-from ottla.cli.toolkit.node_restore import (
+from ottla.cli.recovery.new_nodes import NewNodes, node_options
+from ottla.cli.recovery.node_restore import (
     check_history,
     finish_restore,
     plan_new_cluster,
     require_exact_point,
     write_nodes,
 )
-from ottla.cli.toolkit.options import FILE, json_option
-from ottla.cli.toolkit.output import progress_bar
-from ottla.cli.toolkit.standby import follow, lock
+from ottla.cli.recovery.standby import follow, lock
+from ottla.cli.terminal.options import FILE, json_option
+from ottla.cli.terminal.output import progress_bar
 from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.protocol.errors import KafkaError
 from ottla.web.listeners import Listener, parse_listener

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ottla.cli.toolkit.options import FILE, Decorator, override_option
+from ottla.cli.terminal.options import FILE, Decorator, override_option
 from ottla.compiled import use_wide_build
 from ottla.extras import check_server_is_installed
 from ottla.host.standard_output import write_or_drop
@@ -275,7 +275,7 @@ def _open_services(start_arguments: StartArguments, brokers: list[str], director
     if not brokers or not (registry_port or console_port or start_arguments.secure):
         return ""
 
-    from ottla.cli.toolkit.on_demand import serve_on_demand
+    from ottla.cli.local_node.on_demand import serve_on_demand
 
     shared = [f"--bootstrap-server={','.join(brokers)}"]
     if start_arguments.secure:

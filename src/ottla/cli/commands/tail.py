@@ -13,15 +13,15 @@ from typing import Any, Final, TypeVar
 
 import click
 
-from ottla.cli.toolkit.addresses import REGISTRY
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.options import filter_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS
-from ottla.cli.toolkit.permissions import explaining_denial
-from ottla.cli.toolkit.record_output import Blocks, FieldTable, as_json, as_values
-from ottla.cli.toolkit.record_schemas import record_schemas
-from ottla.cli.toolkit.search_summary import SearchSummary, describe_skipped_topics
+from ottla.cli.targets.addresses import REGISTRY
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.name_completion import complete_topics
+from ottla.cli.targets.permissions import explaining_denial
+from ottla.cli.targets.record_schemas import record_schemas
+from ottla.cli.terminal.options import filter_option
+from ottla.cli.terminal.output import EXIT_PROBLEMS
+from ottla.cli.terminal.record_output import Blocks, FieldTable, as_json, as_values
+from ottla.cli.terminal.search_summary import SearchSummary, describe_skipped_topics
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms

@@ -5,10 +5,10 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
-from ottla.cli.toolkit.hints import format_hint, with_config
-from ottla.cli.toolkit.output import Screen, styled, wrap_paragraph
-from ottla.cli.toolkit.overview import Overview, view_options
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options
+from ottla.cli.targets.hints import format_hint, with_config
+from ottla.cli.terminal.output import Screen, styled, wrap_paragraph
+from ottla.cli.workflows.overview import Overview, view_options
 from ottla.overview.phrases import format_duration
 from ottla.overview.text import fill
 from ottla.overview.transactions import OpenTransaction, TransactionsState, fetch_transactions, findings

@@ -7,15 +7,15 @@ from typing import Final, get_args
 
 import click
 
-from ottla.cli.toolkit.acl_display import acls_json, acls_table
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.confirmation import Confirmation, change_options
-from ottla.cli.toolkit.default_group import DefaultGroup
-from ottla.cli.toolkit.hints import cluster_command
-from ottla.cli.toolkit.name_completion import complete_users
-from ottla.cli.toolkit.options import interruptible_prompt, json_option
-from ottla.cli.toolkit.output import Screen, render, table
-from ottla.cli.toolkit.permissions import require_cluster_permission
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.hints import cluster_command
+from ottla.cli.targets.name_completion import complete_users
+from ottla.cli.targets.permissions import require_cluster_permission
+from ottla.cli.terminal.acl_display import acls_json, acls_table
+from ottla.cli.terminal.default_group import DefaultGroup
+from ottla.cli.terminal.options import interruptible_prompt, json_option
+from ottla.cli.terminal.output import Screen, render, table
+from ottla.cli.workflows.confirmation import Confirmation, change_options
 from ottla.client.administering.passwords import ScramMechanism, delete_password, set_password
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import describe_credentials

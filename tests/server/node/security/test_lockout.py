@@ -32,7 +32,7 @@ def production_controller(directory: Path, changes: dict[str, str]) -> NodeConfi
         "ssl.truststore.location": str(directory / AUTHORITY),
     }
     return node_config(
-        read_properties_file(str(ROOT / "deploy/docker/production/node.properties")) | own | changes
+        read_properties_file(str(ROOT / "deploy/docker/secure-cluster/node.properties")) | own | changes
     )
 
 

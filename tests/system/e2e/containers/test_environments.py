@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 import yaml
 
+from ottla.cli.container.migration.advice import migration_advice
 from ottla.cli.main import run
-from ottla.cli.toolkit.migration.advice import migration_advice
 from ottla.server.node.configuration.files import read_properties_file
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_for_output
@@ -195,8 +195,8 @@ def test_a_node_does_not_start_empty_if_the_wurstmeister_path_holds_kraft_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (old := tmp_path / "kafka-logs").mkdir()
-    monkeypatch.setattr("ottla.cli.toolkit.migration.advice._WURSTMEISTER_LOG_DIR", str(old))
-    monkeypatch.setattr("ottla.cli.toolkit.migration.data._USUAL_DIRECTORIES", ())
+    monkeypatch.setattr("ottla.cli.container.migration.advice._WURSTMEISTER_LOG_DIR", str(old))
+    monkeypatch.setattr("ottla.cli.container.migration.data._USUAL_DIRECTORIES", ())
     command = ["container", "--only-configure", f"--config={tmp_path}/config", "KAFKA_PROCESS_ROLES=broker"]
     assert run(command) == 0
     (old / "meta.properties").write_text("version=1\nnode.id=1\ncluster.id=old\n")
@@ -271,7 +271,7 @@ def test_a_properties_file_at_the_old_path_blocks_startup_until_it_is_mounted_at
     roles: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (file := tmp_path / "server.properties").write_text("log.retention.hours=-1")
-    monkeypatch.setattr("ottla.cli.toolkit.migration.advice._OLD_PROPERTIES_FILES", [str(file)])
+    monkeypatch.setattr("ottla.cli.container.migration.advice._OLD_PROPERTIES_FILES", [str(file)])
     command = ["container", "--only-configure", f"--config={tmp_path}/config", f"KAFKA_PROCESS_ROLES={roles}"]
     assert run([*command, "KAFKA_ENABLE_KRAFT=yes"]) == 1
     assert "/mnt/shared/config" in capsys.readouterr().out.splitlines()[-1]

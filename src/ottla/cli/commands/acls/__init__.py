@@ -1,7 +1,7 @@
 """`ottla acls`: list, allow, deny and delete permissions (ACLs)."""
 
 from ottla.cli.commands.acls.subcommands import allow, delete, deny, list_acls
-from ottla.cli.toolkit.default_group import DefaultGroup
+from ottla.cli.terminal.default_group import DefaultGroup
 
 command = DefaultGroup(
     commands=[list_acls, allow, deny, delete],

@@ -7,8 +7,8 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
-from ottla.cli.toolkit.options import combined, filter_option
+from ottla.cli.targets.name_completion import complete_groups, complete_topics
+from ottla.cli.terminal.options import combined, filter_option
 from ottla.operations.apply.acls import acls_of, check_acl, operation_code, patterns_of, principal_of
 from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.declarations import AclRule

@@ -18,14 +18,14 @@ from ottla.cli.commands.acls.arguments import (
     rule_options,
     suggest_allow_commands,
 )
-from ottla.cli.toolkit.acl_display import acls_json, acls_table
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.confirmation import Confirmation, change_options
-from ottla.cli.toolkit.hints import cluster_command
-from ottla.cli.toolkit.name_completion import complete_users
-from ottla.cli.toolkit.options import combined, json_option
-from ottla.cli.toolkit.output import Screen, escape_control_chars, render
-from ottla.cli.toolkit.permissions import require_cluster_permission
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.hints import cluster_command
+from ottla.cli.targets.name_completion import complete_users
+from ottla.cli.targets.permissions import require_cluster_permission
+from ottla.cli.terminal.acl_display import acls_json, acls_table
+from ottla.cli.terminal.options import combined, json_option
+from ottla.cli.terminal.output import Screen, escape_control_chars, render
+from ottla.cli.workflows.confirmation import Confirmation, change_options
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
 from ottla.ottla_command import ottla_command

@@ -1,7 +1,7 @@
 """`ottla connect`: inspect and manage connectors, or run a Connect worker."""
 
 from ottla.cli.commands.connect import apply, confirm_offsets, lifecycle, show, snapshot, start
-from ottla.cli.toolkit.default_group import DefaultGroup
+from ottla.cli.terminal.default_group import DefaultGroup
 
 command = DefaultGroup(
     commands=[

@@ -6,10 +6,10 @@ from pathlib import Path
 import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
-from ottla.cli.shared.connect.files import read_connector
-from ottla.cli.toolkit.changes import apply_plan
-from ottla.cli.toolkit.http_access import HttpEndpoint
-from ottla.cli.toolkit.options import json_option, reject_json_with_prompt, yes_option
+from ottla.cli.connect_worker.files import read_connector
+from ottla.cli.targets.http_access import HttpEndpoint
+from ottla.cli.terminal.changes import apply_plan
+from ottla.cli.terminal.options import json_option, reject_json_with_prompt, yes_option
 from ottla.connect.core.config_state import TargetState
 from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.connectors import plan_connectors

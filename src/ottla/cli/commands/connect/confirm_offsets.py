@@ -8,8 +8,8 @@ from urllib.parse import quote
 import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
-from ottla.cli.toolkit.http_access import HttpEndpoint
-from ottla.cli.toolkit.options import confirm, json_option, reject_json_with_prompt, yes_option
+from ottla.cli.targets.http_access import HttpEndpoint
+from ottla.cli.terminal.options import confirm, json_option, reject_json_with_prompt, yes_option
 from ottla.operations.apply.change import ApplyRefused
 
 

@@ -9,9 +9,9 @@ import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
 from ottla.cli.commands.connect.show import Json, connector_screen, fetch_overview
-from ottla.cli.toolkit.http_access import HttpEndpoint
-from ottla.cli.toolkit.options import combined, json_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, progress, render
+from ottla.cli.targets.http_access import HttpEndpoint
+from ottla.cli.terminal.options import combined, json_option
+from ottla.cli.terminal.output import EXIT_PROBLEMS, progress, render
 
 _TIMEOUT_S = 30
 _POLL_S: Final = 0.2

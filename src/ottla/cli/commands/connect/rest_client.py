@@ -10,8 +10,8 @@ from urllib.parse import urlsplit
 
 import click
 
-from ottla.cli.toolkit.addresses import CONNECT
-from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
+from ottla.cli.targets.addresses import CONNECT
+from ottla.cli.targets.http_access import HttpEndpoint, endpoint_options
 from ottla.client import Admin
 from ottla.client.configuring.properties import client_properties
 from ottla.client.connecting.cluster import cluster_of

@@ -9,11 +9,11 @@ from urllib.parse import quote
 import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client
-from ottla.cli.toolkit.addresses import CONNECT
-from ottla.cli.toolkit.hints import hint_command
-from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
-from ottla.cli.toolkit.output import Screen, escape_control_chars, format_number, styled, table
-from ottla.cli.toolkit.overview import Overview, view_options
+from ottla.cli.targets.addresses import CONNECT
+from ottla.cli.targets.hints import hint_command
+from ottla.cli.targets.http_access import HttpEndpoint, endpoint_options
+from ottla.cli.terminal.output import Screen, escape_control_chars, format_number, styled, table
+from ottla.cli.workflows.overview import Overview, view_options
 from ottla.client.core.dead_letter import reader_name
 from ottla.operations.apply.change import ApplyRefused
 

@@ -5,10 +5,10 @@ from typing import Any
 
 import click
 
-from ottla.cli.shared.connect.files import read_properties
-from ottla.cli.toolkit.addresses import BROKERS
-from ottla.cli.toolkit.options import FILE
-from ottla.cli.toolkit.service_command import service_options, service_target
+from ottla.cli.connect_worker.files import read_properties
+from ottla.cli.targets.addresses import BROKERS
+from ottla.cli.terminal.options import FILE
+from ottla.cli.workflows.service_command import service_options, service_target
 from ottla.connect.config.worker_config import DistributedConfig
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.standard_output import write_or_drop
@@ -46,7 +46,7 @@ def command(**options: Any) -> int:
     without schemas, and lets connectors use the directory ./files.
     """
     require_unix("A Connect worker")
-    from ottla.cli.shared.connect.process import run_until_signal  # slow, and only this subcommand needs it
+    from ottla.cli.connect_worker.process import run_until_signal  # slow, and only this subcommand needs it
 
     return run_until_signal(lambda: (_configure(options), []), _announce)
 

@@ -3,7 +3,7 @@
 from ottla.cli.commands.groups.changes import delete, reset_offsets
 from ottla.cli.commands.groups.requests import cancel, reprocess, skip
 from ottla.cli.commands.groups.show import describe, list_groups, show_any
-from ottla.cli.toolkit.default_group import DefaultGroup
+from ottla.cli.terminal.default_group import DefaultGroup
 
 command = DefaultGroup(
     commands=[show_any, list_groups, describe, reset_offsets, skip, reprocess, cancel, delete],

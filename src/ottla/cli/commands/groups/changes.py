@@ -4,11 +4,11 @@ from functools import partial
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.confirmation import Confirmation, change_options
-from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
-from ottla.cli.toolkit.options import filter_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, format_local_time, format_number, table
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.name_completion import complete_groups, complete_topics
+from ottla.cli.terminal.options import filter_option
+from ottla.cli.terminal.output import EXIT_PROBLEMS, Screen, format_local_time, format_number, table
+from ottla.cli.workflows.confirmation import Confirmation, change_options
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import delete_group
 from ottla.client.runtime.ports import wall_ms

@@ -9,10 +9,10 @@ from typing import Any, Final
 import click
 
 from ottla.cli.commands.groups.changes import group_options
-from ottla.cli.toolkit.audit import audit_option, audit_request
-from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
-from ottla.cli.toolkit.options import combined, confirm, filter_option, json_option, yes_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, escape_control_chars
+from ottla.cli.targets.cluster_access import TargetCluster, run_connected
+from ottla.cli.terminal.options import combined, confirm, filter_option, json_option, yes_option
+from ottla.cli.terminal.output import EXIT_PROBLEMS, escape_control_chars
+from ottla.cli.workflows.audit import audit_option, audit_request
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.health import NO_OFFSET
 from ottla.client.runtime.ports import wall_ms

@@ -7,11 +7,11 @@ from typing import Any
 import click
 
 from ottla.cli.commands.groups.requests import resend_json
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.name_completion import complete_groups
-from ottla.cli.toolkit.output import Screen, format_number, styled, table
-from ottla.cli.toolkit.overview import Overview, view_options
-from ottla.cli.toolkit.waits import describe_waits, wait_json
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.name_completion import complete_groups
+from ottla.cli.terminal.output import Screen, format_number, styled, table
+from ottla.cli.workflows.overview import Overview, view_options
+from ottla.cli.workflows.waits import describe_waits, wait_json
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
 from ottla.client.core.dead_letter import group_of

@@ -2,7 +2,7 @@
 
 from ottla.cli.commands.schemas.checking import check
 from ottla.cli.commands.schemas.commands import configure, diff, list_subjects, register, show
-from ottla.cli.toolkit.default_group import DefaultGroup
+from ottla.cli.terminal.default_group import DefaultGroup
 
 command = DefaultGroup(
     commands=[list_subjects, show, diff, register, configure, check],

@@ -8,7 +8,7 @@ import click
 from msgspec import to_builtins
 
 from ottla.cli.commands.schemas.running import Output, with_registry
-from ottla.cli.toolkit.output import Screen, table, wrap_paragraph
+from ottla.cli.terminal.output import Screen, table, wrap_paragraph
 from ottla.client.schemas.rest_client import RegistryClient, SchemaResponse, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, format_schema_lines
 from ottla.client.serdes.serde import RegistryError

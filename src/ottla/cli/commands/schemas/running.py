@@ -7,10 +7,10 @@ from typing import Any, NamedTuple
 
 import click
 
-from ottla.cli.toolkit.addresses import REGISTRY
-from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
-from ottla.cli.toolkit.options import Callback, json_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, escape_control_chars, render
+from ottla.cli.targets.addresses import REGISTRY
+from ottla.cli.targets.http_access import HttpEndpoint, endpoint_options
+from ottla.cli.terminal.options import Callback, json_option
+from ottla.cli.terminal.output import EXIT_PROBLEMS, Screen, escape_control_chars, render
 from ottla.client.schemas.access import configured_client
 from ottla.client.schemas.rest_client import Login, RegistryClient
 from ottla.client.serdes.serde import RegistryError

@@ -7,10 +7,10 @@ import click
 
 from ottla.cli.commands.status.report import show_report
 from ottla.cli.commands.status.subjects import cluster_reports, group_reports, topic_reports
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
-from ottla.cli.toolkit.default_group import DefaultGroup
-from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
-from ottla.cli.toolkit.overview import view_options
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options
+from ottla.cli.targets.name_completion import complete_groups, complete_topics
+from ottla.cli.terminal.default_group import DefaultGroup
+from ottla.cli.workflows.overview import view_options
 
 
 @click.group(cls=DefaultGroup)

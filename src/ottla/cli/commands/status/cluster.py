@@ -4,8 +4,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from ottla.cli.toolkit.hints import format_hint, with_config
-from ottla.cli.toolkit.output import (
+from ottla.cli.targets.hints import format_hint, with_config
+from ottla.cli.terminal.output import (
     SEVERITY_STYLES,
     Screen,
     format_number,

@@ -5,10 +5,10 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.shared.client_properties import ClientProperties
-from ottla.cli.shared.cluster_connection import parse_bootstrap
-from ottla.cli.toolkit.addresses import TargetCluster
-from ottla.cli.toolkit.output import Screen, styled
+from ottla.cli.clients.client_properties import ClientProperties
+from ottla.cli.clients.cluster_connection import parse_bootstrap
+from ottla.cli.targets.addresses import TargetCluster
+from ottla.cli.terminal.output import Screen, styled
 from ottla.client.diagnostics.diagnosis import ConnectionCheck, StepResult, check_connection
 from ottla.config.config_exception import ConfigException
 from ottla.config.providers import resolve_variables

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import Any, Final
 
-from ottla.cli.toolkit.hints import hint_command, with_config
-from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrap_paragraph
+from ottla.cli.targets.hints import hint_command, with_config
+from ottla.cli.terminal.output import SEVERITY_STYLES, Screen, styled, wrap_paragraph
 from ottla.ottla_command import ottla_command
 from ottla.overview.explanations.explanation import Explanation
 

@@ -6,9 +6,9 @@ from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ottla.cli.commands.status import connection, explanations
-from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, EXIT_UNKNOWN, Screen, render
-from ottla.cli.toolkit.overview import Overview
+from ottla.cli.targets.cluster_access import TargetCluster, run_connected
+from ottla.cli.terminal.output import EXIT_PROBLEMS, EXIT_UNKNOWN, Screen, render
+from ottla.cli.workflows.overview import Overview
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview.explanations.explanation import Explanation
 

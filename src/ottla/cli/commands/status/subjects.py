@@ -7,7 +7,7 @@ from ottla.cli.commands.status import cluster as nodes
 from ottla.cli.commands.status import connection
 from ottla.cli.commands.status.report import Report
 from ottla.cli.commands.topics import show as topics
-from ottla.cli.toolkit.output import EXIT_UNKNOWN
+from ottla.cli.terminal.output import EXIT_UNKNOWN
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.diagnostics.diagnosis import StepResult, check_group, check_topic

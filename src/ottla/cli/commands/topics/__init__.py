@@ -2,7 +2,7 @@
 
 from ottla.cli.commands.topics.changes import add_partitions, alter_config, create, delete, empty
 from ottla.cli.commands.topics.show import describe, list_topics, show_any
-from ottla.cli.toolkit.default_group import DefaultGroup
+from ottla.cli.terminal.default_group import DefaultGroup
 
 command = DefaultGroup(
     commands=[show_any, list_topics, describe, create, alter_config, add_partitions, empty, delete],

@@ -6,11 +6,11 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.confirmation import Confirmation, change_options
-from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.options import json_option, pairs_option
-from ottla.cli.toolkit.output import styled
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.targets.name_completion import complete_topics
+from ottla.cli.terminal.options import json_option, pairs_option
+from ottla.cli.terminal.output import styled
+from ottla.cli.workflows.confirmation import Confirmation, change_options
 from ottla.client.administering.topics import create_topic
 from ottla.client.connecting.cluster import Cluster
 from ottla.ottla_command import shell_command

@@ -5,11 +5,11 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
-from ottla.cli.toolkit.hints import hint_command
-from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.output import Screen, format_number, styled, table
-from ottla.cli.toolkit.overview import Overview, view_options
+from ottla.cli.targets.cluster_access import TargetCluster, cluster_options
+from ottla.cli.targets.hints import hint_command
+from ottla.cli.targets.name_completion import complete_topics
+from ottla.cli.terminal.output import Screen, format_number, styled, table
+from ottla.cli.workflows.overview import Overview, view_options
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigEntry

@@ -2,12 +2,12 @@
 
 import sys
 
+from ottla.cli.clients.client_properties import read_properties
+from ottla.cli.clients.cluster_connection import with_admin
 from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace, message_of
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.acls.rules import patterns, rules
-from ottla.cli.shared.client_properties import read_properties
-from ottla.cli.shared.cluster_connection import with_admin
-from ottla.cli.shared.principals import parse_principals
+from ottla.cli.tool_formats.principals import parse_principals
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException

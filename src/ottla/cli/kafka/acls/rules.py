@@ -5,7 +5,7 @@ from itertools import product
 from typing import Final, NamedTuple
 
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.principals import parse_principals
+from ottla.cli.tool_formats.principals import parse_principals
 from ottla.protocol.acls import (
     ALL_OPERATIONS,
     OPERATION_NAMES,

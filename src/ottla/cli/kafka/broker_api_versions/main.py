@@ -3,10 +3,10 @@
 import asyncio
 import sys
 
+from ottla.cli.clients.client_properties import Definition, read_properties
 from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.api_versions import describe_node_apis
-from ottla.cli.shared.client_properties import Definition, read_properties
+from ottla.cli.tool_formats.api_versions import describe_node_apis
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE
 from ottla.client.core.cluster_view import NodeAddress
@@ -34,8 +34,8 @@ def run(arguments: list[str]) -> int:
 
 
 def _cluster(options: Options) -> Cluster:
-    from ottla.cli.shared.client_properties import ClientProperties
-    from ottla.cli.shared.cluster_connection import notice_logger, resolve_bootstrap
+    from ottla.cli.clients.client_properties import ClientProperties
+    from ottla.cli.clients.cluster_connection import notice_logger, resolve_bootstrap
 
     config = options.text("command-config")
     properties = ClientProperties({} if config is None else read_properties(config), _REQUEST_TIMEOUT)

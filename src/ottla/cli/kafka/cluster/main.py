@@ -4,7 +4,7 @@ import sys
 from argparse import Namespace
 
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, print_error
-from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
+from ottla.cli.tool_formats.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -61,9 +61,9 @@ def _add_connection_options(command: ToolParser) -> None:
 
 
 def _run_action(args: Namespace) -> int:
+    from ottla.cli.clients.client_properties import read_properties
+    from ottla.cli.clients.cluster_connection import with_admin
     from ottla.cli.kafka.cluster import report
-    from ottla.cli.shared.client_properties import read_properties
-    from ottla.cli.shared.cluster_connection import with_admin
 
     if args.config is not None:
         sys.stdout.write(

@@ -3,9 +3,9 @@
 import sys
 from operator import attrgetter
 
+from ottla.cli.clients.log_line import log
 from ottla.cli.java.exceptions import execution_failure
-from ottla.cli.shared.api_versions import describe_node_apis
-from ottla.cli.shared.log_line import log
+from ottla.cli.tool_formats.api_versions import describe_node_apis
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import (

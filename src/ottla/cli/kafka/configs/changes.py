@@ -3,10 +3,10 @@
 import re
 from typing import NamedTuple
 
+from ottla.cli.clients.client_properties import read_properties
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.split import drop_trailing_empty
-from ottla.cli.shared.client_properties import read_properties
 
 _OUTSIDE_BRACKETS = r"(?=[^\]]*(?:\[|$))"
 _COMMA = re.compile("," + _OUTSIDE_BRACKETS)

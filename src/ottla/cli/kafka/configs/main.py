@@ -2,14 +2,14 @@
 
 import sys
 
+from ottla.cli.clients.client_properties import read_properties
+from ottla.cli.clients.cluster_connection import with_admin
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, format_stack_trace, message_of
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import changes
 from ottla.cli.kafka.configs.entities import Entities, parse_entities
 from ottla.cli.kafka.configs.passwords import without_passwords
-from ottla.cli.shared.client_properties import read_properties
-from ottla.cli.shared.cluster_connection import with_admin
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException

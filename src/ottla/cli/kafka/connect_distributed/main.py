@@ -14,6 +14,6 @@ def run(arguments: list[str]) -> int:
     from ottla.server.node.system.garbage_collection import freeze_new_objects
 
     with freeze_new_objects():
-        from ottla.cli.shared.connect.process import distributed, run_until_signal
+        from ottla.cli.connect_worker.process import distributed, run_until_signal
 
     return run_until_signal(lambda: distributed(arguments[0]))

@@ -17,6 +17,6 @@ def run(arguments: list[str]) -> int:
     from ottla.server.node.system.garbage_collection import freeze_new_objects
 
     with freeze_new_objects():
-        from ottla.cli.shared.connect.process import run_until_signal, standalone
+        from ottla.cli.connect_worker.process import run_until_signal, standalone
 
     return run_until_signal(lambda: standalone(arguments[0], arguments[1:]))

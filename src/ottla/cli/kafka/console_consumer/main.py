@@ -3,13 +3,13 @@
 import re
 import sys
 
+from ottla.cli.clients.log_line import log
+from ottla.cli.clients.opening import consumer
+from ottla.cli.console_consumers.printer import Printer, run_until_terminated
 from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.java.regex import java_pattern
 from ottla.cli.kafka.console_consumer.options import ConsumerOptions
-from ottla.cli.shared.clients import consumer
-from ottla.cli.shared.console_consumers.printer import Printer, run_until_terminated
-from ottla.cli.shared.log_line import log
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.fetcher import NoOffsetForPartition, OffsetOutOfRange
 from ottla.client.core.consumer.record import RawRecord

@@ -3,9 +3,9 @@
 import re
 import sys
 
+from ottla.cli.console_consumers.options import ConsoleConsumerOptions
 from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.java.joptsimple import Usage
-from ottla.cli.shared.console_consumers.options import ConsoleConsumerOptions
 from ottla.client.core.consumer.settings import EARLIEST, LATEST
 from ottla.host.ports import Entropy
 

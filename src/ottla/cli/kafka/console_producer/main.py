@@ -6,14 +6,14 @@ from collections.abc import Callable
 from functools import partial
 from itertools import count
 
+from ottla.cli.clients.log_line import log
+from ottla.cli.clients.opening import producer
+from ottla.cli.clients.producer_properties import is_idempotent
 from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.kafka.console_producer.line_reader import Line, LineReader
 from ottla.cli.kafka.console_producer.options import ProducerOptions
 from ottla.cli.kafka.console_producer.standard_input import arriving_lines
-from ottla.cli.shared.clients import producer
-from ottla.cli.shared.log_line import log
-from ottla.cli.shared.producer_properties import is_idempotent
 from ottla.client import Producer, RecordMetadata
 from ottla.config.config_exception import ConfigException
 from ottla.config.text_files import InvalidFile, decode_text
@@ -55,7 +55,7 @@ def _schema_reader(options: ProducerOptions) -> Callable[[str], Line]:
 
     Keys are encoded only if `key.schema*` is set.
     """
-    from ottla.cli.shared.registered_json import RegisteredJson, kind_of
+    from ottla.cli.tool_formats.registered_json import RegisteredJson, kind_of
 
     if (kind := kind_of(options.reader_class, "Reader")) is None:
         raise JavaException(options.reader_class, "java.lang.ClassNotFoundException")

@@ -2,10 +2,10 @@
 
 import sys
 
+from ottla.cli.clients.client_properties import ClientProperties, key_values, read_properties
+from ottla.cli.clients.producer_properties import producer_properties
 from ottla.cli.java.joptsimple import Usage
-from ottla.cli.shared.bootstrap_list import bootstrap_error
-from ottla.cli.shared.client_properties import ClientProperties, key_values, read_properties
-from ottla.cli.shared.producer_properties import producer_properties
+from ottla.cli.tool_formats.bootstrap_list import bootstrap_error
 
 _LINE_READER = "org.apache.kafka.tools.LineMessageReader"
 _MERGED = (

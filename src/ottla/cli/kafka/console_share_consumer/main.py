@@ -3,11 +3,11 @@
 import sys
 from typing import Final
 
+from ottla.cli.clients.log_line import log
+from ottla.cli.clients.opening import share_consumer
+from ottla.cli.console_consumers.printer import Printer, run_until_terminated
 from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
 from ottla.cli.kafka.console_share_consumer.options import ShareConsumerOptions
-from ottla.cli.shared.clients import share_consumer
-from ottla.cli.shared.console_consumers.printer import Printer, run_until_terminated
-from ottla.cli.shared.log_line import log
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement

@@ -2,8 +2,8 @@
 
 from typing import Final
 
+from ottla.cli.console_consumers.options import ConsoleConsumerOptions
 from ottla.cli.java.joptsimple import Usage
-from ottla.cli.shared.console_consumers.options import ConsoleConsumerOptions
 from ottla.client.core.consumer.share_session import Acknowledgement
 
 _ABOUT: Final = (

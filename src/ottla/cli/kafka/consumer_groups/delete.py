@@ -1,8 +1,8 @@
 """Implements `kafka-consumer-groups --delete`."""
 
+from ottla.cli.group_tools.deletion import delete_and_report
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
-from ottla.cli.shared.group_tools.deletion import delete_and_report
 from ottla.client.connecting.cluster import Cluster
 
 

@@ -2,9 +2,9 @@
 
 import sys
 
+from ottla.cli.group_tools.partitions import parse_topic_partitions
 from ottla.cli.java.exceptions import execution_failure
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.shared.group_tools.partitions import parse_topic_partitions
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import delete_offsets as delete_call

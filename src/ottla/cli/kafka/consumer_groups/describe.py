@@ -2,13 +2,13 @@
 
 import sys
 
+from ottla.cli.group_tools.command import print_error
 from ottla.cli.java.exceptions import JavaException, execution_failure
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
 from ottla.cli.kafka.consumer_groups.members_report import format_members_report
 from ottla.cli.kafka.consumer_groups.offsets_report import offsets_report
 from ottla.cli.kafka.consumer_groups.state_report import state_report
-from ottla.cli.shared.group_tools.command import print_error
 from ottla.client.administering.groups import fetch_group_description
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster

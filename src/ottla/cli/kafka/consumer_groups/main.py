@@ -3,9 +3,9 @@
 import re
 import sys
 
+from ottla.cli.group_tools.command import run_group_command
 from ottla.cli.java.exceptions import ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
-from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.connecting.cluster import Cluster
 
 _ACTIONS = ("list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex")

@@ -2,13 +2,13 @@
 
 import sys
 
+from ottla.cli.group_tools.command import print_error
+from ottla.cli.group_tools.csv_plan import Plan, format_plan
+from ottla.cli.group_tools.partitions import check_partitions, resolve_partitions
+from ottla.cli.group_tools.reset_scenarios import Scenarios
 from ottla.cli.java.exceptions import execution_failure, runtime_failure
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
-from ottla.cli.shared.group_tools.command import print_error
-from ottla.cli.shared.group_tools.csv_plan import Plan, format_plan
-from ottla.cli.shared.group_tools.partitions import check_partitions, resolve_partitions
-from ottla.cli.shared.group_tools.reset_scenarios import Scenarios
 from ottla.client.administering.groups import fetch_group_description
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster

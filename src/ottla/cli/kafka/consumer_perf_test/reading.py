@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from ottla.cli.clients.opening import consumer
 from ottla.cli.java.date_format import formatted
-from ottla.cli.shared.clients import consumer
 from ottla.client import RebalanceListener
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord

@@ -6,11 +6,11 @@ from binascii import Error as Base64Error
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
+from ottla.cli.clients.client_properties import read_properties
+from ottla.cli.clients.cluster_connection import with_admin
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, execution_failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.client_properties import read_properties
-from ottla.cli.shared.cluster_connection import with_admin
-from ottla.cli.shared.principals import parse_principals
+from ottla.cli.tool_formats.principals import parse_principals
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.delegation_tokens import (

@@ -2,10 +2,10 @@
 
 import sys
 
+from ottla.cli.clients.client_properties import read_properties
 from ottla.cli.java.exceptions import JavaException, ToolExit, execution_failure, message_of, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared import json_values as values
-from ottla.cli.shared.client_properties import read_properties
+from ottla.cli.tool_formats import json_values as values
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -31,7 +31,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _delete(options: Options) -> int:
-    from ottla.cli.shared.cluster_connection import with_admin
+    from ottla.cli.clients.cluster_connection import with_admin
 
     config = options.text("command-config")
     path = options.text("offset-json-file")
@@ -46,7 +46,7 @@ def _delete(options: Options) -> int:
 
 
 async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
-    from ottla.cli.shared.partition_errors import log_partition_errors
+    from ottla.cli.tool_formats.partition_errors import log_partition_errors
     from ottla.client.administering.offsets import delete_before
 
     sys.stdout.write("Executing records delete operation\n")

@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from struct import Struct
 
+from ottla.cli.clients.files import read_bytes
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.kafka.dump_log.log_dump import BYTES_MAX, base_offset_of
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
-from ottla.cli.shared.files import read_bytes
 from ottla.protocol.records.batch import NO_TIMESTAMP, BatchHeader
 from ottla.protocol.records.records import records
 

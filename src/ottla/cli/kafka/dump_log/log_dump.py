@@ -8,7 +8,7 @@ from pathlib import PurePath
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.kafka.dump_log.parsers import Parser
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
-from ottla.cli.shared.record_json.message_json import format_json, message_json
+from ottla.cli.tool_formats.record_json.message_json import format_json, message_json
 from ottla.protocol.records.batch import (
     LOG_APPEND_TIME,
     MAGIC,

@@ -5,8 +5,13 @@ from struct import Struct
 from typing import Any, Final
 
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared.record_json.coordinator_record import UnknownType, Unreadable, read_record, value_json
-from ottla.cli.shared.record_json.message_json import format_json, message_json
+from ottla.cli.tool_formats.record_json.coordinator_record import (
+    UnknownType,
+    Unreadable,
+    read_record,
+    value_json,
+)
+from ottla.cli.tool_formats.record_json.message_json import format_json, message_json
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.index import METADATA_RECORDS
 from ottla.protocol.wire.message import Message

@@ -3,7 +3,7 @@
 import sys
 from struct import Struct
 
-from ottla.cli.shared.files import read_bytes
+from ottla.cli.clients.files import read_bytes
 from ottla.server.core.log.producers.entry import NO_OFFSET
 from ottla.server.core.log.producers.snapshots import SnapshotDamaged, decode
 

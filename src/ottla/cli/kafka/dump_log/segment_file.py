@@ -3,8 +3,8 @@
 import mmap
 from collections.abc import Iterator
 
+from ottla.cli.clients.files import UnreadableFile
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared.files import UnreadableFile
 from ottla.protocol.records.batch import (
     HEADER_SIZE,
     LOG_OVERHEAD,

@@ -4,9 +4,9 @@ import asyncio
 import sys
 from typing import Final
 
+from ottla.cli.clients.client_properties import read_properties
 from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError

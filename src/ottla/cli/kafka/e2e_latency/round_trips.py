@@ -5,10 +5,10 @@ import sys
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from ottla.cli.clients.opening import administrator, consumer, producer
 from ottla.cli.java.exceptions import JavaException, execution_failure, runtime_failure
 from ottla.cli.kafka.producer_perf_test.latencies import percentiles
 from ottla.cli.kafka.producer_perf_test.payloads import random_letters
-from ottla.cli.shared.clients import administrator, consumer, producer
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consumer import Consumer

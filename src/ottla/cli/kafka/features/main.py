@@ -5,7 +5,7 @@ from argparse import Namespace
 from typing import Final
 
 from ottla.cli.java.exceptions import JavaException, ToolExit, execution_failure, message_of
-from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
+from ottla.cli.tool_formats.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -90,10 +90,10 @@ def _execute(parser: ToolParser, args: Namespace) -> int:
 
 
 def _run_action(parser: ToolParser, args: Namespace) -> int:
+    from ottla.cli.clients.client_properties import read_properties
+    from ottla.cli.clients.cluster_connection import with_admin
     from ottla.cli.kafka.features.report import describe
     from ottla.cli.kafka.features.update import update
-    from ottla.cli.shared.client_properties import read_properties
-    from ottla.cli.shared.cluster_connection import with_admin
 
     config = args.command_config
     properties = {} if config is None else read_properties(config)

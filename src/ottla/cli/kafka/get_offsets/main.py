@@ -3,11 +3,11 @@
 import sys
 from typing import Final
 
+from ottla.cli.clients.client_properties import read_properties
 from ottla.cli.java.exceptions import JavaException, TerseFailure, ToolExit, format_stack_trace, message_of
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.java.number import LONG, is_number
-from ottla.cli.shared.bootstrap_list import bootstrap_error
-from ottla.cli.shared.client_properties import read_properties
+from ottla.cli.tool_formats.bootstrap_list import bootstrap_error
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import (
@@ -45,9 +45,9 @@ def run(arguments: list[str]) -> int:
 
 
 def _run(arguments: list[str]) -> int:
+    from ottla.cli.clients.cluster_connection import with_admin
     from ottla.cli.kafka.get_offsets.partition_filter import partition_filter
     from ottla.cli.kafka.get_offsets.report import report_offsets
-    from ottla.cli.shared.cluster_connection import with_admin
 
     options = _options(arguments)
     timestamp = _timestamp(options.text("time") or "latest")

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from ottla.cli.java.exceptions import TerseFailure, runtime_failure
 from ottla.cli.java.number import INT, is_number, number
 from ottla.cli.java.split import split
-from ottla.cli.shared.topic_filter import IncludeList
+from ottla.cli.tool_formats.topic_filter import IncludeList
 from ottla.protocol.ids import TopicPartition
 
 _RULE: Final = re.compile(r"([^:,]*)(?::(?:([0-9]*)|(?:([0-9]*)-([0-9]*))))?")

@@ -4,7 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import TerseFailure, execution_failure, message_of
 from ottla.cli.kafka.get_offsets.partition_filter import PartitionFilter
-from ottla.cli.shared.partition_errors import log_partition_errors
+from ottla.cli.tool_formats.partition_errors import log_partition_errors
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster

@@ -3,10 +3,10 @@
 import sys
 from collections.abc import Callable
 
+from ottla.cli.clients.client_properties import read_properties
+from ottla.cli.clients.log_line import log_trace
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, message_of, print_error
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
-from ottla.cli.shared.client_properties import read_properties
-from ottla.cli.shared.log_line import log_trace
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupType
@@ -51,7 +51,7 @@ def _options(arguments: list[str]) -> Options:
 
 
 def _run_action(options: Options) -> int:
-    from ottla.cli.shared.cluster_connection import with_admin
+    from ottla.cli.clients.cluster_connection import with_admin
     from ottla.client.administering.groups import NodesUnknown, list_all_groups
     from ottla.java.hash_order import hash_order
 

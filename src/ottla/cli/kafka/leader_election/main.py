@@ -2,10 +2,10 @@
 
 import sys
 
+from ottla.cli.clients.client_properties import read_properties
 from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.client_properties import read_properties
-from ottla.cli.shared.json_values import COMMAND
+from ottla.cli.tool_formats.json_values import COMMAND
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -52,8 +52,8 @@ def _check(usage: Usage, options: Options) -> None:
 
 
 def _elect(options: Options) -> int:
+    from ottla.cli.clients.cluster_connection import with_admin
     from ottla.cli.kafka.leader_election.report import elect
-    from ottla.cli.shared.cluster_connection import with_admin
     from ottla.protocol.election_type import ElectionType
 
     kind = ElectionType[options.choice("election-type") or ""]

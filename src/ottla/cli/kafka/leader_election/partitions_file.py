@@ -3,7 +3,7 @@
 from typing import Any
 
 from ottla.cli.java.exceptions import JavaException, runtime_failure
-from ottla.cli.shared import json_values as values
+from ottla.cli.tool_formats import json_values as values
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.ids import TopicPartition
 

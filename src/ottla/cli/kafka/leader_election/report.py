@@ -4,7 +4,7 @@ import sys
 from collections.abc import Iterable, Sequence
 
 from ottla.cli.java.exceptions import JavaException, execution_failure, format_throwable, runtime_failure
-from ottla.cli.shared.json_values import COMMAND
+from ottla.cli.tool_formats.json_values import COMMAND
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.elections import elect_leaders

@@ -3,10 +3,10 @@
 import sys
 from collections.abc import Iterable
 
+from ottla.cli.clients.client_properties import read_properties
 from ottla.cli.java.exceptions import JavaException, ToolExit, execution_failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.java.number import number
-from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.log_dirs import LogDir
@@ -31,7 +31,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _run_action(options: Options) -> int:
-    from ottla.cli.shared.cluster_connection import with_admin
+    from ottla.cli.clients.cluster_connection import with_admin
 
     config = options.text("command-config")
     properties = {"client.id": "log-dirs-tool", **({} if config is None else read_properties(config))}

@@ -5,7 +5,7 @@ from argparse import Namespace
 from pathlib import Path
 
 from ottla.cli.java.exceptions import JavaException, TerseFailure, ToolExit, execution_failure, print_error
-from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
+from ottla.cli.tool_formats.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -60,9 +60,9 @@ def _parse(arguments: list[str]) -> Namespace:
 
 
 def _run_action(given: Namespace) -> None:
+    from ottla.cli.clients.cluster_connection import with_admin
     from ottla.cli.kafka.metadata_quorum.report import print_replication, print_status
     from ottla.cli.kafka.metadata_quorum.voters import NewController, add, remove
-    from ottla.cli.shared.cluster_connection import with_admin
 
     properties = _properties(given)
     _check(given)
@@ -95,7 +95,7 @@ def _run_action(given: Namespace) -> None:
 
 
 def _properties(given: Namespace) -> dict[str, str]:
-    from ottla.cli.shared.client_properties import read_properties
+    from ottla.cli.clients.client_properties import read_properties
 
     path = given.command_config
     if path is None:

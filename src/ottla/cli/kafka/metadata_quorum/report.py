@@ -5,7 +5,7 @@ import time
 from collections.abc import Iterable, Sequence
 
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared.pretty_table import pretty_table
+from ottla.cli.tool_formats.pretty_table import pretty_table
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import BROKERS, CONTROLLERS, describe_cluster
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum

@@ -10,7 +10,7 @@ from ottla.cli.java.exceptions import (
     format_stack_trace,
     message_of,
 )
-from ottla.cli.shared.tool_parser import ToolParser
+from ottla.cli.tool_formats.tool_parser import ToolParser
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.metadata.record import ReplayError

@@ -1,7 +1,7 @@
 """Loads a metadata image from a snapshot or from a metadata log segment."""
 
+from ottla.cli.clients.log_line import log
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
-from ottla.cli.shared.log_line import log
 from ottla.protocol.config_resource import ConfigResourceType
 from ottla.protocol.records.control import ControlType, control_type
 from ottla.protocol.records.records import records

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, format_stack_trace
-from ottla.cli.shared.tool_parser import ToolParser, int32, int64
+from ottla.cli.tool_formats.tool_parser import ToolParser, int32, int64
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.uuid import format_uuid
@@ -199,7 +199,7 @@ def _payloads(given: Namespace, random: "Random") -> Iterator[bytes]:
 
 
 def _properties(given: Namespace) -> dict[str, str]:
-    from ottla.cli.shared.client_properties import read_properties
+    from ottla.cli.clients.client_properties import read_properties
 
     words = given.command_property or []
     if given.producer_props:

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 from itertools import count, repeat
 from random import Random  # noqa: TID251  # a seed repeats the same records
 
+from ottla.cli.clients.files import UnreadableFile, read_bytes
 from ottla.cli.java.exceptions import IllegalArgument
-from ottla.cli.shared.files import UnreadableFile, read_bytes
 from ottla.config.text_files import InvalidFile, decode_text
 
 _LETTERS = bytes(65 + value % 26 for value in range(256))

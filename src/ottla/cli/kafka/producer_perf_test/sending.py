@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from ottla.cli.clients.opening import producer
 from ottla.cli.java.exceptions import format_stack_trace
 from ottla.cli.kafka.producer_perf_test.latencies import Latencies
-from ottla.cli.shared.clients import producer
-from ottla.cli.shared.throttle import Throttle
+from ottla.cli.load_tools.throttle import Throttle
 from ottla.client import Producer, RecordMetadata
 from ottla.protocol.errors import ApiError
 from ottla.server.runtime.loop.clock import Clock

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from ottla.cli.java.exceptions import JavaException, TerseFailure, execution_failure
 from ottla.cli.kafka.reassign_partitions.plan_file import TopicPartitionReplica
-from ottla.cli.shared.json_values import COMMAND
+from ottla.cli.tool_formats.json_values import COMMAND
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.reassignments import alter_log_dirs

@@ -10,7 +10,7 @@ from ottla.cli.kafka.reassign_partitions.directory_moves import move
 from ottla.cli.kafka.reassign_partitions.messages import format_errors, listed
 from ottla.cli.kafka.reassign_partitions.plan_file import check_executable, format_plan, read_plan
 from ottla.cli.kafka.reassign_partitions.throttles import moves, throttle_directory_moves, throttle_moves
-from ottla.cli.shared.json_values import COMMAND
+from ottla.cli.tool_formats.json_values import COMMAND
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.reassignments import alter_reassignments, list_reassignments
 from ottla.java.hash_order import hash_order, integer_hash

@@ -13,7 +13,7 @@ from ottla.cli.kafka.reassign_partitions.current import (
     replicas_of_topics,
 )
 from ottla.cli.kafka.reassign_partitions.plan_file import format_plan, read_topics
-from ottla.cli.shared.json_values import COMMAND, OPERATION
+from ottla.cli.tool_formats.json_values import COMMAND, OPERATION
 from ottla.client.connecting.cluster import Cluster
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.errors import ApiError

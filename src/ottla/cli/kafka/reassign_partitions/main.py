@@ -3,6 +3,7 @@
 import sys
 from typing import Final
 
+from ottla.cli.clients.client_properties import read_properties
 from ottla.cli.java.exceptions import (
     JavaException,
     TerseFailure,
@@ -12,7 +13,6 @@ from ottla.cli.java.exceptions import (
     message_of,
 )
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
-from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -89,7 +89,7 @@ def _action(usage: Usage, options: Options) -> str:
 
 
 def _run_action(options: Options, action: str) -> int:
-    from ottla.cli.shared.cluster_connection import with_admin
+    from ottla.cli.clients.cluster_connection import with_admin
 
     config = options.text("command-config")
     given = {} if config is None else read_properties(config)

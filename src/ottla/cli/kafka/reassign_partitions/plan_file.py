@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ottla.cli.java.exceptions import JavaException
-from ottla.cli.shared import json_values as values
+from ottla.cli.tool_formats import json_values as values
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.ids import TopicPartition
 

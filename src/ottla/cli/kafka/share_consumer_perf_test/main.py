@@ -4,10 +4,10 @@ import asyncio
 import sys
 from typing import Final
 
+from ottla.cli.clients.client_properties import key_values, read_properties
 from ottla.cli.java.date_format import date_pattern
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.client_properties import key_values, read_properties
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 

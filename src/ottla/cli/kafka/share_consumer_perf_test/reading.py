@@ -6,9 +6,9 @@ from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from ottla.cli.clients.opening import share_consumer
 from ottla.cli.java.date_format import formatted
 from ottla.cli.kafka.consumer_perf_test.reading import MIB, format_rate, size_of
-from ottla.cli.shared.clients import share_consumer
 from ottla.client.share_consumer import ShareConsumer
 from ottla.java.date_format import PatternField
 from ottla.server.runtime.loop.clock import Clock

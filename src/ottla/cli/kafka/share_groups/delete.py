@@ -2,10 +2,10 @@
 
 import sys
 
+from ottla.cli.group_tools.deletion import delete_and_report
+from ottla.cli.group_tools.listing import chosen_groups, groups_of_type
 from ottla.cli.java.exceptions import JavaException, format_throwable, message_of
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.shared.group_tools.deletion import delete_and_report
-from ottla.cli.shared.group_tools.listing import chosen_groups, groups_of_type
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState, GroupType

@@ -3,9 +3,9 @@
 import sys
 from collections.abc import Sequence
 
+from ottla.cli.group_tools.listing import chosen_groups
 from ottla.cli.java.exceptions import execution_failure
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.shared.group_tools.listing import chosen_groups
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState, GroupType

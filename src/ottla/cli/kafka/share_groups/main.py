@@ -3,9 +3,9 @@
 import sys
 from typing import Final
 
+from ottla.cli.group_tools.command import run_group_command
 from ottla.cli.java.exceptions import ToolExit, format_stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
-from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupType
 
@@ -41,7 +41,7 @@ def run(arguments: list[str]) -> int:
 
 async def _execute(cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
     if options.has("list"):
-        from ottla.cli.shared.group_tools.listing import print_groups
+        from ottla.cli.group_tools.listing import print_groups
 
         await print_groups(cluster, GroupType.SHARE, options, timeout_ms)
     elif options.has("describe"):

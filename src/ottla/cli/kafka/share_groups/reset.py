@@ -2,12 +2,12 @@
 
 import sys
 
+from ottla.cli.group_tools.csv_plan import Plan, format_plan
+from ottla.cli.group_tools.partitions import check_partitions, resolve_partitions
+from ottla.cli.group_tools.reset_scenarios import Offsets, Scenarios
 from ottla.cli.java.exceptions import ToolExit, message_of
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.consumer_groups.reset import format_plan_table
-from ottla.cli.shared.group_tools.csv_plan import Plan, format_plan
-from ottla.cli.shared.group_tools.partitions import check_partitions, resolve_partitions
-from ottla.cli.shared.group_tools.reset_scenarios import Offsets, Scenarios
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
 from ottla.client.core.admin.share_groups import (

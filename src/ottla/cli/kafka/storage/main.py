@@ -4,7 +4,7 @@ import sys
 from argparse import Namespace
 
 from ottla.cli.java.exceptions import ToolExit
-from ottla.cli.shared.tool_parser import ToolParser, with_full_command
+from ottla.cli.tool_formats.tool_parser import ToolParser, with_full_command
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.uuid import format_uuid

@@ -2,9 +2,9 @@
 
 import sys
 
+from ottla.cli.clients.client_properties import read_properties
 from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace, format_throwable
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -43,7 +43,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _reset(options: Options) -> int:
-    from ottla.cli.shared.cluster_connection import with_admin
+    from ottla.cli.clients.cluster_connection import with_admin
 
     if options.has("config-file"):
         sys.stdout.write(

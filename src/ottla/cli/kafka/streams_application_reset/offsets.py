@@ -3,10 +3,10 @@
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 
+from ottla.cli.group_tools.csv_plan import read_plan
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.time import duration_ms, parse_date_time_ms
-from ottla.cli.shared.group_tools.csv_plan import read_plan
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets, fetch_offsets

@@ -2,11 +2,11 @@
 
 import sys
 
+from ottla.cli.group_tools.deletion import delete_and_report, quoted
+from ottla.cli.group_tools.listing import chosen_groups, groups_of_type
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, format_throwable
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_groups.internal_topics import internal_topics
-from ottla.cli.shared.group_tools.deletion import delete_and_report, quoted
-from ottla.cli.shared.group_tools.listing import chosen_groups, groups_of_type
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState, GroupType

@@ -3,10 +3,10 @@
 import sys
 from collections.abc import Sequence
 
+from ottla.cli.group_tools.command import print_error
+from ottla.cli.group_tools.listing import chosen_groups
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_groups.topology_text import format_topology
-from ottla.cli.shared.group_tools.command import print_error
-from ottla.cli.shared.group_tools.listing import chosen_groups
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets

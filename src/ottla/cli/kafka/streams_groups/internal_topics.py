@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from ottla.cli.shared.group_tools.command import print_error
+from ottla.cli.group_tools.command import print_error
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
 

@@ -2,9 +2,9 @@
 
 import sys
 
+from ottla.cli.group_tools.command import run_group_command
 from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
-from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupType
 
@@ -52,7 +52,7 @@ def _run_action(usage: Usage, options: Options) -> int:
 
 async def _execute(cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> int:
     if options.has("list"):
-        from ottla.cli.shared.group_tools.listing import print_groups
+        from ottla.cli.group_tools.listing import print_groups
 
         await print_groups(cluster, GroupType.STREAMS, options, timeout_ms)
     elif options.has("describe"):

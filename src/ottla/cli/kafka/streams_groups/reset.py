@@ -2,15 +2,15 @@
 
 import sys
 
+from ottla.cli.group_tools.command import print_error
+from ottla.cli.group_tools.csv_plan import Plan, format_plan
+from ottla.cli.group_tools.listing import chosen_groups
+from ottla.cli.group_tools.partitions import check_partitions, resolve_partitions
+from ottla.cli.group_tools.reset_scenarios import Scenarios
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.consumer_groups.delete_offsets import delete_offsets_of
 from ottla.cli.kafka.consumer_groups.reset import can_reset, commit_plan, plan_rows
 from ottla.cli.kafka.streams_groups.internal_topics import internal_topics
-from ottla.cli.shared.group_tools.command import print_error
-from ottla.cli.shared.group_tools.csv_plan import Plan, format_plan
-from ottla.cli.shared.group_tools.listing import chosen_groups
-from ottla.cli.shared.group_tools.partitions import check_partitions, resolve_partitions
-from ottla.cli.shared.group_tools.reset_scenarios import Scenarios
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.groups import GroupType

@@ -2,10 +2,10 @@
 
 import sys
 
+from ottla.cli.clients.client_properties import read_properties
+from ottla.cli.clients.log_line import log_trace
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, message_of, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.client_properties import read_properties
-from ottla.cli.shared.log_line import log_trace
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -37,7 +37,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _run_action(options: Options) -> int:
-    from ottla.cli.shared.cluster_connection import with_admin
+    from ottla.cli.clients.cluster_connection import with_admin
 
     config = options.text("command-config")
     properties = {} if config is None else read_properties(config)

@@ -2,7 +2,7 @@
 
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.shared.topic_filter import IncludeList
+from ottla.cli.tool_formats.topic_filter import IncludeList
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import list_topics
 from ottla.protocol.topics import is_internal

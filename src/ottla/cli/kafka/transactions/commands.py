@@ -7,7 +7,7 @@ from typing import Final
 
 from ottla.cli.java.exceptions import message_of
 from ottla.cli.kafka.transactions.hanging import find_hanging_transactions
-from ottla.cli.shared.pretty_table import pretty_table
+from ottla.cli.tool_formats.pretty_table import pretty_table
 from ottla.client.administering.transactions import fetch_active_producers, list_all_transactions
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster

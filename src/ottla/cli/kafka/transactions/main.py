@@ -7,7 +7,7 @@ from typing import Final, NoReturn
 
 from ottla import KAFKA_VERSION
 from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
-from ottla.cli.shared.tool_parser import ToolParser, int32, int64, with_full_command
+from ottla.cli.tool_formats.tool_parser import ToolParser, int32, int64, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
@@ -99,9 +99,9 @@ def _parser() -> ToolParser:
 
 
 def _run_action(given: Namespace) -> None:
+    from ottla.cli.clients.client_properties import read_properties
+    from ottla.cli.clients.cluster_connection import with_admin
     from ottla.cli.kafka.transactions.commands import COMMANDS, TransactionCommandRefused
-    from ottla.cli.shared.client_properties import read_properties
-    from ottla.cli.shared.cluster_connection import with_admin
 
     config = given.command_config
     if config is not None and not Path(config).exists():

@@ -6,8 +6,8 @@ from argparse import Namespace
 from typing import TYPE_CHECKING
 
 from ottla.cli.java.exceptions import JavaException, ToolExit, format_stack_trace
-from ottla.cli.shared.tool_parser import ToolParser, int32, int64
-from ottla.cli.shared.verifiable_clients import client_parser, command_config
+from ottla.cli.load_tools.verifiable_clients import client_parser, command_config
+from ottla.cli.tool_formats.tool_parser import ToolParser, int32, int64
 from ottla.config.config_exception import ConfigException
 
 if TYPE_CHECKING:

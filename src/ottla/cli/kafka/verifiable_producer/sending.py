@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from functools import partial
 from typing import NamedTuple
 
+from ottla.cli.clients.opening import producer
 from ottla.cli.java.exceptions import java_class_name, message_of
-from ottla.cli.shared.clients import producer
-from ottla.cli.shared.throttle import Throttle
-from ottla.cli.shared.verifiable_clients import emit, stop_event
+from ottla.cli.load_tools.throttle import Throttle
+from ottla.cli.load_tools.verifiable_clients import emit, stop_event
 from ottla.client import Producer, RecordMetadata
 from ottla.protocol.errors import ApiError
 from ottla.server.runtime.loop.clock import Clock

@@ -6,10 +6,10 @@ from itertools import groupby
 from operator import attrgetter
 from typing import NamedTuple
 
+from ottla.cli.clients.log_line import log
+from ottla.cli.clients.opening import administrator, share_consumer
 from ottla.cli.java.exceptions import message_of
-from ottla.cli.shared.clients import administrator, share_consumer
-from ottla.cli.shared.log_line import log
-from ottla.cli.shared.verifiable_clients import emit, stop_event, text, wait_unless_stopped
+from ottla.cli.load_tools.verifiable_clients import emit, stop_event, text, wait_unless_stopped
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.consumer.record import RawRecord

@@ -5,8 +5,8 @@ import sys
 from typing import Final
 
 from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, format_stack_trace
-from ottla.cli.shared.tool_parser import ToolParser
-from ottla.cli.shared.verifiable_clients import client_parser, command_config
+from ottla.cli.load_tools.verifiable_clients import client_parser, command_config
+from ottla.cli.tool_formats.tool_parser import ToolParser
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.config.config_exception import ConfigException
 

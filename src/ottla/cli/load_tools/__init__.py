@@ -1,0 +1,1 @@
+"""What Kafka's performance tests and verifiable clients have in common."""

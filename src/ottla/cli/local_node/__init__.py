@@ -1,0 +1,1 @@
+"""The arguments, services and welcome message of `ottla start`."""

@@ -1,0 +1,1 @@
+"""The options and steps of the backup, restore and standby commands."""

@@ -1,0 +1,1 @@
+"""The formats of the arguments, files and output of Kafka's tools."""
