@@ -4,7 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.commands.container import CannotSetUp, use_secrets
+from ottla.cli.container.errors import CannotSetUp
+from ottla.cli.container.secrets import use_secrets
 
 LISTENER = {"KAFKA_ADVERTISED_LISTENERS": "SSL://broker-1:9092"}
 KEYS = {

@@ -15,8 +15,8 @@ import pytest
 
 from ottla.cli.clients import client_properties
 from ottla.cli.commands.connect.apply import _read_directory
-from ottla.cli.commands.container import use_secrets
 from ottla.cli.connect_worker import files as connect_files
+from ottla.cli.container.secrets import use_secrets
 from ottla.cli.group_tools import csv_plan
 from ottla.cli.java.exceptions import JavaException, format_stack_trace
 from ottla.cli.kafka.reassign_partitions import plan_file

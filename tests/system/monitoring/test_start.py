@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.commands.start import StartArguments, _metrics_port, command
+from ottla.cli.commands.start import command
+from ottla.cli.local_node.arguments import StartArguments, first_metrics_port
 from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.first_start.quick_start import format_metrics_urls
 from ottla.server.node.local_cluster.configuration import local_nodes
@@ -31,7 +32,7 @@ from tests.support.waiting import wait_until
 def test_the_metrics_port_opens_automatically_only_with_default_settings(arguments: str, port: int) -> None:
     # click keeps the help option of a command's first context, also for later tests.
     context = command.make_context("start", arguments.split(), help_option_names=["-h", "--help"])
-    assert _metrics_port(StartArguments(**context.params)) == port
+    assert first_metrics_port(StartArguments(**context.params)) == port
 
 
 def test_local_cluster_nodes_use_consecutive_metrics_ports(tmp_path: Path) -> None:

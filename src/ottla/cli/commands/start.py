@@ -2,42 +2,35 @@
 
 import os
 import sys
-from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import click
 
+from ottla.cli.local_node.arguments import (
+    StartArguments,
+    check_combinations,
+    check_ports,
+    first_metrics_port,
+    requested_ports,
+)
+from ottla.cli.local_node.services import open_services
+from ottla.cli.local_node.welcome import (
+    broker_addresses,
+    export_line,
+    log_ready,
+    print_address,
+    print_secure_welcome,
+    print_welcome,
+    warn_about_open_listeners,
+)
 from ottla.cli.terminal.options import FILE, Decorator, override_option
 from ottla.compiled import use_wide_build
 from ottla.extras import check_server_is_installed
-from ottla.host.standard_output import write_or_drop
 from ottla.server.node.system.garbage_collection import freeze_new_objects
 
 if TYPE_CHECKING:
-    from ottla.server.node.configuration.node_config import NodeConfig
     from ottla.server.node.first_start.quick_start import Ports
     from ottla.server.node.node import Node
-
-_LISTENERS = ("listeners", "advertised.listeners")
-
-
-class StartArguments(SimpleNamespace):
-    """The parsed command line. It isn't a dataclass, because that would add a millisecond to startup."""
-
-    properties_file: str | None
-    directory: str | None
-    port: int
-    console_port: int | None
-    """The console's port. Here and in the next two fields, 0 disables the port and None selects the
-    default."""
-    registry_port: int | None
-    metrics_port: int | None
-    nodes: int
-    temporary: bool
-    secure: bool
-    environment: bool
-    overrides: list[str]
-    log_format: str
 
 
 def _service_port_option(name: str, text: str) -> Decorator:
@@ -93,8 +86,8 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
             raise click.UsageError("Specify either DIRECTORY or --dir.")
         arguments.directory = path
 
-    _check(arguments)
-    _check_ports(arguments)
+    check_combinations(arguments)
+    check_ports(arguments)
     check_server_is_installed()
     if arguments.nodes == 1:  # otherwise, this process only starts the nodes
         use_wide_build()
@@ -111,49 +104,6 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
         raise click.ClickException(str(error)) from None
 
 
-def _check(arguments: StartArguments) -> None:
-    if arguments.properties_file is not None and (arguments.directory is not None or arguments.temporary):
-        raise click.UsageError("When you pass FILE, set the directory with log.dirs in that file.")
-    if arguments.properties_file is not None and arguments.registry_port:
-        raise click.UsageError("When you pass FILE, run the schema registry with the `registry` command.")
-    if arguments.properties_file is not None and arguments.metrics_port is not None:
-        raise click.UsageError("When you pass FILE, set the metrics port with ottla.metrics.listener.")
-    if arguments.temporary and arguments.directory is not None:
-        raise click.UsageError("--temporary can't be combined with a directory.")
-    if arguments.secure and (arguments.properties_file is not None or arguments.nodes > 1):
-        raise click.UsageError("--secure is for a single node without FILE.")
-    if arguments.nodes > 1 and (arguments.properties_file is not None or arguments.environment):
-        raise click.UsageError("--nodes can't be combined with FILE or --env.")
-    if arguments.nodes > 1 and any(
-        pair.partition("=")[0].strip() in _LISTENERS for pair in arguments.overrides
-    ):
-        raise click.UsageError(
-            "Nodes in a cluster can't share their listeners. Start the cluster once without these "
-            "overrides, and stop it. Then set listeners and advertised.listeners in each "
-            "DIRECTORY/node-*/server.properties, but keep the listener CONTROLLER. Start each node with "
-            "its file."
-        )
-
-
-def _requested_ports(arguments: StartArguments) -> list[tuple[str, int]]:
-    """Return every port that the command line asks for, along with its option."""
-    client_port = 0 if arguments.properties_file else arguments.port
-    ranges = (
-        ("--port", client_port, arguments.nodes),
-        ("--metrics-port", arguments.metrics_port, arguments.nodes),
-        ("--registry-port", arguments.registry_port, 1),
-        ("--console-port", arguments.console_port, 1),
-    )
-    return [(option, first + index) for option, first, count in ranges if first for index in range(count)]
-
-
-def _check_ports(arguments: StartArguments) -> None:
-    owners: dict[int, str] = {}
-    for option, port in _requested_ports(arguments):
-        if (owner := owners.setdefault(port, option)) != option:
-            raise click.UsageError(f"{owner} and {option} both need port {port}. Change one of them.")
-
-
 def _start(arguments: StartArguments) -> None:
     from ottla.server.node.configuration.files import environment_properties, read_properties_file
     from ottla.server.node.configuration.node_config import node_config, with_overrides
@@ -164,14 +114,14 @@ def _start(arguments: StartArguments) -> None:
     configure_logging(arguments.log_format, level="WARN" if on_terminal else "INFO")
 
     def on_started(node: "Node") -> None:
-        services = _open_services(arguments, _addresses(node), node.config.log_dirs[0])
+        services = open_services(arguments, broker_addresses(node), node.config.log_dirs[0])
         if arguments.secure:
-            services += f"  login    {_export_line(node.config.log_dirs[0])}\n"
-        _warn_about_open_listeners(node.config)
+            services += f"  login    {export_line(node.config.log_dirs[0])}\n"
+        warn_about_open_listeners(node.config)
         if on_terminal:
-            (_print_secure_welcome if arguments.secure else _print_welcome)(node, services)
+            (print_secure_welcome if arguments.secure else print_welcome)(node, services)
         else:
-            (_print_address if arguments.port == 0 else _log_ready)(node, services)
+            (print_address if arguments.port == 0 else log_ready)(node, services)
 
     environment = environment_properties(os.environ) if arguments.environment else {}
     if arguments.properties_file is not None:
@@ -204,13 +154,15 @@ def _start(arguments: StartArguments) -> None:
                 arguments.port,
                 [f"{key}={value}" for key, value in user_settings.items()],
                 arguments.log_format,
-                lambda addresses: _open_services(arguments, addresses, directory),
-                metrics_port=_metrics_port(arguments),
+                lambda addresses: open_services(arguments, addresses, directory),
+                metrics_port=first_metrics_port(arguments),
             )
             return
 
-        ports = choose_ports(arguments.port, reserved=[port for _, port in _requested_ports(arguments)])
-        properties = single_node_properties(directory, ports) | metrics_properties(_metrics_port(arguments))
+        ports = choose_ports(arguments.port, reserved=[port for _, port in requested_ports(arguments)])
+        properties = single_node_properties(directory, ports) | metrics_properties(
+            first_metrics_port(arguments)
+        )
         if arguments.secure:
             properties |= _set_up_security(directory, ports)
         config = node_config(_with_user_settings(properties, user_settings))
@@ -236,93 +188,6 @@ def _with_user_settings(defaults: dict[str, str], user_settings: dict[str, str])
     except MissingControllerListener as error:
         options = " ".join(f"--override {quote(f'{key}={value}')}" for key, value in error.settings.items())
         raise click.ClickException(f"{error} Add these options: {options}") from None
-
-
-def _warn_about_open_listeners(config: "NodeConfig") -> None:
-    """Warn about listeners that other machines may be able to reach without authenticating."""
-    from ottla.net.listening import is_loopback
-
-    for listener in config.listeners:
-        if not is_loopback(listener.host):
-            import logging
-
-            from ottla.server.node.first_start.lone_controller import needs_login
-
-            if not needs_login(config.values, listener.name, listener.security_protocol):
-                logging.getLogger("kafka.server.KafkaRaftServer").warning(
-                    "The listener %s at %s:%d doesn't require authentication, so any machine that can "
-                    "reach it can connect. Keep it on a trusted network, or see "
-                    "docs/operations/security.md.",
-                    listener.name,
-                    listener.host or "0.0.0.0",
-                    listener.port,
-                )
-
-
-def _open_services(start_arguments: StartArguments, brokers: list[str], directory: str) -> str:
-    """Open the console and schema registry ports, and return the lines that show their URLs."""
-    uses_defaults = (
-        start_arguments.port == 9092
-        and start_arguments.properties_file is None
-        and not start_arguments.environment
-    )
-    registry_port = (
-        8081 * uses_defaults if start_arguments.registry_port is None else start_arguments.registry_port
-    )
-    console_port = (
-        9021 * uses_defaults if start_arguments.console_port is None else start_arguments.console_port
-    )
-    if not brokers or not (registry_port or console_port or start_arguments.secure):
-        return ""
-
-    from ottla.cli.local_node.on_demand import serve_on_demand
-
-    shared = [f"--bootstrap-server={','.join(brokers)}"]
-    if start_arguments.secure:
-        from ottla.server.node.first_start.secure_start import CLIENT_FILE, KEYS_FILE
-
-        shared += [f"--command-config={directory}/{CLIENT_FILE}"]
-        shared += [f"--override=ssl.keystore.location={directory}/{KEYS_FILE}"]
-
-    def serve(command: str, port: int, *more: str) -> str:
-        url = f"{'https' if start_arguments.secure else 'http'}://localhost:{port}"
-        arguments = [*shared, f"--override=listeners={url}", *more]
-        return url if port and serve_on_demand(command, port, arguments) else ""
-
-    registry = serve("registry", registry_port)
-    if start_arguments.secure:
-        _update_client_file(directory, brokers[0], registry)
-
-    options = [f"--registry={registry or 'none'}", f"--override=audit.file={directory}/console-audit.log"]
-    if not start_arguments.secure:  # otherwise, the user can name a worker in the client file
-        options.append(f"--connect={'http://localhost:8083' if uses_defaults else 'none'}")
-    console = serve("console", console_port, *options)
-    return "".join(f"  {name}  {url}\n" for name, url in (("console", console), ("schemas", registry)) if url)
-
-
-def _update_client_file(directory: str, bootstrap: str, registry_url: str) -> None:
-    """Record the node's addresses in the client file, or log a warning if it isn't writable."""
-    import logging
-
-    from ottla.server.node.first_start.client_file import update_client_file
-    from ottla.server.node.first_start.secure_start import CLIENT_FILE
-
-    path = f"{directory}/{CLIENT_FILE}"
-    try:
-        update_client_file(path, bootstrap=bootstrap, registry_url=registry_url or "none")
-    except OSError as error:
-        logging.getLogger("kafka.server.KafkaRaftServer").warning(
-            "Can't update the addresses in %s: %s.", path, error.strerror
-        )
-
-
-def _metrics_port(arguments: StartArguments) -> int:
-    """Return the first node's metrics port, or 0 if metrics are disabled.
-
-    The metrics endpoint has no authentication, so `--secure` disables it by default.
-    """
-    uses_defaults = arguments.port == 9092 and not arguments.environment and not arguments.secure
-    return 9404 * uses_defaults if arguments.metrics_port is None else arguments.metrics_port
 
 
 def _set_up_security(directory: str, ports: "Ports") -> dict[str, str]:
@@ -360,60 +225,3 @@ def _remove(directory: str) -> None:
     from shutil import rmtree
 
     rmtree(directory, ignore_errors=True)
-
-
-def _print_address(node: "Node", services: str) -> None:
-    """Print the bootstrap address, so that a program that asked for a free port can find the node."""
-    _log_ready(node, services)
-    write_or_drop(f"bootstrap.servers={','.join(_addresses(node))}\n")
-
-
-def _log_ready(node: "Node", services: str) -> None:
-    """Log that the node is ready, as a one-line version of the message shown on a terminal."""
-    import logging
-
-    if "broker" in node.config.roles:
-        parts = [_ready_line(node), *(" ".join(line.split()) for line in services.splitlines())]
-        logging.getLogger("kafka.server.KafkaRaftServer").info("%s", "; ".join(parts))
-
-
-def _ready_line(node: "Node") -> str:
-    from ottla import __version__
-
-    return f"Ottla {__version__} is ready: Kafka clients connect to {', '.join(_addresses(node))}"
-
-
-def _addresses(node: "Node") -> list[str]:
-    return [
-        f"{listener.host}:{listener.port}" for listener in node.config.advertised if listener.kind == "broker"
-    ]
-
-
-def _print_welcome(node: "Node", services: str) -> None:
-    """Print addresses and hints for a user at a terminal."""
-    from ottla.server.node.first_start.quick_start import format_metrics_urls
-
-    services += format_metrics_urls([node.config])
-    write_or_drop(
-        f"{_ready_line(node)}\n{services}  data     {', '.join(node.config.log_dirs)}\n  stop     Ctrl-C\n"
-    )
-
-
-def _print_secure_welcome(node: "Node", services: str) -> None:
-    """Print how to connect to a node that requires authentication, and how to add users."""
-    from ottla.ottla_command import ottla_command
-
-    _print_welcome(node, services)
-    write_or_drop(
-        "\nRun the export line in another terminal. Then you can:\n"
-        f"List topics:  {ottla_command('topics', 'list')}\n"
-        f"Add a user:   {ottla_command('users', 'create', 'alice')}\n"
-    )
-
-
-def _export_line(directory: str) -> str:
-    """Return the shell command that makes Ottla's commands use the node's client file."""
-    from ottla.ottla_command import shell_command
-    from ottla.server.node.first_start.secure_start import CLIENT_FILE
-
-    return f"export OTTLA_COMMAND_CONFIG={shell_command(os.path.abspath(f'{directory}/{CLIENT_FILE}'))}"
