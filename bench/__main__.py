@@ -7,12 +7,12 @@ import shlex
 import sys
 from contextlib import redirect_stdout
 
-from bench import documents
-from bench.before import check_out, slower
-from bench.contenders import BUILT
-from bench.measuring import absent_peers, is_optimized, measure
-from bench.nodes import ROOT
-from bench.results import Results, flaws_of
+from bench.harness.before import check_out, slower
+from bench.harness.contenders import BUILT
+from bench.harness.measuring import absent_peers, is_optimized, measure
+from bench.harness.nodes import ROOT
+from bench.harness.results import Results, flaws_of
+from bench.reports import documents
 from bench.sections import SECTIONS, chosen
 from ottla.host.proxies import add_this_machine_to_no_proxy
 

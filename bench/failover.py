@@ -22,7 +22,7 @@ from tests.system.availability.deployment import BROKERS, CONTROLLERS, Deploymen
 from tests.system.availability.machines import why_impossible
 from tests.system.availability.traffic import PAUSE_MAX_S, steady_traffic
 
-from bench.contenders import ApacheKafka
+from bench.harness.contenders import ApacheKafka
 
 
 class Case(NamedTuple):

@@ -32,7 +32,7 @@ from bench.cases import (
     transactions,
 )
 from bench.cases.case import Case
-from bench.results import AGING, OURS, PEERS, WITH_FSYNC, WITHOUT_FSYNC
+from bench.harness.results import AGING, OURS, PEERS, WITH_FSYNC, WITHOUT_FSYNC
 
 SECTIONS: dict[str, list[Case]] = {
     "A hospital": hospital.CASES,

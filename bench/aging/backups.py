@@ -10,8 +10,8 @@ from tests.support.waiting import wait_for_output
 
 from bench.aging.cluster import BILLS, PATIENCE_S, AgedCluster
 from bench.aging.probes import peak_memory_mb
-from bench.commands import command_environment, run_command
-from bench.nodes import Nodes
+from bench.harness.commands import command_environment, run_command
+from bench.harness.nodes import Nodes
 
 
 def back_up(cluster: AgedCluster) -> float:

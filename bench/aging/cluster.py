@@ -16,9 +16,9 @@ from tests.support.waiting import wait_until
 from tests.system.tiering.aiven import plugin_settings
 
 from bench.cases.tiering import CHUNK_CACHE
-from bench.client import BlockingClient
-from bench.contenders import Contender
-from bench.nodes import Nodes
+from bench.harness.contenders import Contender
+from bench.harness.nodes import Nodes
+from bench.loads.client import BlockingClient
 from ottla.client.blocking import Admin
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC

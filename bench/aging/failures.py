@@ -4,11 +4,11 @@ import signal
 from collections.abc import Callable
 from contextlib import closing, suppress
 
+from tests.support.frames import produce_error, produce_frame
 from tests.support.waiting import wait_until
 
 from bench.aging.cluster import BILLS, OFFSETS, PATIENCE_S, READINGS, TRANSACTION_STATES, WARDS, AgedCluster
-from bench.client import BlockingClient
-from bench.frames import produce_error, produce_frame
+from bench.loads.client import BlockingClient
 from ottla.protocol.ids import TopicPartition
 
 

@@ -5,10 +5,10 @@ from collections.abc import Callable
 from contextlib import closing, suppress
 
 from tests.support.aged.logs import HOUR_MS
+from tests.support.frames import MIB
 from tests.support.waiting import wait_until
 
 from bench.aging.cluster import BILLS, IMPORTED, PATIENCE_S, READINGS, WARDS, AgedCluster
-from bench.frames import MIB
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.server.core.log.files.segment_files import LOG, file_name

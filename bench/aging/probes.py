@@ -9,14 +9,14 @@ from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from struct import pack
 
+from tests.support.frames import produce_error, produce_frame
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.repeated import Repeated
 
 from bench.aging.cluster import BILLS, PATIENCE_S, READINGS, YOUNG
-from bench.client import BlockingClient
-from bench.figures import LOOP_PAUSE, PEAK_MEMORY, TIME, WRITE_WAIT, Figures
-from bench.frames import produce_error, produce_frame
-from bench.nodes import Nodes
+from bench.harness.figures import LOOP_PAUSE, PEAK_MEMORY, TIME, WRITE_WAIT, Figures
+from bench.harness.nodes import Nodes
+from bench.loads.client import BlockingClient
 
 _POLL_S = 0.005
 _API_VERSIONS = pack(">ihhih", 10, 18, 0, 1, -1)

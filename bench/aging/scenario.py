@@ -12,8 +12,8 @@ from typing import NamedTuple
 from bench.aging import backups, failures, logs
 from bench.aging.cluster import BILLS, IMPORTED, READINGS, AgedCluster, aged_cluster
 from bench.aging.probes import observe
-from bench.contenders import Contender
-from bench.figures import LOOP_PAUSE, Figures
+from bench.harness.contenders import Contender
+from bench.harness.figures import LOOP_PAUSE, Figures
 
 SIZES_MB = (50, 120)
 """The size of each log. Even the smaller logs fill a follower's fetch and a restore's read-ahead buffer."""

@@ -8,7 +8,7 @@ from random import Random
 from typing import Any
 
 from bench.budgets.calls import Calls
-from bench.nodes import ROOT
+from bench.harness.nodes import ROOT
 from ottla.client import Admin
 from ottla.config.properties_file import parse_properties
 from ottla.protocol.acls import Acl, PatternType, PermissionType

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from tests.support.nodes.ottla_node import OttlaNode
 
-from bench.nodes import Nodes, memory_mb
+from bench.harness.nodes import Nodes, memory_mb
 
 _TOPIC = "first"
 _BARE_PYTHON = (

@@ -23,8 +23,8 @@ from tests.system.tiering.aiven import plugin_settings
 
 from bench.cases.aged_site import GROUP, HISTORY, INPUT, age, value_at
 from bench.cases.case import Case
-from bench.contenders import Contender
-from bench.figures import (
+from bench.harness.contenders import Contender
+from bench.harness.figures import (
     CPU_SHARE,
     CPU_TIME,
     FIRST_COMMIT,
@@ -34,8 +34,8 @@ from bench.figures import (
     RESIDENT,
     Figures,
 )
-from bench.nodes import TIMEOUT_S, Nodes
-from bench.pulse import Pulse
+from bench.harness.nodes import TIMEOUT_S, Nodes
+from bench.loads.pulse import Pulse
 from ottla.backup.mirror.stores import mirror_owner
 from ottla.client.blocking import Admin
 from ottla.protocol.ids import TopicPartition

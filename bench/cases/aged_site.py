@@ -7,7 +7,7 @@ from pathlib import Path
 
 import msgspec
 
-from bench.nodes import Nodes
+from bench.harness.nodes import Nodes
 from ottla.client.blocking import Admin
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
 from ottla.protocol.records.batch import batches, read_header, set_base_offset, set_leader_epoch

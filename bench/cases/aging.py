@@ -9,8 +9,8 @@ from functools import partial
 
 from bench.aging.scenario import OPERATIONS, SIZES_MB, measure_all
 from bench.cases.case import BOTH, Case
-from bench.contenders import Contender
-from bench.figures import Figures
+from bench.harness.contenders import Contender
+from bench.harness.figures import Figures
 
 
 def _measure(contender: Contender, title: str, size_mb: int) -> Figures:

@@ -18,9 +18,9 @@ from tests.support.waiting import wait_until
 
 from bench.cases.case import Case
 from bench.cases.clients import consume, produce, text
-from bench.commands import command_environment, run_command
-from bench.contenders import Contender
-from bench.figures import (
+from bench.harness.commands import command_environment, run_command
+from bench.harness.contenders import Contender
+from bench.harness.figures import (
     CPU_PER_MB,
     FAILOVER,
     RESIDENT,
@@ -29,7 +29,7 @@ from bench.figures import (
     THROUGHPUT,
     Figures,
 )
-from bench.nodes import Nodes
+from bench.harness.nodes import Nodes
 
 _RECORDS = 2_000_000
 _SIZE = 1_000

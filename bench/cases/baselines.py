@@ -4,9 +4,9 @@ from collections.abc import Callable
 from functools import partial
 
 from bench.cases.case import Case
-from bench.contenders import Contender
-from bench.figures import CPU_PER_RECORD, Figures
-from bench.results import BASELINE, OURS
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_PER_RECORD, Figures
+from bench.harness.results import BASELINE, OURS
 
 Work = Callable[[Contender, str, int], float]
 """Handles a number of records with `OURS` or `BASELINE`, and returns the CPU seconds that this took."""

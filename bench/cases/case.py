@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from bench.contenders import ApacheKafka, Contender, FromSource
-from bench.figures import Figures
+from bench.harness.contenders import ApacheKafka, Contender, FromSource
+from bench.harness.figures import Figures
 
 BOTH = (Contender, ApacheKafka)
 EVERY_BUILD = (Contender, FromSource, ApacheKafka)

@@ -16,12 +16,12 @@ from tests.system.registry.registry_process import RegistryProcess
 
 from bench.cases.case import Case
 from bench.cases.connect import Worker, new_worker
-from bench.contenders import Contender
-from bench.figures import CPU_PER_RECORD, Figures
-from bench.nodes import TIMEOUT_S
-from bench.readings import CREATE_TABLE, reading
-from bench.results import POSTGRES
-from bench.warm_up import when_warm
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_PER_RECORD, Figures
+from bench.harness.nodes import TIMEOUT_S
+from bench.harness.results import POSTGRES
+from bench.harness.warm_up import when_warm
+from bench.programs.readings import CREATE_TABLE, reading
 
 _ROWS = 10_000
 _ROWS_OF_DEBEZIUM = 50_000

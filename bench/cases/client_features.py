@@ -7,13 +7,15 @@ from contextlib import contextmanager
 
 from bench.cases.baselines import beside_baseline
 from bench.cases.python_clients import end_offset, readings_topic, run_client
-from bench.contenders import Contender
-from bench.nodes import Nodes
-from bench.results import OURS
+from bench.harness.contenders import Contender
+from bench.harness.nodes import Nodes
+from bench.harness.results import OURS
 
 
 def _cpu_s(library: str, feature: str, nodes: Nodes, topic: str, count: int) -> float:
-    return run_client("bench.client_features", library, feature, nodes.bootstrap, topic, str(count))[1]
+    return run_client("bench.programs.client_features", library, feature, nodes.bootstrap, topic, str(count))[
+        1
+    ]
 
 
 @contextmanager

@@ -9,10 +9,10 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 
 from bench.cases.case import Case
-from bench.contenders import Contender
-from bench.durability import at_both_durabilities
-from bench.figures import CPU_PER_MB, MACHINE_CPU_PER_MB, P50, P99, P999, RECORDS, THROUGHPUT, Figures
-from bench.nodes import Nodes
+from bench.harness.contenders import Contender
+from bench.harness.durability import at_both_durabilities
+from bench.harness.figures import CPU_PER_MB, MACHINE_CPU_PER_MB, P50, P99, P999, RECORDS, THROUGHPUT, Figures
+from bench.harness.nodes import Nodes
 
 BYTES = 400_000_000
 """The total size of the record values in each measurement."""

@@ -1,10 +1,12 @@
 """Benchmarks on a cluster of three combined nodes, with a replication factor of three."""
 
+from tests.support.frames import produce_frame
+
 from bench.cases.case import EVERY_BUILD, case
 from bench.cases.clients import BYTES, produce, text, timed
-from bench.contenders import Contender
-from bench.durability import at_both_durabilities
-from bench.figures import (
+from bench.harness.contenders import Contender
+from bench.harness.durability import at_both_durabilities
+from bench.harness.figures import (
     CPU_PER_REQUEST,
     MACHINE_CPU_PER_REQUEST,
     P50,
@@ -14,9 +16,8 @@ from bench.figures import (
     RESIDENT,
     Figures,
 )
-from bench.frames import produce_frame
-from bench.load import load
-from bench.nodes import Nodes
+from bench.harness.nodes import Nodes
+from bench.loads.load import load
 
 _NODES = 3
 _ALL = -1

@@ -16,10 +16,10 @@ import msgspec
 from bench.cases.baselines import beside_baseline
 from bench.cases.client_features import dead_letters
 from bench.cases.python_clients import end_offset, readings_topic, registry_url
-from bench.contenders import Contender
-from bench.nodes import TIMEOUT_S, Nodes
-from bench.readings import AVRO_SCHEMA, Reading, reading
-from bench.results import KCAT, OURS
+from bench.harness.contenders import Contender
+from bench.harness.nodes import TIMEOUT_S, Nodes
+from bench.harness.results import KCAT, OURS
+from bench.programs.readings import AVRO_SCHEMA, Reading, reading
 from ottla.client import Topic
 from ottla.client.blocking import Producer
 from ottla.client.schemas import Avro, SchemaRegistry

@@ -13,10 +13,10 @@ from tests.support.waiting import wait_until
 from tests.system.connect.worker_process import STRINGS, WorkerProcess, distributed
 
 from bench.cases.case import Case, case
-from bench.contenders import SERVER_FLAGS, Contender
-from bench.figures import CPU_PER_RECORD, CPU_SHARE, CPU_TIME, PROPORTIONAL, RECORDS, TIME, Figures
-from bench.nodes import memory_mb
-from bench.warm_up import when_warm
+from bench.harness.contenders import SERVER_FLAGS, Contender
+from bench.harness.figures import CPU_PER_RECORD, CPU_SHARE, CPU_TIME, PROPORTIONAL, RECORDS, TIME, Figures
+from bench.harness.nodes import memory_mb
+from bench.harness.warm_up import when_warm
 
 _JVM_FLAGS = (*SERVER_FLAGS.split(), "-Xms256M", "-Xmx2G", "-XX:MaxInlineLevel=15")
 """The flags from connect-distributed.sh. The later heap sizes override the earlier ones."""

@@ -20,17 +20,17 @@ from tests.support.oracle.ports import free_ports
 from tests.support.postgres import Database
 from tests.system.connect.worker_process import STRINGS
 
-from bench import mllp
 from bench.cases.baselines import beside_baseline
 from bench.cases.connect import Worker, new_worker
 from bench.cases.python_clients import end_offset, readings_database
 from bench.cases.streams import write_readings
-from bench.client_features import eager_producer
-from bench.contenders import Contender
-from bench.nodes import ROOT, TIMEOUT_S
-from bench.python_client import confluent_consumer, confluent_producer, produce
-from bench.readings import SQL_TYPES, Reading, reading
-from bench.results import OURS, POSTGRES
+from bench.harness.contenders import Contender
+from bench.harness.nodes import ROOT, TIMEOUT_S
+from bench.harness.results import OURS, POSTGRES
+from bench.programs import mllp
+from bench.programs.client_features import eager_producer
+from bench.programs.python_client import confluent_consumer, confluent_producer, produce
+from bench.programs.readings import SQL_TYPES, Reading, reading
 from ottla.client.blocking import Admin, Producer
 
 _BATCH_SIZE = 500
@@ -89,7 +89,7 @@ def _empty_table(contender: Contender) -> Database:
 
 
 def _peer(verb: str, port: int, count: int) -> AbstractContextManager[subprocess.Popen[bytes]]:
-    command = [sys.executable, "-m", "bench.mllp", verb, str(port), str(count)]
+    command = [sys.executable, "-m", "bench.programs.mllp", verb, str(port), str(count)]
     return subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE)
 
 

@@ -6,11 +6,11 @@ from contextlib import ExitStack, closing
 from tests.support.waiting import wait_until
 
 from bench.cases.case import case
-from bench.client import BlockingClient
-from bench.contenders import Contender
-from bench.figures import CPU_TIME, TIME, Figures
-from bench.nodes import TIMEOUT_S, Nodes
-from bench.warm_up import when_warm
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_TIME, TIME, Figures
+from bench.harness.nodes import TIMEOUT_S, Nodes
+from bench.harness.warm_up import when_warm
+from bench.loads.client import BlockingClient
 from ottla.protocol.topics import GROUP_METADATA_TOPIC
 from ottla.protocol.wire.messages.alter_partition_reassignments_request import (
     AlterPartitionReassignmentsRequest,

@@ -5,10 +5,10 @@ from contextlib import ExitStack, contextmanager
 from statistics import median
 
 from bench.cases.case import case
-from bench.client import BlockingClient
-from bench.contenders import Contender
-from bench.figures import Figures
-from bench.nodes import Nodes
+from bench.harness.contenders import Contender
+from bench.harness.figures import Figures
+from bench.harness.nodes import Nodes
+from bench.loads.client import BlockingClient
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import (
     TopicPartitions as HeartbeatPartitions,

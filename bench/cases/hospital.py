@@ -27,9 +27,9 @@ from confluent_kafka import Consumer, KafkaException, Producer
 from bench.cases.case import BOTH, EVERY_BUILD, Case
 from bench.cases.clients import text
 from bench.cases.latency import percentiles
-from bench.contenders import Contender
-from bench.durability import set_syncs
-from bench.figures import (
+from bench.harness.contenders import Contender
+from bench.harness.durability import set_syncs
+from bench.harness.figures import (
     BUSIEST_BROKER,
     CPU_OF_NODES,
     MACHINE_IDLE,
@@ -39,10 +39,10 @@ from bench.figures import (
     Figures,
     Unrepresentative,
 )
-from bench.nodes import TIMEOUT_S, Nodes, cpu_s, idle_s
-from bench.production import ProductionCluster, production_cluster
-from bench.results import WITH_FSYNC, WITHOUT_FSYNC
-from bench.warm_up import compiling_s
+from bench.harness.nodes import TIMEOUT_S, Nodes, cpu_s, idle_s
+from bench.harness.production import ProductionCluster, production_cluster
+from bench.harness.results import WITH_FSYNC, WITHOUT_FSYNC
+from bench.harness.warm_up import compiling_s
 from ottla import client
 
 

@@ -8,9 +8,9 @@ import warnings
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 from bench.cases.case import case
-from bench.contenders import Contender
-from bench.figures import CPU_SHARE, P50, P99, P999, Figures, Unrepresentative
-from bench.nodes import ROOT
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_SHARE, P50, P99, P999, Figures, Unrepresentative
+from bench.harness.nodes import ROOT
 
 _SECONDS = 4
 _RECORDS_PER_SECOND = 1_000

@@ -8,9 +8,9 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 from tests.support.waiting import wait_until
 
 from bench.cases.case import case
-from bench.contenders import Contender
-from bench.figures import CPU_PER_MB, CPU_TIME, THROUGHPUT, TIME, Figures
-from bench.nodes import POLL_S, TIMEOUT_S
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_PER_MB, CPU_TIME, THROUGHPUT, TIME, Figures
+from bench.harness.nodes import POLL_S, TIMEOUT_S
 
 _KEYS = 1_000
 _SEGMENT_BYTES = 4 << 20

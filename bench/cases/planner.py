@@ -5,8 +5,8 @@ import time
 from tests.operations.layouts import copies_over_lower_bound, grown_cluster
 
 from bench.cases.case import case
-from bench.contenders import Contender
-from bench.figures import COPIES, CPU_TIME, Figures
+from bench.harness.contenders import Contender
+from bench.harness.figures import COPIES, CPU_TIME, Figures
 from ottla.operations.planner.layout import Goal
 from ottla.operations.planner.plan import plan_moves
 

@@ -16,12 +16,12 @@ from tests.system.registry.registry_process import RegistryProcess
 
 from bench.cases.case import Case
 from bench.cases.streams import write_readings
-from bench.contenders import Contender
-from bench.figures import CPU_PER_RECORD, RECORDS, Figures
-from bench.nodes import ROOT, Nodes
-from bench.python_client import WORK
-from bench.readings import CREATE_TABLE, PULSE
-from bench.results import CONFLUENT, FASTSTREAM, OURS, POSTGRES
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_PER_RECORD, RECORDS, Figures
+from bench.harness.nodes import ROOT, Nodes
+from bench.harness.results import CONFLUENT, FASTSTREAM, OURS, POSTGRES
+from bench.programs.python_client import WORK
+from bench.programs.readings import CREATE_TABLE, PULSE
 
 _RECORDS = {"aiokafka": 300_000, "kafka-python": 50_000}
 """Record counts for the slower libraries, chosen so that each runs for a few seconds."""
@@ -42,14 +42,14 @@ _TIMEOUT_S = 60
 
 def _bytes(contender: Contender, library: str, verb: str) -> Figures:
     count = int(_RECORDS.get(library, _RECORDS_OF_OTHERS) * contender.scale)
-    return _transfer(contender.shared(), "bench.python_client", library, verb, count=count)
+    return _transfer(contender.shared(), "bench.programs.python_client", library, verb, count=count)
 
 
 def _avro(contender: Contender, library: str, verb: str) -> Figures:
     nodes = contender.shared()
     registry = contender.enter_once("registry", registry_url(nodes))
     count = int(_AVRO_RECORDS * contender.scale)
-    return _transfer(nodes, "bench.avro_client", library, verb, registry, count=count)
+    return _transfer(nodes, "bench.programs.avro_client", library, verb, registry, count=count)
 
 
 def _transfer(nodes: Nodes, module: str, library: str, verb: str, *more: str, count: int) -> Figures:
@@ -73,7 +73,7 @@ def _handle(contender: Contender, library: str, style: str, *, inserts: bool, ti
     is_fast = style == "batches" or not inserts
     count = int((_BATCHED_RECORDS if is_fast else _SINGLE_RECORDS) * times * contender.scale)
     topic = contender.enter_once(f"{count} readings", readings_topic(nodes, count))
-    measure = partial(_measure, "bench.handlers", library, style, nodes.bootstrap, topic, str(count))
+    measure = partial(_measure, "bench.programs.handlers", library, style, nodes.bootstrap, topic, str(count))
     if not inserts:
         return measure("", count=count)
 

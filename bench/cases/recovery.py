@@ -11,8 +11,8 @@ from tests.support.waiting import wait_until
 from bench.aging.cluster import PATIENCE_S
 from bench.aging.probes import peak_memory_mb
 from bench.cases.case import Case
-from bench.contenders import Contender
-from bench.figures import CPU_TIME, PEAK_MEMORY, Figures
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_TIME, PEAK_MEMORY, Figures
 from ottla.server.core.log.files.checkpoints import CLEAN_SHUTDOWN
 
 _SEGMENT_BYTES = 1_000_000_000

@@ -4,13 +4,14 @@ from collections.abc import Callable
 from contextlib import closing
 from functools import partial
 
+from tests.support.frames import KIB, MIB, commit_frame, fetch_frame, produce_frame
+
 from bench.cases.case import EVERY_BUILD, Case
-from bench.contenders import Contender
-from bench.durability import at_both_durabilities, without_fsync
-from bench.figures import Figures
-from bench.frames import KIB, MIB, commit_frame, fetch_frame, produce_frame
-from bench.load import load
-from bench.nodes import Nodes
+from bench.harness.contenders import Contender
+from bench.harness.durability import at_both_durabilities, without_fsync
+from bench.harness.figures import Figures
+from bench.harness.nodes import Nodes
+from bench.loads.load import load
 
 _SIZES = {"100 B": 100, "16 KiB": 16 * KIB, "1 MiB": MIB}
 _CONCURRENCY = {

@@ -10,9 +10,9 @@ from tests.support.waiting import wait_until
 
 from bench.cases.case import Case
 from bench.cases.clients import text
-from bench.contenders import Contender
-from bench.figures import CONTROLLER_CPU, CPU_PER_RECORD, Figures
-from bench.nodes import TIMEOUT_S, cpu_s
+from bench.harness.contenders import Contender
+from bench.harness.figures import CONTROLLER_CPU, CPU_PER_RECORD, Figures
+from bench.harness.nodes import TIMEOUT_S, cpu_s
 
 _PARTITIONS_PER_BROKER = 4
 _TICKS_PER_SECOND = 5

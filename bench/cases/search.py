@@ -11,10 +11,10 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 
 from bench.cases.case import Case
-from bench.commands import run_command
-from bench.contenders import Contender
-from bench.figures import RESIDENT, TIME, Figures
-from bench.results import KCAT
+from bench.harness.commands import run_command
+from bench.harness.contenders import Contender
+from bench.harness.figures import RESIDENT, TIME, Figures
+from bench.harness.results import KCAT
 from ottla.client.blocking import Producer
 
 _TOPICS = 10

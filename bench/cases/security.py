@@ -11,10 +11,10 @@ from tests.support.oracle.ports import free_ports
 
 from bench.cases.case import case
 from bench.cases.clients import BYTES, produce, text, timed
-from bench.contenders import Contender
-from bench.durability import at_both_durabilities
-from bench.figures import Figures
-from bench.nodes import Nodes
+from bench.harness.contenders import Contender
+from bench.harness.durability import at_both_durabilities
+from bench.harness.figures import Figures
+from bench.harness.nodes import Nodes
 from ottla.client.core.admin.scram import alter_credentials, salted_credential
 
 _RECORD_BYTES = 1_000

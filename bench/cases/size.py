@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 
+from tests.support.frames import MIB, produce_error, produce_frame
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.waiting import wait_until
 
 from bench.cases.case import case
-from bench.client import BlockingClient
-from bench.contenders import Contender
-from bench.figures import (
+from bench.harness.contenders import Contender
+from bench.harness.figures import (
     CPU_PER_REQUEST,
     CPU_TIME,
     FAILOVER,
@@ -24,10 +24,10 @@ from bench.figures import (
     STOP,
     Figures,
 )
-from bench.frames import MIB, produce_error, produce_frame
-from bench.load import load
-from bench.nodes import Nodes
-from bench.pulse import Pulse
+from bench.harness.nodes import Nodes
+from bench.loads.client import BlockingClient
+from bench.loads.load import load
+from bench.loads.pulse import Pulse
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.describe_quorum_request import (
     DescribeQuorumRequest,

@@ -6,9 +6,9 @@ import time
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 
 from bench.cases.case import case
-from bench.contenders import Contender
-from bench.figures import CPU_SHARE, CPU_TIME, PROPORTIONAL, RESIDENT, TIME, Figures
-from bench.nodes import Nodes
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_SHARE, CPU_TIME, PROPORTIONAL, RESIDENT, TIME, Figures
+from bench.harness.nodes import Nodes
 
 _TOPIC = "first"
 _CALM_S = 2

@@ -23,12 +23,12 @@ from tests.support.paths import FRAMEWORKS
 
 from bench.cases.case import Case
 from bench.cases.latency import percentiles
-from bench.contenders import Contender
-from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
-from bench.nodes import ROOT
-from bench.readings import PULSE, WARDS, reading
-from bench.results import KAFKA, OURS, QUIX
-from bench.warm_up import when_warm
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
+from bench.harness.nodes import ROOT
+from bench.harness.results import KAFKA, OURS, QUIX
+from bench.harness.warm_up import when_warm
+from bench.programs.readings import PULSE, WARDS, reading
 from ottla import client
 from ottla.client import Admin
 from ottla.client.connecting.cluster import cluster_of
@@ -39,7 +39,7 @@ _OTTLA = "ottla.streams"
 _AT_LEAST_ONCE = "ottla.streams at least once"
 _JAVA = "Kafka Streams in Java"
 _COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
-_JAVA_APP = ROOT / "bench/StreamsApp.java"
+_JAVA_APP = ROOT / "bench/programs/StreamsApp.java"
 _BACKLOG = 3_000_000
 _BACKLOG_OF_JAVA = 6_000_000
 """By default, Java is about as fast as the writer, and a measurement must span several of its commits."""
@@ -203,7 +203,7 @@ def running_app(library: str, step: str, bootstrap: str, topic: str, directory: 
         ]
     else:
         python = sys.executable if library.startswith("ottla") else str(FRAMEWORKS / "bin/python")
-        command = [python, "-m", "bench.stream_apps", library, *arguments]
+        command = [python, "-m", "bench.programs.stream_apps", library, *arguments]
 
     with (Path(directory) / "output").open("w") as output:
         process = subprocess.Popen(command, cwd=ROOT, stdout=output, stderr=subprocess.STDOUT)

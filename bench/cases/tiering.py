@@ -16,9 +16,9 @@ from tests.system.tiering.aiven import plugin_settings
 from bench.cases.case import Case, case
 from bench.cases.clients import consume, produce, text
 from bench.cases.latency import percentiles
-from bench.contenders import Contender
-from bench.figures import CPU_TIME, P99, P99_RISE, TIME, Figures
-from bench.nodes import ROOT, TIMEOUT_S, Nodes
+from bench.harness.contenders import Contender
+from bench.harness.figures import CPU_TIME, P99, P99_RISE, TIME, Figures
+from bench.harness.nodes import ROOT, TIMEOUT_S, Nodes
 from ottla.client.core.admin.reassignments import alter_reassignments
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic

@@ -6,10 +6,10 @@ from functools import partial
 from confluent_kafka import Producer
 
 from bench.cases.case import Case
-from bench.contenders import Contender
-from bench.durability import with_fsync, without_fsync
-from bench.figures import COMMITS, CPU_PER_COMMIT, MACHINE_CPU_PER_COMMIT, Figures
-from bench.nodes import Nodes
+from bench.harness.contenders import Contender
+from bench.harness.durability import with_fsync, without_fsync
+from bench.harness.figures import COMMITS, CPU_PER_COMMIT, MACHINE_CPU_PER_COMMIT, Figures
+from bench.harness.nodes import Nodes
 
 _PARTITIONS = 3
 _PRODUCERS = 50

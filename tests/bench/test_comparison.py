@@ -5,10 +5,10 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from bench.cases.case import Case
-from bench.comparison import Comparison
-from bench.contenders import ApacheKafka, Contender
-from bench.figures import TIME, Figures
-from bench.results import KAFKA, OURS
+from bench.harness.comparison import Comparison
+from bench.harness.contenders import ApacheKafka, Contender
+from bench.harness.figures import TIME, Figures
+from bench.harness.results import KAFKA, OURS
 
 
 def test_isolated_cases_share_a_setup_only_within_one_repetition(tmp_path: Path) -> None:

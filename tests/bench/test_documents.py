@@ -5,7 +5,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from bench.figures import (
+from bench.harness.figures import (
     BUSIEST_BROKER,
     CPU_OF_NODES,
     CPU_PER_RECORD,
@@ -19,9 +19,9 @@ from bench.figures import (
     Figure,
     rounded,
 )
-from bench.results import CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX, Results, Row, Summary
+from bench.harness.results import CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX, Results, Row, Summary
+from bench.reports import documents
 
-from bench import documents
 from tests.support.paths import ROOT
 
 PAGES = ("README.md", "README.es.md", "docs/performance.md")

@@ -1,6 +1,6 @@
 """Tests that the benchmark cases named in the docs exist."""
 
-from bench.highlights import MEMORY, START
+from bench.reports.highlights import MEMORY, START
 from bench.sections import DEFAULT, chosen
 
 

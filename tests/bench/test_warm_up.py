@@ -7,8 +7,8 @@ import warnings
 from collections.abc import Iterator
 
 import pytest
-from bench.figures import Unrepresentative
-from bench.warm_up import compiling_s, when_warm
+from bench.harness.figures import Unrepresentative
+from bench.harness.warm_up import compiling_s, when_warm
 
 pytestmark = [pytest.mark.integration, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 _IDLE_COMPILER = "open('/proc/self/comm', 'wb', 0).write(b'C2 Compiler'); print(flush=True); input()"

@@ -16,7 +16,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.figures import rounded
+from bench.harness.figures import rounded
 
 from tools.journal import Result, read_results
 from tools.shards import EVERY_NIGHT

@@ -1,1 +1,1 @@
-"""Options, prompts, tables, colours and progress bars for Ottla's own commands, based on `click` and `rich`."""
+"""Options, prompts, tables, colours and progress bars for Ottla's commands, based on `click` and `rich`."""

@@ -7,7 +7,7 @@ import asyncio
 import sys
 from random import Random
 
-from bench.frames import produce_frame
+from tests.support.frames import produce_frame
 
 RECORD_BYTES = 5_000
 PAUSE_S = 0.05

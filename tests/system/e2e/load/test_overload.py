@@ -10,8 +10,8 @@ from pathlib import Path
 from statistics import quantiles
 
 import pytest
-from bench.frames import produce_frame
 
+from tests.support.frames import produce_frame
 from tests.support.nodes.served import Served, serving
 from tests.support.nodes.start_command import environment
 from tests.support.paths import ROOT

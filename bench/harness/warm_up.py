@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Generic, NamedTuple, TypeVar
 
-from bench.figures import Unrepresentative
+from bench.harness.figures import Unrepresentative
 
 _Result = TypeVar("_Result")
 _COMPILERS = ("C1 Compiler", "C2 Compiler")

@@ -1,7 +1,8 @@
 """A Python client process that uses one feature of Ottla's client, or its baseline.
 
-Run as `python -m bench.client_features LIBRARY FEATURE BOOTSTRAP TOPIC COUNT`. The output format is the same
-as for `bench.python_client`. All producers are idempotent, and wait for each record's acknowledgement.
+Run as `python -m bench.programs.client_features LIBRARY FEATURE BOOTSTRAP TOPIC COUNT`. The output format is
+the same as for `bench.programs.python_client`. All producers are idempotent, and wait for each record's
+acknowledgement.
 """
 
 import logging
@@ -12,8 +13,8 @@ from typing import Any
 
 import confluent_kafka
 
-from bench.python_client import Work, confluent_consumer, print_times
-from bench.results import BASELINE, OURS
+from bench.harness.results import BASELINE, OURS
+from bench.programs.python_client import Work, confluent_consumer, print_times
 from ottla.client import Consumer, ConsumerRecord, Producer, ShareConsumer
 
 _KEY = b"patient-7"

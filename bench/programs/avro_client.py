@@ -1,7 +1,7 @@
 """A Python client process that writes or reads objects as Avro.
 
-Run as `python -m bench.avro_client LIBRARY VERB BOOTSTRAP TOPIC COUNT REGISTRY`. The output format is the
-same as for `bench.python_client`. Both producers are idempotent.
+Run as `python -m bench.programs.avro_client LIBRARY VERB BOOTSTRAP TOPIC COUNT REGISTRY`. The output format
+is the same as for `bench.programs.python_client`. Both producers are idempotent.
 """
 
 import sys
@@ -11,8 +11,14 @@ from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 
-from bench.python_client import RECORDS_PER_POLL, confluent_consumer, confluent_producer, print_times, produce
-from bench.readings import AVRO_SCHEMA, PULSE, Reading, reading
+from bench.programs.python_client import (
+    RECORDS_PER_POLL,
+    confluent_consumer,
+    confluent_producer,
+    print_times,
+    produce,
+)
+from bench.programs.readings import AVRO_SCHEMA, PULSE, Reading, reading
 from ottla.client import Consumer, Producer, Topic
 from ottla.client.schemas import Avro, SchemaRegistry
 

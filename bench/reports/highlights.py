@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from bench.figures import RESIDENT, TIME, Figure
-from bench.results import Results, Row
+from bench.harness.figures import RESIDENT, TIME, Figure
+from bench.harness.results import Results, Row
 
 ENGLISH = (
     "An empty node starts in {} and uses {}. Apache Kafka needs {} and {}\n"

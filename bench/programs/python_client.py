@@ -1,8 +1,9 @@
 """A Python client process that writes or reads records.
 
-Run as `python -m bench.python_client LIBRARY VERB BOOTSTRAP TOPIC COUNT`. VERB is `writes` or `reads`. The
-last line of output is a JSON list of the elapsed seconds and the CPU seconds. Each client uses its fastest
-settings, but keeps its default guarantee: Ottla's producer is idempotent, and confluent-kafka's isn't.
+Run as `python -m bench.programs.python_client LIBRARY VERB BOOTSTRAP TOPIC COUNT`. VERB is `writes` or
+`reads`. The last line of output is a JSON list of the elapsed seconds and the CPU seconds. Each client uses
+its fastest settings, but keeps its default guarantee: Ottla's producer is idempotent, and confluent-kafka's
+isn't.
 """
 
 import asyncio

@@ -8,13 +8,13 @@ from functools import partial
 from typing import NamedTuple
 from unittest.mock import patch
 
-from bench.before import Before
 from bench.cases.case import Case
-from bench.contenders import Contender
-from bench.figures import Figure, Figures, Unrepresentative
-from bench.nodes import Nodes
-from bench.results import OURS, Row, Summary
-from bench.warm_up import when_warm
+from bench.harness.before import Before
+from bench.harness.contenders import Contender
+from bench.harness.figures import Figure, Figures, Unrepresentative
+from bench.harness.nodes import Nodes
+from bench.harness.results import OURS, Row, Summary
+from bench.harness.warm_up import when_warm
 
 _SHORT_S = 5
 

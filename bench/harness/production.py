@@ -9,8 +9,8 @@ from typing import Any
 from tests.support.certificates import Certificates, create_certificates
 from tests.support.nodes import production
 
-from bench.contenders import Contender
-from bench.nodes import TIMEOUT_S, Nodes
+from bench.harness.contenders import Contender
+from bench.harness.nodes import TIMEOUT_S, Nodes
 from ottla import client
 
 

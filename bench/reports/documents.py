@@ -7,13 +7,10 @@ from itertools import groupby
 from pathlib import Path
 from textwrap import fill
 
-from bench import sizing
-from bench.before import without_before
-from bench.chart import Bar, chart
-from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, rounded
-from bench.highlights import ENGLISH, MEMORY, SPANISH, START, found
-from bench.nodes import ROOT
-from bench.results import (
+from bench.harness.before import without_before
+from bench.harness.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, rounded
+from bench.harness.nodes import ROOT
+from bench.harness.results import (
     KAFKA,
     OURS,
     PEERS,
@@ -25,7 +22,10 @@ from bench.results import (
     main_figures,
     titles_of,
 )
-from bench.standings import NOISE, standings
+from bench.reports import sizing
+from bench.reports.chart import Bar, chart
+from bench.reports.highlights import ENGLISH, MEMORY, SPANISH, START, found
+from bench.reports.standings import NOISE, standings
 from ottla import KAFKA_VERSION
 
 _MARKED_SECTION = re.compile(r"(<!-- make bench -->).*?(?=<!-- end -->)", re.DOTALL)

@@ -6,8 +6,8 @@ from contextlib import closing
 
 import pytest
 from bench.aging.scenario import OPERATIONS, SIZES_MB, measure_all
-from bench.contenders import Contender
-from bench.figures import LOOP_PAUSE, PEAK_MEMORY, WRITE_WAIT, Figures
+from bench.harness.contenders import Contender
+from bench.harness.figures import LOOP_PAUSE, PEAK_MEMORY, WRITE_WAIT, Figures
 
 pytestmark = [
     pytest.mark.slow,

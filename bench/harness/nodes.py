@@ -11,12 +11,12 @@ from itertools import count
 from pathlib import Path
 from typing import NamedTuple, Self
 
+from tests.support.frames import commit_error, commit_frame, produce_error, produce_frame
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.waiting import wait_until
 
-from bench.client import BlockingClient
-from bench.figures import CPU_TIME, TIME, Figures
-from bench.frames import commit_error, commit_frame, produce_error, produce_frame
+from bench.harness.figures import CPU_TIME, TIME, Figures
+from bench.loads.client import BlockingClient
 from ottla.protocol.wire.messages.create_topics_request import (
     CreatableReplicaAssignment,
     CreatableTopic,
@@ -30,7 +30,7 @@ TIMEOUT_S = 120
 POLL_S = 0.002
 """The polling interval. It is short because it adds to the measured times."""
 
-ROOT = Path(__file__).parent.parent
+ROOT = Path(__file__).parents[2]
 _NO_CONFIGS: Mapping[str, str] = {}
 _CLOSING_S = 300
 _names = count()

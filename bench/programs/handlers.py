@@ -1,9 +1,9 @@
 """A consumer process that decodes JSON records into objects and passes them to a handler.
 
-Run as `python -m bench.handlers LIBRARY STYLE BOOTSTRAP TOPIC COUNT DATABASE`. STYLE is `async`, `blocking`,
-`loop` or `batches`. The last two receive a list of records. The handler runs one INSERT per record, or one
-per list with `batches`. DATABASE is a PostgreSQL connection string. If it is empty, the handler only counts.
-The output format is the same as for `bench.python_client`.
+Run as `python -m bench.programs.handlers LIBRARY STYLE BOOTSTRAP TOPIC COUNT DATABASE`. STYLE is `async`,
+`blocking`, `loop` or `batches`. The last two receive a list of records. The handler runs one INSERT per
+record, or one per list with `batches`. DATABASE is a PostgreSQL connection string. If it is empty, the
+handler only counts. The output format is the same as for `bench.programs.python_client`.
 
 Each consumer is the only member of a new group, and commits offsets only after handling their records.
 """
@@ -22,7 +22,7 @@ import confluent_kafka
 import msgspec
 import psycopg
 
-from bench.readings import SQL_TYPES, Reading
+from bench.programs.readings import SQL_TYPES, Reading
 
 BATCH_SIZE = 500
 _LOOP_SIZE = 100

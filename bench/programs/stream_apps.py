@@ -1,13 +1,13 @@
 """A stream-processing application that runs in its own process until it is killed.
 
-Run as `python -m bench.stream_apps LIBRARY STEP BOOTSTRAP NAME DIRECTORY`. The application reads the topic
-NAME, whose keys and values are strings, and writes to the topic `NAME-out`. STEP is one of:
+Run as `python -m bench.programs.stream_apps LIBRARY STEP BOOTSTRAP NAME DIRECTORY`. The application reads the
+topic NAME, whose keys and values are strings, and writes to the topic `NAME-out`. STEP is one of:
 
 - `map`: a stateless change to each value.
 - `count`: a count per key.
 - `windows`: a count per key and minute.
 - `join`: a join with the table `NAME-table`.
-- `means`: reads JSON (`bench.readings`), and writes the final mean pulse per ward and minute.
+- `means`: reads JSON (`bench.programs.readings`), and writes the final mean pulse per ward and minute.
 - `defaults`: a count with each library's default settings.
 - `latest` (Ottla and Java only): a table of each key's latest value.
 - `cached` (Ottla and Java only): `count` with a 10 MB record cache.
@@ -27,7 +27,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from bench.readings import Reading
+from bench.programs.readings import Reading
 
 
 def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any) -> None:

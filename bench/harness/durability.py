@@ -6,10 +6,10 @@ from dataclasses import replace
 from typing import Any
 
 from bench.cases.case import Case
-from bench.contenders import Contender
-from bench.figures import Figures
-from bench.nodes import Nodes
-from bench.results import WITH_FSYNC, WITHOUT_FSYNC
+from bench.harness.contenders import Contender
+from bench.harness.figures import Figures
+from bench.harness.nodes import Nodes
+from bench.harness.results import WITH_FSYNC, WITHOUT_FSYNC
 from ottla import client
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from bench.results import Row, main_figures
+from bench.harness.results import Row, main_figures
 from bench.sections import WORKS
 
 NOISE = 1.1

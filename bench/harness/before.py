@@ -6,11 +6,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from bench.contenders import BUILT, Contender
-from bench.figures import shown
-from bench.nodes import ROOT
-from bench.results import OURS, Row, main_figures
-from bench.standings import NOISE
+from bench.harness.contenders import BUILT, Contender
+from bench.harness.figures import shown
+from bench.harness.nodes import ROOT
+from bench.harness.results import OURS, Row, main_figures
+from bench.reports.standings import NOISE
 
 BEFORE = "Ottla, before"
 

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
-from bench.figures import shown
-from bench.results import OURS, Row, Summary, main_figures, titles_of
+from bench.harness.figures import shown
+from bench.harness.results import OURS, Row, Summary, main_figures, titles_of
 
 _CASE = 64
 _FIGURE = 34

@@ -9,13 +9,13 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any, TypeVar
 
+from tests.support.frames import fetch_frame, produce_frame
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.nodes.our_cluster import OurCluster
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 
-from bench.frames import fetch_frame, produce_frame
-from bench.load import load
-from bench.nodes import ROOT, Nodes
+from bench.harness.nodes import ROOT, Nodes
+from bench.loads.load import load
 from ottla.server.config.defaults import WITHOUT_FSYNC
 
 BUILT = ROOT / "build/bench"
@@ -191,4 +191,4 @@ class ApacheKafka(Contender):
 def build() -> None:
     """Compile the load generator."""
     BUILT.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["cc", "-O2", "-o", str(BUILT / "load"), str(ROOT / "bench/load.c")], check=True)
+    subprocess.run(["cc", "-O2", "-o", str(BUILT / "load"), str(ROOT / "bench/loads/load.c")], check=True)

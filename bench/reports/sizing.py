@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from bench.figures import CPU_PER_COMMIT, CPU_PER_MB, CPU_PER_REQUEST, Figure, rounded
-from bench.results import OURS, Row
+from bench.harness.figures import CPU_PER_COMMIT, CPU_PER_MB, CPU_PER_REQUEST, Figure, rounded
+from bench.harness.results import OURS, Row
 
 _PER_SECOND = {CPU_PER_REQUEST: (1e6, "/s"), CPU_PER_MB: (1e3, "MB/s"), CPU_PER_COMMIT: (1e3, "/s")}
 """For each figure, the number of its time units in a second, and the unit of the resulting rate."""

@@ -3,7 +3,7 @@
 import subprocess
 import tempfile
 
-from bench.figures import (
+from bench.harness.figures import (
     CPU_PER_MB,
     CPU_PER_REQUEST,
     MACHINE_CPU_PER_REQUEST,
@@ -13,7 +13,7 @@ from bench.figures import (
     REQUESTS,
     Figures,
 )
-from bench.nodes import ROOT, Nodes
+from bench.harness.nodes import ROOT, Nodes
 
 
 def load(nodes: Nodes, frame: bytes, connections: int, in_flight: int, seconds: float) -> Figures:

@@ -1,6 +1,7 @@
 """A minimal HL7 sender and receiver, which exchange one message at a time over MLLP.
 
-Run as `python -m bench.mllp send|receive PORT COUNT`. The receiver prints a line once it is listening.
+Run as `python -m bench.programs.mllp send|receive PORT COUNT`. The receiver prints a line once it is
+listening.
 """
 
 import socket

@@ -17,12 +17,12 @@ from pathlib import Path
 from tests.support import postgres
 from tests.support.paths import FRAMEWORKS, ROOT
 
-from bench.before import Before
 from bench.cases.case import BOTH, EVERY_BUILD, Case
-from bench.comparison import Comparison
-from bench.contenders import Contender, build
-from bench.results import FASTSTREAM, KCAT, POSTGRES, QUIX, Results
-from bench.table import table
+from bench.harness.before import Before
+from bench.harness.comparison import Comparison
+from bench.harness.contenders import Contender, build
+from bench.harness.results import FASTSTREAM, KCAT, POSTGRES, QUIX, Results
+from bench.reports.table import table
 from ottla.host.system_calls import raise_open_files_limit
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from statistics import median
 from typing import Any, Self
 
-from bench.figures import LOOP_PAUSE, MACHINE_CPU, P99, P99_RISE, RESIDENT, RESTART, Figure
+from bench.harness.figures import LOOP_PAUSE, MACHINE_CPU, P99, P99_RISE, RESIDENT, RESTART, Figure
 
 OURS = "Ottla"
 KAFKA = "Apache Kafka"

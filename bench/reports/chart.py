@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from html import escape
 from typing import NamedTuple
 
-from bench.figures import rounded
+from bench.harness.figures import rounded
 
 _WIDTH = 760
 _LABELS = 430

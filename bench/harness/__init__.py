@@ -1,0 +1,1 @@
+"""Starts the contenders, runs the cases on them, and collects the results."""

@@ -1,0 +1,1 @@
+"""Lightweight clients that put a load on nodes."""

@@ -1,0 +1,1 @@
+"""The client programs that benchmarks run in their own processes, and their sample records."""

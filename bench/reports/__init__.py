@@ -1,0 +1,1 @@
+"""Turns results into tables, a chart and the text of the documentation."""
