@@ -1,4 +1,8 @@
-"""Describe classes and functions in Markdown, from their signatures, fields and docstrings."""
+"""Describe classes and functions in Markdown, from their signatures, fields and docstrings.
+
+`mkdocstrings` reads the source with `griffe`, which sees only `**settings` in a client's constructor. It also
+renders only on the site, so the reference pages in a checkout would be empty.
+"""
 
 import ast
 import inspect

@@ -1,7 +1,8 @@
 """Parses DER, the encoding used by certificates and key stores (ITU-T X.690).
 
-Unlike `cryptography`, this parser doesn't validate the values' contents. Java and OpenSSL accept certificates
-with malformed values, so nodes have to accept them too.
+Unlike `cryptography`, `pyasn1` and `asn1`, this parser doesn't validate the values' contents. Java and
+OpenSSL accept certificates with malformed values, so nodes have to accept them too. `asn1crypto` has such a
+parser, but hasn't had a release since 2022.
 """
 
 from typing import NamedTuple
