@@ -175,6 +175,9 @@ def _function_problems(module: str, function: ast.FunctionDef | ast.AsyncFunctio
     if isinstance(function, ast.AsyncFunctionDef) and _COROUTINES.get(module) != function.name:
         yield function, "A compiled coroutine isn't a real one. Move it to an interpreted module."
 
+    if _is_handler(module, function) and _runs_in_steps(function):
+        yield function, "The pipeline doesn't recognize a compiled generator. Don't compile this handler."
+
     for closure in _closures(function)[1:]:
         yield closure, "Compiled lambdas keep each other's variables alive. Move one to another function."
 
@@ -189,10 +192,6 @@ def _function_problems(module: str, function: ast.FunctionDef | ast.AsyncFunctio
                         node,
                         f"A compiled variable has one type, and `{name}` has another above. Rename it.",
                     )
-            case ast.Yield() | ast.YieldFrom() if ".requests.apis." in module and _is_handler(
-                module, function
-            ):
-                yield node, "The pipeline doesn't recognize a compiled generator. Don't compile this handler."
 
 
 def _closures(function: ast.FunctionDef | ast.AsyncFunctionDef) -> list[ast.Lambda]:
@@ -214,7 +213,14 @@ def _parameters(function: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda) -
 
 
 def _is_handler(module: str, function: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
-    return function.name == module.rpartition(".")[2]
+    return ".requests.apis." in module and function.name == module.rpartition(".")[2]
+
+
+def _runs_in_steps(function: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
+    return any(
+        isinstance(node, ast.Yield | ast.YieldFrom) or (isinstance(node, ast.Name) and node.id == "Steps")
+        for node in ast.walk(function)
+    )
 
 
 def main() -> int:

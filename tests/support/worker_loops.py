@@ -59,6 +59,9 @@ class _Worker:
             self._interpreted_calls += 1
             return None
 
+        if code.co_name == "<genexpr>" and frame.f_trace:  # a built-in function is resuming it, as in a loop
+            return frame.f_trace
+
         name = _name(code.co_filename, code.co_qualname)
         return None if name in SHORT_LOOPS else partial(self._on_line, name, {})
 

@@ -48,6 +48,12 @@ def test_an_interpreted_module_may_not_inspect_or_copy_other_objects(source: str
     assert problem.startswith("src/ottla/server/requests/forwarding.py:2: ")
 
 
+@pytest.mark.parametrize("rest", [": yield", " -> Steps[Response]: return _in_steps(request)"])
+def test_a_compiled_handler_may_not_run_in_steps(rest: str) -> None:
+    (problem,) = problems("ottla.server.requests.apis.data.fetch", f"def fetch(request){rest}")
+    assert "compiled generator" in problem
+
+
 def test_an_interpreted_class_may_only_inherit_from_a_compiled_class_that_allows_it() -> None:
     source = "from ottla.{} import {name}\nclass Mine({name}[int]): ..."
     assert problems(_INTERPRETED, source.format("protocol.wire.message", name="Message")) == []

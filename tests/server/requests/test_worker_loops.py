@@ -86,10 +86,16 @@ def test_a_worker_never_holds_the_gil_for_a_whole_batch() -> None:
     assert found_loops() == set()
 
 
-def test_a_scan_that_never_calls_interpreted_code_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    "line",
+    ["if allowance.steps < 1: allowance.require(1)", "allowance.require(sum(1 for _ in range(3)) - 2)"],
+)
+def test_a_scan_that_never_calls_interpreted_code_is_caught(
+    monkeypatch: pytest.MonkeyPatch, line: str
+) -> None:
     source = Path(incoming.__file__).read_text(encoding="utf-8")
     planted = {}
-    code = source.replace("allowance.require(1)", "if allowance.steps < 1: allowance.require(1)")
+    code = source.replace("allowance.require(1)", line)
     exec(compile(code, incoming.__file__, "exec"), planted)
     monkeypatch.setattr(incoming, "_check_records", planted["_check_records"])
 
