@@ -14,15 +14,15 @@ from ottla.server.requests.context import RequestContext
 
 
 def permission_check(
-    partitions: Iterable[RequestedPartition], follower: FetchingFollower | None, context: RequestContext
-) -> Callable[[RequestedPartition], bool] | None:
+    authorizer: StandardAuthorizer,
+    partitions: Iterable[RequestedPartition],
+    follower: FetchingFollower | None,
+    context: RequestContext,
+) -> Callable[[RequestedPartition], bool]:
     """Return a function that checks whether the client may currently read a partition.
 
-    Return None if the node has no authorizer. The caller must have just authorized a follower.
+    The caller must have just authorized a follower.
     """
-    authorizer = context.authorizer
-    if authorizer is None:
-        return None
     if follower is not None:
         return _FollowerPermission(authorizer, context).may_read
     return _ConsumerPermissions(partitions, authorizer, context).may_read

@@ -151,13 +151,17 @@ def _read(
     respond: Callable[[list[FetchResult]], _Response],
 ) -> _Response | Deferred[_Response]:
     """Read `partitions` or the session's due partitions, and respond once there are enough records."""
+    may_read = None
+    if context.authorizer is not None:
+        may_read = permission_check(context.authorizer, partitions, params.follower, context)
+
     fetch = PendingFetch(
         context.broker.partitions,
         context.deadlines,
         partitions,
         params,
         session,
-        may_read=permission_check(partitions, params.follower, context),
+        may_read=may_read,
         memory=context.response_memory,
     )
 
