@@ -22,6 +22,7 @@ from ottla.sim.loop import SimLoop
 
 SHORT_LOOPS = {
     "primitives.Reader._long_varint": "a varint has at most five bytes",
+    "primitives.put_unsigned_varint": "a varint has at most ten bytes",
     "varints._read": "a varint has at most ten bytes",
     "record_scan.RecordScan.advance": "one call scans a few thousand records and headers",
     "produce_response.ProduceResponse.count_errors": "one addition per element of the request",
