@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from ottla.connect import ConnectError
+from ottla.connect.connectors.folder.source import FolderSource
 from ottla.schemas.hl7.json_form import from_json
 from tests.connect.connectors.folder.test_source import AT_ONCE, TOLERANT, values, watching
 from tests.connect.connectors.folder.test_versions import store_old_offset
@@ -242,6 +243,26 @@ def test_a_change_of_letter_case_is_noticed_when_the_columns_change_too(header: 
         (tmp_path / "c").write_text(f"{header}\n{header}\n")
         with pytest.raises(ConnectError, match=r"/c: .*letter case"):
             values(source)
+
+
+def test_the_offsets_of_a_csv_source_can_be_copied_to_another_connector(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("id,name\n1,Ana\n")
+    with watching(tmp_path, format="csv") as source:
+        values(source)
+        offsets = source.offsets()
+
+    assert len(offsets) == 2, "the file and its header"
+    for partition, offset in offsets:
+        FolderSource(folder=tmp_path, topic="t", format="csv").check_offset(partition, offset)
+
+
+@pytest.mark.parametrize(
+    "offset",
+    [{}, {"names": 1}, {"names": "id"}, {"names": "[1]"}, {"filename": "a", "position": 0, "checksum": 0}],
+)
+def test_a_malformed_offset_for_the_headers_is_rejected(offset: dict[str, Any], tmp_path: Path) -> None:
+    with pytest.raises(ConnectError, match="To forget the headers, delete their offset"):
+        FolderSource(folder=tmp_path, topic="t", format="csv").check_offset({"csv": "headers"}, offset)
 
 
 def test_different_tables_may_spell_a_shared_name_differently(tmp_path: Path) -> None:

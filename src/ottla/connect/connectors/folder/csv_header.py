@@ -5,6 +5,8 @@ from collections.abc import Sequence
 from itertools import takewhile
 from typing import Final
 
+import msgspec
+
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
 from ottla.connect.connectors.folder.formats import BLANKS
@@ -26,7 +28,7 @@ class Spellings:
 
     def __init__(self, offset: Position | None) -> None:
         self.offset = offset
-        self._headers = [frozenset(names) for names in json.loads(offset["names"])] if offset else []
+        self._headers = [] if offset is None else stored_headers(offset)
 
     def check(self, names: Sequence[str]) -> None:
         """Raise ConnectError if an earlier header of the same table had a name in another letter case."""
@@ -41,6 +43,17 @@ class Spellings:
             )
         self._headers = [*self._headers, header][-_HEADERS_MAX:]
         self.offset = {"names": json.dumps([sorted(header) for header in self._headers])}
+
+
+def stored_headers(offset: Position) -> list[frozenset[str]]:
+    """Return the headers in an offset of `Spellings`. Raises ConnectError if it is malformed."""
+    try:
+        return msgspec.json.decode(str(offset.get("names")), type=list[frozenset[str]])
+    except msgspec.DecodeError:
+        raise ConnectError(
+            "The offset of the CSV headers needs a JSON list of headers in the field names. To forget the "
+            "headers, delete their offset."
+        ) from None
 
 
 def is_too_narrow(header: list[str], rows: Rows) -> bool:

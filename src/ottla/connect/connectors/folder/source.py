@@ -14,7 +14,7 @@ from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.connectors.folder.csv_format import Csv
-from ottla.connect.connectors.folder.csv_header import SPELLINGS_PARTITION, Spellings
+from ottla.connect.connectors.folder.csv_header import SPELLINGS_PARTITION, Spellings, stored_headers
 from ottla.connect.connectors.folder.delivery import Delivery, Parsed
 from ottla.connect.connectors.folder.file_kinds import START_BYTES, check_kind, is_system_file, is_temporary
 from ottla.connect.connectors.folder.formats import SKIP, STRING, JsonLines, Lines
@@ -165,6 +165,10 @@ class FolderSource(Source, PatientKey):
         return records
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
+        if partition == SPELLINGS_PARTITION:
+            stored_headers(offset)
+            return
+
         required = {"filename": str, "position": int, "checksum": int}
         types = dict.fromkeys(OPTIONAL_NUMBERS & offset.keys(), int) | required
         if partition is None or any(type(offset.get(key)) is not expected for key, expected in types.items()):
