@@ -108,7 +108,7 @@ def name_of(resource: elsewhere.Resource) -> str:
 """,
         "inlines this from ottla.protocol.authorization",
     ),
-    "ottla.server.core.log.incoming": (
+    "ottla.server.core.log.batches.incoming": (
         """
 def largest(scan: RecordScan) -> int:
     return 2**63 + scan._delta_max

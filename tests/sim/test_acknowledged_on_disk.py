@@ -92,6 +92,7 @@ def test_every_acknowledged_record_is_on_disk_and_survives_a_power_cut(seed: int
     assert not lost_records(seed, acks)
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("acks", [1, -1])
 def test_a_fast_path_that_does_not_wait_is_caught(acks: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RepeatedProduce, "_must_wait", lambda _: False)

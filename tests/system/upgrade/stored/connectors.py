@@ -44,7 +44,8 @@ def start_worker(site: Site, group: str) -> WorkerProcess:
 
 def offsets_of(worker: WorkerProcess, name: str, field: str) -> list[object]:
     status, body = worker.request("GET", f"/connectors/{name}/offsets")
-    return [entry["offset"][field] for entry in body["offsets"]] if status == 200 else []
+    offsets = [entry["offset"] for entry in body["offsets"]] if status == 200 else []
+    return [offset[field] for offset in offsets if field in offset]  # a CSV source also stores its headers
 
 
 def _configs(worker: WorkerProcess) -> dict[str, object]:
