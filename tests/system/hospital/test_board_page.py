@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.support.waiting import wait_until
-from tests.system.console.browser import chromium, new_page
+from tests.system.console.browser import check_page, chromium, new_page
 from tests.system.hospital.running import EXAMPLE
 
 pytestmark = pytest.mark.needs("chromium")
@@ -71,8 +71,10 @@ def test_no_signal_leaves_a_bed_when_its_pulse_returns(page, beds):
 def test_the_board_does_not_claim_to_have_no_alerts_while_no_pulse_arrives(page, beds):
     for bed in beds:
         bed["pulses"] = [{"at_ms": 1_000, "per_minute": 70}]
+    beds[0]["timeline"] = [{"at_ms": 30_000, "kind": "no signal", "text": "No signal"}]
     expect(page.locator("#status")).to_have_text("No pulses are arriving. Alerts are not up to date.")
     expect(page.locator("body")).to_have_class("stale")
+    check_page(page, "board-stale")
 
 
 def test_a_late_confirmation_appears_under_its_own_patient(page, requests):
