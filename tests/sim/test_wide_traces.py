@@ -85,7 +85,7 @@ module.{function} = {replacement}
 
 _WITH_NESTED_FUNCTION = """
 def _verify_and_append(
-    request: ProduceRequest, context: RequestContext, checked: PrevalidationResults
+    request: ProduceRequest, context: RequestContext, checked: PrevalidationResults | None
 ) -> _Result:
     def append() -> _Result:
         _transactional_partitions(request, context)
