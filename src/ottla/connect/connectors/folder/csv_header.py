@@ -51,8 +51,8 @@ def stored_headers(offset: Position) -> list[frozenset[str]]:
         return msgspec.json.decode(str(offset.get("names")), type=list[frozenset[str]])
     except msgspec.DecodeError:
         raise ConnectError(
-            "The offset of the CSV headers needs a JSON list of headers in the field names. To forget the "
-            "headers, delete their offset."
+            "The offset of the CSV headers is malformed. Copy it unchanged from the other connector. To "
+            "forget the headers, delete their offset."
         ) from None
 
 
