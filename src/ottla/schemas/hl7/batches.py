@@ -1,6 +1,7 @@
 """Splits a file or frame into messages, with or without the batch segments FHS, BHS, BTS and FTS."""
 
 import re
+from codecs import BOM_UTF8
 from collections.abc import Iterable
 from itertools import pairwise, takewhile
 from typing import Final
@@ -15,8 +16,7 @@ _BOUNDARY: Final = re.compile(
 """Matches a header with its delimiters or a trailer with its count, but not text like `FHS: 140 bpm`."""
 _JOINED: Final = "A line contains the start of another message. End each message with a carriage return."
 _ENVELOPE: Final = re.compile(rb"(?:\xef\xbb\xbf)?(?:(?:FHS|BHS|BTS|FTS)(?:[^\w \r\n][^\r\n]*)?)?")
-_MESSAGE_START: Final = re.compile(rb"(?:\xef\xbb\xbf)?MSH")
-_COUNT: Final = re.compile(rb"(?:\xef\xbb\xbf)?BTS[^\w\s](\d{1,10})(?!\d)")
+_COUNT: Final = re.compile(rb"(?:\xef\xbb\xbf)?([BF]TS)[^\w\s](\d{1,10})(?!\d)")
 PADDING: Final = b"\r\n \t\0\x1a\x0b\x1c"
 
 
@@ -35,7 +35,7 @@ def is_batch(data: bytes) -> bool:
 
 
 def count_error(envelope: bytes, earlier: Iterable[bytes]) -> Hl7Error | None:
-    """Return an error if `envelope` is a BTS segment that counts more messages than its batch has.
+    """Return an error if `envelope` is a trailer that counts more messages or batches than precede it.
 
     Args:
         earlier: The first bytes after each earlier boundary, nearest first.
@@ -43,20 +43,44 @@ def count_error(envelope: bytes, earlier: Iterable[bytes]) -> Hl7Error | None:
     if (trailer := _COUNT.match(envelope)) is None:
         return None
 
-    expected = int(trailer[1])
-    found = sum(1 for _ in takewhile(_MESSAGE_START.match, earlier))
-    if found >= expected:
-        return None
-    return Hl7Error(
-        f"BTS-1 counts {expected} messages, but the batch has {found}. Send the missing ones.",
-        SEGMENT_SEQUENCE_ERROR,
-    )
+    expected = int(trailer[2])
+    names = (start.removeprefix(BOM_UTF8)[:3] for start in earlier)
+    if trailer[1] == b"BTS":
+        found = sum(1 for _ in takewhile(b"MSH".__eq__, names))
+        text = f"BTS-1 counts {expected} messages, but the batch has {found}."
+    else:
+        found = _count_batches(names, expected)
+        text = f"FTS-1 counts {expected} batches, but the file has {found}."
+    return Hl7Error(f"{text} Send the missing ones.", SEGMENT_SEQUENCE_ERROR) if found < expected else None
+
+
+def _count_batches(names: Iterable[bytes], enough: int) -> int:
+    """Count a file's batches from its end, and stop early once there are `enough`.
+
+    BHS and BTS are both optional. So a message that neither of them delimits may be a batch by itself, and a
+    file without any segments has one empty batch.
+    """
+    count = undelimited = 0
+    has_trailer = False
+    for name in names:
+        if name in (b"FHS", b"FTS") or max(count, 1) >= enough:
+            break
+        if name == b"BTS":
+            count += undelimited + 1
+        elif not has_trailer:
+            count += name == b"BHS"
+            undelimited += name == b"MSH"
+
+        if name in (b"BHS", b"BTS"):
+            undelimited = 0
+            has_trailer = name == b"BTS"
+    return max(count + undelimited, 1)
 
 
 def split_messages(data: bytes) -> list[tuple[bytes, Hl7Error | None]]:
     """Split the data into messages. A lone message keeps any blank lines that precede it.
 
-    A trailer that reveals missing messages is returned too, with its error.
+    A trailer that reveals missing messages or batches is returned too, with its error.
     """
     pieces = [data[start:end] for start, end in pairwise([0, *boundaries(data + b"\r"), len(data)])]
     messages: list[tuple[bytes, Hl7Error | None]] = []

@@ -20,6 +20,9 @@ _PATH: Final = re.compile(
     r"(?:(?:\[([1-9]\d*|\*)\])?(?:\.([1-9]\d*))?(?:\.([1-9]\d*))?|(\.\*))"
 )
 _NAME: Final = re.compile("[A-Z][A-Z0-9]{2}")
+_PREAMBLE: Final = ("SFT", "UAC", "ARV")
+_OPENING_SEGMENTS: Final = ("EVN", "PID", "SCH", "MFI", "MSA", "QPD", "QRD")
+"""Segments that begin a message's content, so the segments after them don't depend on earlier ones."""
 _LINE_END: Final = re.compile(f"([\r\n][{BLANKS}]*)")
 
 
@@ -146,6 +149,16 @@ class Message:
                 "Continuation with ADD or DSC is not supported. Send the whole message.",
                 SEGMENT_SEQUENCE_ERROR,
             )
+
+        # Some senders put other values in MSH-14, so accept a message that begins like a whole one.
+        if self.header.field(14).strip() not in ("", '""'):
+            names = (segment.fields[0] for segment in self.segments[1:])
+            first = next((name for name in names if name not in _PREAMBLE and name[0] != "Z"), None)
+            if first not in _OPENING_SEGMENTS:
+                raise Hl7Error(
+                    "MSH-14 marks a fragment, which is not supported. Send the whole message.",
+                    SEGMENT_SEQUENCE_ERROR,
+                )
 
     def has_other_parts(self, path: str) -> bool:
         """Return whether `get` leaves out a value, although the path doesn't name a component."""

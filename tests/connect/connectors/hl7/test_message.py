@@ -25,7 +25,9 @@ from tests.schemas.hl7_samples import ANY_BYTES, ODD, admission
 @given(ANY_BYTES)
 @settings(max_examples=50)
 def test_any_bytes_can_be_acknowledged(data: bytes) -> None:
-    answer = acknowledge(parse_partial_header(data), "AR", Hl7Error("No."), time="2026", control_id="1")
+    answer = acknowledge(
+        parse_partial_header(data), "AR", Hl7Error("No."), mode="both", time="2026", control_id="1"
+    )
     assert (read := read_acknowledgement(answer)) is not None
     assert read.code == "AR"
 

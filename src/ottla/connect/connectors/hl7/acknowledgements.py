@@ -5,6 +5,8 @@ from collections.abc import Iterator
 from typing import Final, Literal, NamedTuple
 
 from ottla.connect.api.errors import RejectedByReceiver
+from ottla.connect.connectors.hl7.frames import COMMIT_NAK
+from ottla.connect.connectors.hl7.sequence_numbers import expected_number
 from ottla.schemas.hl7.delimiters import STANDARD
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message, Segment
@@ -65,13 +67,18 @@ def parse_partial_header(data: bytes) -> Message:
         return _UNKNOWN
 
 
+def is_enhanced(message: Message, mode: Mode) -> bool:
+    """Return whether MSH-15 and MSH-16 decide which acknowledgements the sender receives."""
+    return mode != "original" and any(message.header.field(number) in _CONDITIONS for number in (15, 16))
+
+
 def codes_for(message: Message, mode: Mode, *, is_accepted: bool) -> list[str]:
     """Return the acknowledgement codes that the sender requested in MSH-15 and MSH-16."""
     accept = message.header.field(15)
     application = message.header.field(16)
     # AR and CR are for an unsupported kind of message, and AR also for an outage, so senders often retry it.
     commit_code, application_code = ("CA", "AA") if is_accepted else ("CE", "AE")
-    if mode == "original" or (accept not in _CONDITIONS and application not in _CONDITIONS):
+    if not is_enhanced(message, mode):
         return [application_code]
 
     unwanted = ("NE", "ER" if is_accepted else "SU")
@@ -79,7 +86,9 @@ def codes_for(message: Message, mode: Mode, *, is_accepted: bool) -> list[str]:
     return codes if mode == "both" and is_accepted and application in _CONDITIONS else codes[:1]
 
 
-def acknowledge(message: Message, code: str, error: Hl7Error | None, *, time: str, control_id: str) -> bytes:
+def acknowledge(
+    message: Message, code: str, error: Hl7Error | None, *, mode: Mode, time: str, control_id: str
+) -> bytes:
     """Return an acknowledgement that uses the same delimiters and character set as the message."""
     field = message.header.field
     delimiters = message.delimiters
@@ -90,17 +99,28 @@ def acknowledge(message: Message, code: str, error: Hl7Error | None, *, time: st
     is_old = version.startswith(("2.1", "2.2", "2.3", "2.4"))
     type_ = join(["ACK", event] if is_old else ["ACK", event, "ACK"]) if event else "ACK"
     header = ["MSH", field(1), field(2), field(5), field(6), field(3), field(4), time, "", type_, control_id]
-    header += [field(11) or "P", version, *([""] * 5 + [field(18)] if field(18) else [])]
-    segments = [header, ["MSA", code, field(10)]]
+    # In enhanced mode, AA and AE start a new exchange. Without NE, the sender would acknowledge them in turn.
+    wanted = "NE" if code.startswith("A") and is_enhanced(message, mode) else ""
+    header += [field(11) or "P", version, "", "", wanted, wanted, "", field(18)]
+
+    text = delimiters.escape(str(error)) if error is not None and delimiters.escape_character else ""
+    summary = text[:80].rpartition(" ")[0] if len(text) > 80 else text
+    result = ["MSA", code, field(10), summary, expected_number(message)]
+    segments = [_trimmed(header, 13), _trimmed(result, 3)]
 
     if error is not None:
-        text = delimiters.escape(str(error)) if delimiters.escape_character else ""
-        segments[1].append(text[:80].rpartition(" ")[0] if len(text) > 80 else text)
         condition = join([str(error.code), "", "HL70357"])
         location = join(["", "", "", str(error.code)])
         segments.append(["ERR", location] if is_old else ["ERR", "", "", condition, "E", "", "", "", text])
 
     return Message(list(map(Segment, segments)), delimiters, message.encoding).to_bytes()
+
+
+def _trimmed(fields: list[str], required_count: int) -> list[str]:
+    """Return the fields without the optional empty ones at the end."""
+    while len(fields) > required_count and not fields[-1]:
+        fields = fields[:-1]
+    return fields
 
 
 def acknowledge_batch(batch: bytes, acks: list[bytes]) -> bytes:
@@ -116,6 +136,9 @@ def acknowledge_batch(batch: bytes, acks: list[bytes]) -> bytes:
 
 def read_acknowledgement(data: bytes) -> Acknowledgement | None:
     """Parse an acknowledgement, or return None if the data is not one. Tolerates encoding errors."""
+    if data == COMMIT_NAK:  # the receiver couldn't store the message, which is what CE means
+        return Acknowledgement("CE", "", "", data)
+
     header = parse_partial_header(data)
     separator = re.escape(header.delimiters.field.encode())
     lines = re.findall(rb"(?<![^\r\n])(?:MSA|ERR)%b[^\r\n]*" % separator, data)

@@ -1,7 +1,8 @@
 """The transformation that converts an HL7 message to a row."""
 
 import re
-from datetime import UTC, date
+from contextlib import suppress
+from datetime import UTC, date, datetime
 from typing import Final
 
 from ottla import __version__
@@ -94,7 +95,7 @@ class ExtractHl7Fields(Transformation):
                     f"first. Write {_REPETITION.sub('', path)}.* for all of them, or {path}.1 for the first."
                 )
 
-        row = {name: self._convert(name, message.get(path)) for name, path in self._paths.items()}
+        row = {name: self._convert(message, name) for name, path in self._paths.items()}
         return record.replace(value=row, value_schema=self._schema)
 
     def _is_time_with_precision(self, message: Message, name: str) -> bool:
@@ -102,13 +103,24 @@ class ExtractHl7Fields(Transformation):
         is_time = name in self.timestamps or name in self.dates
         return is_time and message.get(f"{self._paths[name]}.2") in _PRECISIONS
 
-    def _convert(self, name: str, text: str) -> str | date | None:
+    def _instant(self, message: Message, moment: datetime) -> datetime:
+        """Add the zone to a time that lacks one. In a repeated hour, MSH-7's offset picks the occurrence."""
+        instant = self._zone.instant(moment)
+        if moment.tzinfo is None and self._zone.is_repeated(moment):
+            second = instant.replace(fold=1)
+            with suppress(ValueError):
+                if parse_dtm(message.get("MSH-7")).utcoffset() == second.utcoffset():
+                    return second
+        return instant
+
+    def _convert(self, message: Message, name: str) -> str | date | None:
+        text = message.get(self._paths[name])
         if text in ("", '""'):
             return None
 
         try:
             if name in self.timestamps:
-                return self._zone.instant(parse_dtm(text)).astimezone(UTC)
+                return self._instant(message, parse_dtm(text)).astimezone(UTC)
             return parse_dtm(text).date() if name in self.dates else text
         except InvalidValue as error:
             raise error.within(name) from None

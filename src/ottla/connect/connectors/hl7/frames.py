@@ -5,6 +5,9 @@ from typing import Final, NamedTuple
 
 from ottla.schemas.hl7.errors import SEGMENT_SEQUENCE_ERROR, VALUE_TOO_LONG, Hl7Error
 
+COMMIT_ACK: Final = b"\x06"
+COMMIT_NAK: Final = b"\x15"
+"""In MLLP release 2, a frame with one of these two bytes reports whether the previous frame was stored."""
 _START: Final = b"\x0b"
 _MARK: Final = re.compile(b"\x0b(?=MSH)|\x1c[\r\n]")
 """Matches frame boundaries.
@@ -26,8 +29,7 @@ class Frame(NamedTuple):
     data: bytes
     error: Hl7Error | None = None
     is_stray: bool = False
-    """Whether the bytes arrived between two frames, in which case the sender isn't expecting an
-    acknowledgement."""
+    """Whether the sender expects no acknowledgement, as for bytes that arrive between two frames."""
 
 
 def encode_frame(data: bytes) -> bytes:

@@ -12,10 +12,11 @@ from contextlib import suppress
 from typing import Final
 
 from ottla.connect.connectors.hl7.connection import Connection
-from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
+from ottla.connect.connectors.hl7.frames import COMMIT_ACK, COMMIT_NAK, Frame, FrameDecoder
 from ottla.schemas.hl7.errors import Hl7Error
 
 _READ_AHEAD_BYTES: Final = 2**20
+_RELEASE_2: Final = "The sender uses MLLP release 2, which isn't supported. Switch it to release 1."
 
 
 class _Reader(asyncio.StreamReader):
@@ -51,6 +52,9 @@ class Inbound(Connection):
         # Stop as soon as the data isn't MLLP: a malicious web page could embed a frame in an HTTP request.
         with suppress(Hl7Error, TimeoutError):
             if frame := await self.receive(pause_s_max):
+                if frame.data in (COMMIT_ACK, COMMIT_NAK):
+                    # The sender would confirm our rejection with another such frame, and so on forever.
+                    return Frame(frame.data, Hl7Error(_RELEASE_2), is_stray=True)
                 return frame
         self._has_ended = True
         return self._decoder.rest()

@@ -8,12 +8,14 @@ from typing import Any, Final, NamedTuple
 from ottla.connect.api.errors import DataError
 from ottla.connect.connectors.hl7.acknowledgements import Acknowledgement, read_acknowledgement
 from ottla.connect.connectors.hl7.connection import Connection
+from ottla.connect.connectors.hl7.frames import COMMIT_ACK
 from ottla.schemas.hl7.errors import Hl7Error
 
 _IDS_MAX: Final = 100_000
 _UNDECIDED_BYTES_MAX: Final = 2**24
 _LAST_RESPONSES_S: Final = 1
 _ADVICE: Final = "If the receiver always behaves this way, change ack.mode"
+_RELEASE_2: Final = "responded in MLLP release 2, which isn't supported. Switch it to release 1"
 _log = logging.getLogger("ottla.connect")
 
 
@@ -95,6 +97,10 @@ class Session:
             while frame := await self._connection.receive():
                 if frame.is_stray and frame.error:
                     raise frame.error
+                if frame.data == COMMIT_ACK:  # it names no message, but an HL7 acknowledgement may follow
+                    self.problem = _RELEASE_2
+                    continue
+
                 ack = read_acknowledgement(frame.data)
                 if ack is not None and self._match(ack):
                     continue
@@ -105,7 +111,8 @@ class Session:
                     _log.warning(text, self._connection.peer, ack.code)
                     if not ack.control_id:
                         return  # reconnect, so that the next rejection can't be for an earlier message
-            self.problem = "closed the connection before acknowledging the message"
+            if self.problem != _RELEASE_2:
+                self.problem = "closed the connection before acknowledging the message"
         except OSError:
             self.problem = "dropped the connection"
         except Hl7Error:

@@ -29,6 +29,7 @@ from ottla.connect.connectors.hl7.duplicates import DuplicateDetector, digest_of
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
 from ottla.connect.connectors.hl7.inbound import Inbound, inbound_protocol
 from ottla.connect.connectors.hl7.patient_key import PatientKey
+from ottla.connect.connectors.hl7.sequence_numbers import is_link_message
 from ottla.connect.connectors.hl7.type_header import type_header
 from ottla.connect.connectors.tls_config import ACCESS_KEYS, JAVA_TLS_KEYS, TlsServerConfig
 from ottla.schemas.hl7.batches import is_batch, parse_single, split_messages
@@ -297,7 +298,8 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             else:
                 async with self._reading_large:  # one at a time: the JSON can be 100 times larger
                     message, record = await asyncio.to_thread(self._read, data)
-            await self._write_once(record, digest_of(data))
+            if not is_link_message(message):
+                await self._write_once(record, digest_of(data))
         except Hl7Error as parse_error:
             # Drop the traceback, to avoid a reference cycle that retains `data`.
             return await self._store(data, parse_error.with_traceback(None))
@@ -338,7 +340,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     def _acknowledgements(self, message: Message, error: Hl7Error | None) -> list[bytes]:
         time = datetime.fromtimestamp(wall_ms() // 1000, UTC).strftime("%Y%m%d%H%M%S+0000")
         return [
-            acknowledge(message, code, error, time=time, control_id=token_hex(10))
+            acknowledge(message, code, error, mode=self.ack_mode, time=time, control_id=token_hex(10))
             for code in codes_for(message, self.ack_mode, is_accepted=error is None)
         ]
 
