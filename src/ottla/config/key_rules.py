@@ -41,6 +41,11 @@ def refused(reason: str, *keys: str) -> dict[str, str]:
     return dict.fromkeys(keys, reason)
 
 
+def renamed(current_names: Mapping[str, str]) -> dict[str, str]:
+    """Return rules that reject each former name of a setting."""
+    return {former: f"Use {current} instead." for former, current in current_names.items()}
+
+
 def prefixed(rules: Mapping[str, Accepted | str], *prefixes: str) -> KeyRules:
     return {prefix + key: rule for prefix in prefixes for key, rule in rules.items()}
 

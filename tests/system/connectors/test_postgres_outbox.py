@@ -33,6 +33,7 @@ KEYS = {
 (RECOVERY,) = (
     block.text for block in blocks(ROOT / "docs/connectors/cdc-recovery.md") if "test_decoding" in block.text
 )
+DELETED = r"rows of the outbox public\.outbox were deleted before"
 STOPPED = r"public\.outbox .* outside the publication"
 
 
@@ -195,6 +196,57 @@ def test_an_outbox_that_is_found_before_its_first_event_is_published(database: D
         wait_for_warning(source, "has replaced")
         emit(database, 2)
         expect(source, 2)
+
+
+def interrupted_in_snapshot(database: Database) -> SourceDriver:
+    """Return a source whose snapshot has sent the event 1, but not yet 2 and 3."""
+    database.execute(OUTBOX)
+    emit(database, 1, 2, 3, keeps_rows=True)
+    source = capture(database, **KEYS)
+    expect(source, 1)
+    source.restart()
+    return source
+
+
+def test_capture_stops_if_a_row_is_deleted_before_an_interrupted_snapshot_reads_it(
+    database: Database,
+) -> None:
+    with interrupted_in_snapshot(database) as source:
+        database.execute("delete from outbox where id = 2")
+        expect(source, 3)
+        emit(database, 4)
+        with pytest.raises(ConnectError, match=DELETED):
+            source.read(1)
+
+        request(source, "dismiss", "public.outbox")
+        source.restart()
+        expect(source, 4)
+
+
+def test_capture_stops_if_an_insert_that_it_left_to_the_snapshot_is_deleted(database: Database) -> None:
+    with interrupted_in_snapshot(database) as source:
+        emit(database, 4, keeps_rows=True)
+        expect(source, 2)
+        source.restart()
+        database.execute("delete from outbox where id = 4")
+        expect(source, 3)
+        with pytest.raises(ConnectError, match=DELETED):
+            source.read(1)
+
+
+def test_deleting_rows_whose_events_were_sent_does_not_stop_an_interrupted_snapshot(
+    database: Database,
+) -> None:
+    with interrupted_in_snapshot(database) as source:
+        emit(database, 4, 5, keeps_rows=True)
+        emit(database, 0, 6)
+        database.execute("delete from outbox where id in (1, 4, 5)")
+        expect(source, 4)
+        source.restart()  # between an insert and its delete
+        expect(source, 5, 0, 6, 2, 3)
+        emit(database, 7)
+        expect(source, 7)
+        assert source.warning is None
 
 
 def test_a_worker_resumes_after_the_recovery(database: Database, tmp_path: Path) -> None:

@@ -22,6 +22,7 @@ from ottla.connect.api.records import SourceRecord
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.database.batch_session import BatchSession
 from ottla.connect.connectors.postgres.inventory.later_snapshots import apply_signal
+from ottla.connect.connectors.postgres.inventory.outboxes import count_unread_event
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 from ottla.connect.connectors.postgres.large_values import lacks_values, with_current_values
 from ottla.connect.connectors.postgres.relations import StreamedTable
@@ -72,6 +73,8 @@ class ChangeHandler:
             change = await with_current_values(await self._queries.get(), table, change, place.xid)
 
         skips_new_row = await self._is_left_to_snapshot(streamed, change, xid=place.xid, progress=progress)
+        if streamed.is_outbox and not skips_new_row and await self._is_unread(streamed, change, progress):
+            progress = count_unread_event(name, change.op, progress)
         operations = _REMOVALS if skips_new_row else _ALL_OPERATIONS
         return self._events.of(table, change, place, progress.offset(), operations), progress
 
@@ -90,3 +93,14 @@ class ChangeHandler:
         if change.op == "c":
             return await self._snapshot.will_read(table, change.new)
         return not await self._snapshot.has_passed(table, change.new)
+
+    async def _is_unread(
+        self, streamed: StreamedTable, change: TableChange, progress: CaptureProgress
+    ) -> bool:
+        """Return whether a change is to a row that its table's first snapshot hasn't reached."""
+        row = change.new or change.old
+        if streamed.is_unread:
+            return True
+        if self._snapshot is None or streamed.table is None or row is None or change.oid in progress.repeated:
+            return False
+        return not await self._snapshot.has_passed(streamed.table, row)

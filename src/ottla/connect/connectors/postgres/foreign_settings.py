@@ -6,7 +6,7 @@ rest, such as tuning options, don't need a rule, because unknown settings are ig
 
 from typing import Final
 
-from ottla.config.key_rules import refused
+from ottla.config.key_rules import refused, renamed
 from ottla.connect.api.java_worker import USE_JAVA
 
 IGNORED: Final = (
@@ -33,7 +33,7 @@ IGNORED: Final = (
     "sourceinfo.struct.maker=io.debezium.connector.postgresql.postgressourceinfostructmaker",
     "openlineage.integration.enabled=false",
 )
-OBSOLETE: Final = {
+_FORMER_NAMES: Final = {
     "database.server.name": "topic.prefix",
     **{f"{kind}.whitelist": f"{kind}.include.list" for kind in ("schema", "table", "column")},
     **{f"{kind}.blacklist": f"{kind}.exclude.list" for kind in ("schema", "table", "column")},
@@ -41,6 +41,7 @@ OBSOLETE: Final = {
     "toasted.value.placeholder": "unavailable.value.placeholder",
 }
 REFUSED: Final = {
+    **renamed(_FORMER_NAMES),
     **refused("For TLS, use database.sslmode and database.sslrootcert.", "*ssl*", "*tls*"),
     **refused(
         "Use column.exclude.list, column.mask.with.N.chars or column.truncate.to.N.chars.",

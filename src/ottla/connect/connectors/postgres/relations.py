@@ -42,6 +42,7 @@ class StreamedTable:
     """Why the table's changes can't be read, even though it is captured."""
     is_unread: bool = False
     """Whether the table is newly captured, in which case a new stream will follow its snapshot."""
+    is_outbox: bool = False
     has_deferrable_key: bool = False
     """Whether two rows can temporarily share a key, until the transaction ends."""
 
@@ -70,6 +71,7 @@ class Relations:
         streamed = self.by_oid.setdefault(relation.oid, StreamedTable(name))
         streamed.name = name
         streamed.is_signal_table |= self._config.is_signal_table(relation.schema, relation.name)
+        streamed.is_outbox = any(column.name in self._config.route_columns for column in relation.columns)
         streamed.table = None
         streamed.refusal = None
 

@@ -9,7 +9,6 @@ from typing import Final
 from ottla import __version__
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.api.obsolete_keys import HasObsoleteKeys
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.snapshot_source import SnapshotRequest, SnapshotSource
 from ottla.connect.connectors.postgres import foreign_settings
@@ -38,7 +37,7 @@ from ottla.connect.connectors.postgres.inventory.column_lists import check_colum
 from ottla.connect.connectors.postgres.inventory.gaps import Gap, format_gap_warning
 from ottla.connect.connectors.postgres.inventory.later_snapshots import plan_snapshot, with_request
 from ottla.connect.connectors.postgres.inventory.outboxes import (
-    MISSED_EVENTS,
+    STOPS,
     check_outboxes,
     describe_stop,
     find_outboxes,
@@ -80,14 +79,13 @@ _BLOCKERS: Final = """
 _log: Final = logging.getLogger("ottla.connect")
 
 
-class PostgresSource(SnapshotSource, HasObsoleteKeys, CaptureConfig):
+class PostgresSource(SnapshotSource, CaptureConfig):
     """Takes a snapshot of PostgreSQL tables, and then captures every insert, update and delete."""
 
     class_name = "io.debezium.connector.postgresql.PostgresConnector"
     plugin_version = __version__
     ignored_keys = foreign_settings.IGNORED
     refused_keys = foreign_settings.REFUSED
-    obsolete_keys = foreign_settings.OBSOLETE
     key_prefixes = MASK_PREFIXES
     can_resume_exactly = True
     poll_interval_ms = 0
@@ -248,7 +246,7 @@ class PostgresSource(SnapshotSource, HasObsoleteKeys, CaptureConfig):
             if self._owes_snapshot and not requests and progress.table_oid is None:
                 progress = with_request(progress, lambda _: True)
             for _, request in requests:
-                kept = [MISSED_EVENTS] if request.action == "snapshot" else []
+                kept = STOPS if request.action == "snapshot" else ()
                 gaps = tuple(
                     gap for gap in progress.gaps if gap.reason in kept or not request.covers(gap.table)
                 )
@@ -321,7 +319,8 @@ class PostgresSource(SnapshotSource, HasObsoleteKeys, CaptureConfig):
         """Fail the task, but not before the offset holds the reason, so that an operator can dismiss it."""
         if (reason := describe_stop(self.task.connector, progress)) is None:
             return
-        if MISSED_EVENTS in str((self.task.stored_offset(self._events.partition) or {}).get("_gaps")):
+        stored = self.task.stored_offset(self._events.partition) or {}
+        if any(stop in stored.get("_gaps", "") for stop in STOPS):
             raise ConnectError(reason)
         await self.task.advance(self._events.partition, progress.offset())
         raise Retry(reason)

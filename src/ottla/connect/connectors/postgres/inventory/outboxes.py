@@ -1,7 +1,12 @@
-"""Stops capture if events were written to an outbox while it was outside the publication.
+"""Stops capture if an outbox has events that it can no longer deliver.
 
-PostgreSQL never sends those events, and no snapshot can read them once their rows are deleted. They only
-survive in the WAL, so a warning would come too late: the slot must stay until an operator has recovered them.
+This happens in two ways:
+
+- The events were written while the outbox was outside the publication, so PostgreSQL never sends them. No
+  snapshot can read them once their rows are deleted. They only survive in the WAL, so a warning would come
+  too late: the slot must stay until an operator has recovered them.
+- A row was left to a snapshot, and was deleted before the snapshot could read it. Sending every insert at
+  once would avoid some of these losses, but new events would then overtake the older ones in the table.
 
 The stop is stored as a gap, which only `dismiss` clears.
 """
@@ -15,8 +20,22 @@ from ottla.connect.connectors.postgres.inventory.inventory import decode
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress
 from ottla.ottla_command import portable_command
 
-MISSED_EVENTS: Final = "it was written outside the publication"
-"""The reason of the gap. Offsets store it, so it must not change."""
+_UNPUBLISHED: Final = "it was written outside the publication"
+_DELETED_UNREAD: Final = "rows were deleted before the snapshot read them"
+STOPS: Final = {
+    _UNPUBLISHED: (
+        "the outbox {table} may have been written outside the publication, and PostgreSQL doesn't send such "
+        'events. Keep the slot, which still holds them, and follow the steps under "Recover the events of a '
+        'recreated outbox" in the CDC guide.'
+    ),
+    _DELETED_UNREAD: (
+        "rows of the outbox {table} were deleted before the snapshot could read them, so their events may "
+        "never have been sent. Compare the topic with the service's own data, and insert the missing events "
+        "again."
+    ),
+}
+"""The explanation for each reason of a gap that stops capture. Offsets store the reasons, so they must not
+change."""
 _OUTBOXES: Final = """
     SELECT c.oid, nspname, relname, relkind = 'r' AND NOT relispartition, EXISTS (
         SELECT FROM pg_publication_rel entry JOIN pg_publication p ON p.oid = prpubid
@@ -70,7 +89,7 @@ async def check_outboxes(
             continue  # the settings have only just selected an old table, whose past was never wanted
         is_suspect = not is_published or (has_joined_late and not earlier.get(oid))
         if is_suspect and oid not in progress.stopped and await _was_written(session, oid):
-            progress = progress.with_gap(name, MISSED_EVENTS)._replace(stopped=(*progress.stopped, oid))
+            progress = progress.with_gap(name, _UNPUBLISHED)._replace(stopped=(*progress.stopped, oid))
     return progress
 
 
@@ -81,12 +100,22 @@ async def _was_written(session: Session, oid: int) -> bool:
         return True
 
 
+def count_unread_event(table: str, op: str, progress: CaptureProgress) -> CaptureProgress:
+    """Account for a streamed change to an outbox row that no snapshot has read.
+
+    If the stream sends such a row's insert, the row is already gone, so its delete follows. Any further
+    delete removes an event that was never sent.
+    """
+    early_events = progress.early_events + {"c": 1, "d": -1}.get(op, 0)
+    if early_events < 0:
+        return progress.with_gap(table, _DELETED_UNREAD)
+    return progress._replace(early_events=early_events)
+
+
 def describe_stop(connector: str, progress: CaptureProgress) -> str | None:
     """Explain why capture must not continue, or return None if it may."""
-    table = next((gap.table for gap in progress.gaps if gap.reason == MISSED_EVENTS), None)
-    return table and (
-        f"Capture has stopped, because the outbox {table} may have been written outside the publication, and "
-        "PostgreSQL doesn't send such events. Keep the slot, which still holds them, and follow the steps "
-        'under "Recover the events of a recreated outbox" in the CDC guide. Once no event is missing, run '
-        f"`{portable_command('connect', 'dismiss', connector, table)}`."
+    gap = next((gap for gap in progress.gaps if gap.reason in STOPS), None)
+    return gap and (
+        f"Capture has stopped, because {STOPS[gap.reason].format(table=gap.table)} Once no event is missing, "
+        f"run `{portable_command('connect', 'dismiss', connector, gap.table)}`."
     )

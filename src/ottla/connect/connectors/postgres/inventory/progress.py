@@ -62,12 +62,14 @@ class CaptureProgress(NamedTuple):
     """The checksums of the mask and exclusion patterns that have matched a column, table or schema."""
     stopped: tuple[int, ...] = ()
     """The oids of the outboxes that have stopped capture, until they are captured. See `outboxes.py`."""
+    early_events: int = 0
+    """How many outbox rows that no snapshot has read have had their insert sent, but not yet their delete."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
         """Parse a source offset, raising ConnectError if it is invalid."""
         numbers = [offset.get("position"), offset.get("changes", 0), offset.get("snapshot_table", 0)]
-        numbers.append(offset.get("_checked_xid", 0))
+        numbers += [offset.get("_checked_xid", 0), offset.get("_early_events", 0)]
         try:
             last_key = msgspec.json.decode(offset.get("_last_key", "[]"), type=tuple[KeyPart, ...])
             gaps = msgspec.json.decode(offset.get("_gaps", "[]"), type=tuple[Gap, ...])
@@ -99,6 +101,7 @@ class CaptureProgress(NamedTuple):
             last_commit=_decode_last_commit(offset),
             matched=matched,
             stopped=stopped,
+            early_events=offset.get("_early_events", 0),
         )
 
     def at(self, position: int, changes: int) -> "CaptureProgress":
@@ -140,6 +143,8 @@ class CaptureProgress(NamedTuple):
             offset["_last_key"] = msgspec.json.encode(self.last_key).decode()
         if self.gaps:
             offset["_gaps"] = _encoded(self.gaps)
+        if self.early_events:
+            offset["_early_events"] = self.early_events
         if self.matched:
             offset["_matched"] = " ".join(map(str, self.matched))
         if self.last_commit is not None:
