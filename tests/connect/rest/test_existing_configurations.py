@@ -1,20 +1,18 @@
 """Tests that each setting of a connector we replace is applied, warned about, or rejected with a fix."""
 
 import asyncio
+import re
 
 import pytest
 
 from ottla.connect import ConfigException
-from ottla.connect.api.plugin import Plugin
 from ottla.connect.connectors.generator import GeneratorSource
-from ottla.connect.connectors.postgres.source import PostgresSource
-from ottla.connect.connectors.postgres.transforms.event_router import EventRouter
-from ottla.connect.connectors.postgres.transforms.new_record_state import ExtractNewRecordState
+from ottla.connect.core.task_spec import TaskId, TaskSpec
 from ottla.connect.rest.validation import validate
-from ottla.connect.transforms.replace_field import ReplaceField
+from ottla.connect.tasks.runner import create_runner
 from ottla.testing import SourceDriver
 from tests.connect.rest.test_validation import errors_of, validated
-from tests.connect.tasks.running import worker_config
+from tests.connect.tasks.running import Storage, worker_config
 
 BASES = {
     "capture": "Postgres topic.prefix=a database.hostname=h database.user=u database.dbname=d",
@@ -24,6 +22,8 @@ BASES = {
     "http": "HttpSink http.api.url=https://h topics=a",
     "mqtt": "MqttSource mqtt.server.uri=tcp://h mqtt.topics=a",
     "webhook": "WebhookSource topic=a port=1",
+    "outbox": "FileStreamSink topics=a transforms=t transforms.t.type=EventRouter",
+    "unwrap": "FileStreamSink topics=a transforms=t transforms.t.type=ExtractNewRecordState",
     "helpers": "FileStreamSink topics=a transforms=t transforms.t.type=ReplaceField$Value "
     "value.converter=AvroConverter value.converter.schema.registry.url=http://h",
 }
@@ -117,32 +117,51 @@ def test_a_setting_overrides_its_alternative_name(caplog: pytest.LogCaptureFixtu
     assert "['https.ssl.cipher.suites']" in caplog.text
 
 
+OBSOLETE = [
+    ("capture", "database.server.name", "topic.prefix"),
+    *(
+        ("capture", f"{kind}.{old}", f"{kind}.{new}.list")
+        for kind in ("schema", "table", "column")
+        for old, new in (("whitelist", "include"), ("blacklist", "exclude"))
+    ),
+    ("capture", "sanitize.field.names", "field.name.adjustment.mode"),
+    ("capture", "toasted.value.placeholder", "unavailable.value.placeholder"),
+    ("outbox", "transforms.t.table.field.event.payload.id", "table.field.event.key"),
+    ("outbox", "transforms.t.debezium.op.invalid.behavior", "table.op.invalid.behavior"),
+    ("unwrap", "transforms.t.delete.handling.mode", "delete.tombstone.handling.mode"),
+    ("unwrap", "transforms.t.drop.tombstones", "delete.tombstone.handling.mode"),
+    ("helpers", "transforms.t.blacklist", "exclude"),
+    ("helpers", "transforms.t.whitelist", "include"),
+]
+
+
+def start_stored(base: str, text: str) -> None:
+    """Create a task from a configuration that a Java worker or an earlier release has stored."""
+    properties = parsed(f"name=lab connector.class={BASES[base]} task.class=a.Task {text}")
+    create_runner(TaskSpec(TaskId("lab", 0), 1, properties), worker_config(), Storage())
+
+
 @pytest.mark.parametrize(
-    ("plugin", "obsolete", "current"),
+    ("base", "entry", "remedy"),
     [
-        (PostgresSource, "database.server.name", "topic.prefix"),
-        (PostgresSource, "schema.whitelist", "schema.include.list"),
-        (PostgresSource, "schema.blacklist", "schema.exclude.list"),
-        (PostgresSource, "table.whitelist", "table.include.list"),
-        (PostgresSource, "table.blacklist", "table.exclude.list"),
-        (PostgresSource, "column.whitelist", "column.include.list"),
-        (PostgresSource, "column.blacklist", "column.exclude.list"),
-        (PostgresSource, "sanitize.field.names", "field.name.adjustment.mode"),
-        (PostgresSource, "toasted.value.placeholder", "unavailable.value.placeholder"),
-        (EventRouter, "table.field.event.payload.id", "table.field.event.key"),
-        (EventRouter, "debezium.op.invalid.behavior", "table.op.invalid.behavior"),
-        (ExtractNewRecordState, "delete.handling.mode", "delete.tombstone.handling.mode"),
-        (ExtractNewRecordState, "drop.tombstones", "delete.tombstone.handling.mode"),
-        (ReplaceField, "blacklist", "exclude"),
-        (ReplaceField, "whitelist", "include"),
+        *REFUSED,
+        *((base, f"{key}=a", f"Use {current} instead") for base, key, current in OBSOLETE),
+        ("helpers", "transforms.mask.type=MaskField$Value", "would never run"),
     ],
 )
-def test_an_obsolete_setting_in_a_stored_configuration_is_never_ignored(
-    plugin: type[Plugin], obsolete: str, current: str
+def test_a_rejected_setting_in_a_stored_configuration_stops_the_task(
+    base: str, entry: str, remedy: str
 ) -> None:
-    """A worker validates only submitted configurations, not those that it finds in its topic."""
-    with pytest.raises(ConfigException, match=f"{obsolete}.*{current}"):
-        plugin.from_properties({obsolete: "a"})
+    with pytest.raises(ConfigException, match=re.escape(remedy)):
+        start_stored(base, entry)
+
+
+@pytest.mark.parametrize(("base", "text"), [*APPLIED.items(), *HARMLESS.items()])
+def test_a_stored_configuration_without_rejected_settings_starts_silently(
+    base: str, text: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    start_stored(base, text)
+    assert not caplog.messages
 
 
 def test_reporter_clients_can_read_only_allowed_files() -> None:

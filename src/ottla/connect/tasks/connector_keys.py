@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final
 
+from ottla.config.config_exception import ConfigException
 from ottla.config.key_rules import KeyRules, applied, classify_keys, ignored, prefixed
 from ottla.config.settings import definitions, with_prefix
 from ottla.connect.api.connector import Connector, Source
@@ -22,6 +23,16 @@ _COMMON_RULES: Final[KeyRules] = {
     **applied(f"{client}.override.*" for client in CLIENTS),
     **{f"{client}.ssl.*": f"Use {client}.override.ssl.*." for client in CLIENTS},
 }
+
+
+def check_connector_keys(
+    connector: type[Connector], properties: Mapping[str, str], plugins: Plugins
+) -> list[str]:
+    """Return the ignored keys. Raises ConfigException if any key is rejected."""
+    refusals, ignored_keys = classify_connector_keys(connector, properties, plugins)
+    if refusals:
+        raise ConfigException(" ".join(refusals.values()))
+    return ignored_keys
 
 
 def classify_connector_keys(

@@ -6,6 +6,7 @@ from ottla.connect.api.connector import Source
 from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import TaskProgress, TaskSpec
+from ottla.connect.tasks.connector_keys import check_connector_keys
 from ottla.connect.tasks.source.offset_storage import OffsetStorage
 
 __all__ = ["OffsetStorage", "Runner", "create_runner"]
@@ -26,6 +27,9 @@ class Runner(Protocol):
 def create_runner(spec: TaskSpec, worker: WorkerConfig, offsets: OffsetStorage) -> Runner:
     """Create a source or sink runner. Raises ConfigException, or any error from the connector's code."""
     configured = configure_connector(spec.properties, worker)
+    # A Java worker or an earlier release may have stored a setting that validation would have rejected.
+    check_connector_keys(type(configured.connector), worker.resolve(spec.properties), worker.plugins)
+
     if isinstance(configured.connector, Source):  # import lazily, to load only the client we need
         from ottla.connect.tasks.source.runner import SourceRunner
 

@@ -1,10 +1,10 @@
 """The `ReplaceField` transformation."""
 
 from collections.abc import Mapping
-from typing import Any, ClassVar, Final
+from typing import Any, Final
 
+from ottla.config.key_rules import renamed
 from ottla.config.settings import setting
-from ottla.connect.api.obsolete_keys import HasObsoleteKeys
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
 from ottla.connect.converters.values.hash_map import hash_map
@@ -24,10 +24,10 @@ def _parse_renames(renames: list[str]) -> dict[str, str]:
     return dict(map(split_pair, renames))
 
 
-class ReplaceField(KeyOrValue, HidesFields, HasObsoleteKeys):
+class ReplaceField(KeyOrValue, HidesFields):
     """Removes and renames fields."""
 
-    obsolete_keys: ClassVar[Mapping[str, str]] = {"blacklist": "exclude", "whitelist": "include"}
+    refused_keys = renamed({"blacklist": "exclude", "whitelist": "include"})
 
     exclude: list[str] = setting(default=[], check=check_no_empty_names)
     """The fields to remove. This takes precedence over `include`."""

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any, Final, Self, TypeVar
 from warnings import catch_warnings
 
-from ottla.config.config_exception import ConfigException
 from ottla.config.key_rules import warn_of_ignored
 from ottla.connect.api.calling import Caller
 from ottla.connect.api.connector import Connector
@@ -17,7 +16,7 @@ from ottla.connect.api.plugin import Plugin
 from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.config.plugins import Plugins
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.tasks.connector_keys import classify_connector_keys
+from ottla.connect.tasks.connector_keys import check_connector_keys
 from ottla.connect.tasks.pipeline import Pipeline
 from ottla.testing.loop_thread import LoopThread
 
@@ -52,9 +51,7 @@ class Driver(ABC):
 
         texts = {key: _text(value) for key, value in config.items()}
         self._properties = {"name": self.connector, "connector.class": connector.class_name, **texts}
-        refusals, ignored_keys = classify_connector_keys(connector, self._properties, self._worker.plugins)
-        if refusals:
-            raise ConfigException(" ".join(refusals.values()))
+        ignored_keys = check_connector_keys(connector, self._properties, self._worker.plugins)
         warn_of_ignored(connector.__name__, ignored_keys)
 
         self._timeout_s = timeout_s

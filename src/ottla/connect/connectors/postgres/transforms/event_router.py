@@ -9,11 +9,10 @@ from decimal import Decimal
 from typing import Any, ClassVar, Final, Literal
 
 from ottla import __version__
-from ottla.config.key_rules import refused
+from ottla.config.key_rules import refused, renamed
 from ottla.config.settings import check_not_empty, setting
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.java_worker import USE_JAVA
-from ottla.connect.api.obsolete_keys import HasObsoleteKeys
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
@@ -38,7 +37,7 @@ def _placements(entries: list[str]) -> list[tuple[str, str, str]]:
     return [(column, placement, alias[0] if alias else column) for column, placement, *alias in parts]
 
 
-class EventRouter(Transformation, HasObsoleteKeys):
+class EventRouter(Transformation):
     """Turns each new row of an outbox table into the event that it describes. Deletes are dropped.
 
     The rows can come from change data capture, or from the SQL source, which polls any database.
@@ -54,10 +53,12 @@ class EventRouter(Transformation, HasObsoleteKeys):
             "table.field.event.schema.version",
             "table.field.additional.missing",
         ),
-    }
-    obsolete_keys: ClassVar[Mapping[str, str]] = {
-        "table.field.event.payload.id": "table.field.event.key",
-        "debezium.op.invalid.behavior": "table.op.invalid.behavior",
+        **renamed(
+            {
+                "table.field.event.payload.id": "table.field.event.key",
+                "debezium.op.invalid.behavior": "table.op.invalid.behavior",
+            }
+        ),
     }
 
     table_field_event_id: str = setting(default="id", check=check_not_empty)

@@ -5,9 +5,9 @@ from dataclasses import replace
 from typing import Any, ClassVar, Final, Literal, NamedTuple
 
 from ottla import __version__
+from ottla.config.key_rules import renamed
 from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
-from ottla.connect.api.obsolete_keys import HasObsoleteKeys
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.typed_fields.debezium import is_event
@@ -45,7 +45,7 @@ def _addition(text: str, prefix: str) -> _Addition:
     return _Addition(prefix + (alias or path.replace(".", "_")), struct or None, field)
 
 
-class ExtractNewRecordState(ReadsFields, HasObsoleteKeys):
+class ExtractNewRecordState(ReadsFields):
     """Replaces a change event with its row. Drops truncate events, and leaves other records unchanged."""
 
     class_name = "io.debezium.transforms.ExtractNewRecordState"
@@ -55,10 +55,10 @@ class ExtractNewRecordState(ReadsFields, HasObsoleteKeys):
         "drop.fields.header.name": "Remove fields with the transformation ReplaceField.",
         "add.source.fields": "Use add.fields.",
         "operation.header": "Use add.headers=op.",
+        **renamed(
+            dict.fromkeys(("delete.handling.mode", "drop.tombstones"), "delete.tombstone.handling.mode")
+        ),
     }
-    obsolete_keys = dict.fromkeys(
-        ("delete.handling.mode", "drop.tombstones"), "delete.tombstone.handling.mode"
-    )
 
     delete_tombstone_handling_mode: Literal[
         "tombstone", "delete-to-tombstone", "drop", "rewrite", "rewrite-with-tombstone"
