@@ -1,10 +1,11 @@
 """Tests that transformations and converters never leak or change a value without an error."""
 
 import json
+from datetime import UTC, datetime
 from decimal import Decimal
 
 import pytest
-from hypothesis import given
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from ottla.connect import (
@@ -119,13 +120,58 @@ def test_cast_rejects_a_number_that_its_target_cannot_hold(number, target):
     ("number", "target", "expected"),
     [
         (-128, "int8", -128),
-        (127.9, "int8", 127),
+        (127.0, "int8", 127),
+        (Decimal("12.00"), "int8", 12),
         (2, "boolean", True),
         (float("inf"), "float32", float("inf")),
     ],
 )
 def test_cast_keeps_a_number_that_fits(number, target, expected):
     assert apply("Cast$Value", {"spec": target}, number).value == expected
+
+
+@pytest.mark.parametrize(("dose", "whole"), [(0.5, 0), (-127.9, -127), (Decimal("1.25"), 1)])
+def test_cast_drops_a_fraction_only_on_request(dose, whole):
+    with pytest.raises(DataError, match=r"drop\.fractions=true"):
+        apply("Cast$Value", {"spec": "dose:int8"}, {"dose": dose})
+    assert apply("Cast$Value", {"spec": "int8", "drop.fractions": "true"}, dose).value == whole
+
+
+def two_digit_year(years_ahead, **settings):
+    text = f"01/{(datetime.now(UTC).year + years_ahead) % 100:02}"
+    settings = {"format": "MM/yy", "target.type": "Date"} | {
+        key.replace("_", "."): str(value) for key, value in settings.items()
+    }
+    return apply("TimestampConverter$Value", settings, text).value.year - datetime.now(UTC).year
+
+
+@pytest.mark.parametrize("years_ahead", [-80, -1, 0, 1])
+def test_a_two_digit_year_in_the_past_or_next_year_needs_no_choice(years_ahead):
+    assert two_digit_year(years_ahead) == years_ahead
+
+
+@pytest.mark.parametrize("years_ahead", [2, 19])
+def test_a_two_digit_year_that_could_be_a_birth_or_an_expiry_needs_a_choice(years_ahead):
+    with pytest.raises(DataError, match=r"two\.digit\.years\.ahead"):
+        two_digit_year(years_ahead)
+    assert two_digit_year(years_ahead, two_digit_years_ahead=0) == years_ahead - 100
+    assert two_digit_year(years_ahead, two_digit_years_ahead=19) == years_ahead
+
+
+@pytest.mark.parametrize("text", ["1234567890123456.78", "0.12345678901234567891", "1e400", "1e-400"])
+@pytest.mark.parametrize("envelope", ["%s", '{"schema": null, "payload": %s}'])
+def test_a_number_without_a_schema_keeps_the_digits_that_a_float_would_lose(text, envelope):
+    converter = JsonConverter.from_properties({"schemas.enable": str(envelope != "%s")})
+    _, value = converter.deserialize("t", (envelope % f'{{"a": [{text}]}}').encode())
+    assert value == {"a": [Decimal(text)]}
+
+
+@given(st.floats(allow_nan=False, allow_infinity=False), st.sampled_from(["%r", "%.16e", "%.15e", "%.3e"]))
+def test_a_float_without_a_schema_stays_a_float_however_it_was_printed(number, form):
+    assume(abs(number) < 1e308)
+    converter = JsonConverter.from_properties({"schemas.enable": "false"})
+    _, value = converter.deserialize("t", (form % number).encode())
+    assert (type(value), value) == (float, float(form % number))
 
 
 @pytest.mark.parametrize(("text", "advice"), [("", "csv.null.field.indicator"), ("17 ene 1980", "English")])

@@ -31,8 +31,13 @@ ONLY_JAVA_FAILS = re.compile(
 )
 """The differences in docs/compatibility.md, by their errors."""
 ONLY_WE_FAIL = re.compile(r"can't write a value of type bytes|outside the years 1 to 9999|number doesn't fit")
-_ON_ONE_SIDE = ("converter.type", "optional.fields", "timezone")
-_KAFKA_DEFAULTS = {"replace.null.with.default": "true", "timezone": "UTC"}
+_ON_ONE_SIDE = ("converter.type", "optional.fields", "timezone", "drop.fractions", "two.digit.years.ahead")
+_KAFKA_DEFAULTS = {
+    "replace.null.with.default": "true",
+    "timezone": "UTC",
+    "drop.fractions": "true",
+    "two.digit.years.ahead": "19",
+}
 ADDRESS_OF_BYTES = b"[B@"
 DAY_BEFORE_1970 = re.compile(rb"19[0-6]\d-\d\d-\d\d(?:T([\d:.]+Z))?")
 LARGE_FLOAT = re.compile(rb"(\d\.\d+E\d+)")

@@ -5,6 +5,7 @@ import re
 from dataclasses import replace
 from datetime import date, datetime, time
 from decimal import Decimal
+from functools import partial
 from typing import Any, Final
 
 from ottla.config.settings import setting
@@ -68,18 +69,21 @@ class Cast(KeyOrValue, ReadsFields):
     The supported types are `int8`, `int16`, `int32`, `int64`, `float32`, `float64`, `boolean` and `string`.
     Bytes can only be cast to a string, which is encoded in Base64. To become a boolean, a string must be
     `true`, `t`, `yes`, `y`, `1` or one of their opposites, in any letter case. A number that doesn't fit its
-    type is invalid. A cast to an integer drops the fraction.
+    type is invalid.
     """
+    drop_fractions: bool = False
+    """Whether a cast to an integer turns 0.5 into 0. Otherwise, a number with a fraction is invalid."""
 
     def __post_init__(self) -> None:
         self._casts = _parse_spec(self.spec)
+        self._cast = partial(_cast, drops_fractions=self.drop_fractions)
         self._schemas = SchemaCache(self._new_schema)
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         if value is None:
             return schema, None
         if None in self._casts:
-            return schema and self._schemas.get(schema), _cast(schema, value, self._casts[None])
+            return schema and self._schemas.get(schema), self._cast(schema, value, self._casts[None])
 
         if schema is None:
             entries = require_map(value, _PURPOSE)
@@ -95,27 +99,27 @@ class Cast(KeyOrValue, ReadsFields):
 
     def _field(self, name: str | None, schema: Schema | None, fields: dict[Any, Any]) -> Any:
         try:
-            return _cast(schema, fields.get(name), self._casts[name])
+            return self._cast(schema, fields.get(name), self._casts[name])
         except InvalidValue as error:
             raise error.within(name) from None
 
     def _new_schema(self, schema: Schema) -> Schema:
         if target := self._casts.get(None):
-            return replace(schema, type=target, default=_cast(schema, schema.default, target))
+            return replace(schema, type=target, default=self._cast(schema, schema.default, target))
         fields = dict(schema.fields)
         for name, field in schema.fields.items():
             if target := self._casts.get(name):
-                fields[name] = Schema(target, field.optional, _cast(field, field.default, target))
+                fields[name] = Schema(target, field.optional, self._cast(field, field.default, target))
         return replace(schema, fields=fields, default=None)
 
 
-def _cast(schema: Schema | None, value: Any, target: Type) -> Any:
+def _cast(schema: Schema | None, value: Any, target: Type, *, drops_fractions: bool) -> Any:
     if value is None:
         return None
     if not isinstance(value, Decimal | date | time) and value.__class__ not in (str, int, float, bool, bytes):
         if isinstance(simple := simplify_value(value), list | dict):
             raise InvalidValue(f"Cast transformation does not support casting from {type_name(value)}")
-        return _cast(schema, simple, target)
+        return _cast(schema, simple, target, drops_fractions=drops_fractions)
 
     if target is Type.STRING:
         return format_header_value(schema, value)
@@ -128,7 +132,11 @@ def _cast(schema: Schema | None, value: Any, target: Type) -> Any:
         value = to_ms(value) // (1 if isinstance(value, datetime | time) else DAY_MS)
     elif isinstance(value, float) and schema is not None and schema.type is Type.FLOAT32:
         value = exact_float32(value)
-    return _from_number(value, target)
+
+    result = _from_number(value, target)
+    if target in BITS and result != value and not drops_fractions:
+        raise InvalidValue("The number has a fraction. Cast it to float64, or set drop.fractions=true.")
+    return result
 
 
 def _from_text(text: str, target: Type) -> Any:

@@ -49,6 +49,9 @@ class TimestampConverter(KeyOrValue, ReadsFields):
     timezone: str | None = setting(default=None, check=time_zone)
     """The time zone of dates and times without an offset, such as `Europe/Madrid`. It is needed to convert
     between those and Unix times or Timestamps."""
+    two_digit_years_ahead: int | None = setting(default=None, type="INT", at_least=0)
+    """How many years in the future a two-digit year can lie, such as 0 for dates of birth. It is needed for a
+    year that would otherwise be 2 to 19 years ahead."""
 
     def __post_init__(self) -> None:
         if self.target_type == "string" and not self.format:
@@ -71,7 +74,12 @@ class TimestampConverter(KeyOrValue, ReadsFields):
         self._is_in_utc = not self._has_offset and "Z" in self._pattern[-1:]  # as in HH:mm'Z'
 
         this_year = timestamp_at(wall_ms()).year
-        self._parser = DateParser(self._pattern, this_year, is_date_only=self.target_type == "Date")
+        self._parser = DateParser(
+            self._pattern,
+            this_year,
+            years_ahead=self.two_digit_years_ahead,
+            is_date_only=self.target_type == "Date",
+        )
         self._schemas = SchemaCache(self._new_schema)
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:

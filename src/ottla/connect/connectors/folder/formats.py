@@ -2,11 +2,11 @@
 
 import json
 import string
-from decimal import Decimal
 from typing import Any, Final
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
+from ottla.connect.converters.values.numbers import float_unless_lossy
 from ottla.schemas.json_text import describe_depth
 
 STRING: Final = Schema(Type.STRING)
@@ -56,7 +56,7 @@ class JsonLines(Lines):
             return SKIP
         try:
             return json.loads(
-                text.rstrip(CTRL_Z), parse_float=_parse_fraction, parse_constant=_reject_constant
+                text.rstrip(CTRL_Z), parse_float=float_unless_lossy, parse_constant=_reject_constant
             )
         except RecursionError:
             raise DataError(f"The line {describe_depth(text)}.") from None
@@ -76,18 +76,6 @@ class JsonLines(Lines):
         except DataError:
             return False
         return True
-
-
-def _parse_fraction(text: str) -> float | Decimal:
-    """Parse a number as a float, or as a Decimal if a float would lose digits.
-
-    Some programs print floats with 17 digits, so that form also counts as a float.
-    """
-    number = float(text)
-    if repr(number) == text:
-        return number
-    exact = Decimal(text)
-    return number if exact in (Decimal(repr(number)), Decimal(f"{number:.17g}")) else exact
 
 
 def _reject_constant(constant: str) -> None:

@@ -8,6 +8,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
+from ottla.connect.converters.json.syntax import FRACTION_PARSERS
 from ottla.connect.converters.values.hash_map import hash_map, typed_hash_map
 from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.nulls import absent_defaults, for_null
@@ -35,7 +36,7 @@ class Rules:
     expand a small record until the task runs out of memory.
     """
     fractions: type[float] | type[Decimal] = float
-    """The type to use for fractional numbers in schemaless data."""
+    """The preferred type for fractional numbers in schemaless data."""
 
     def spend(self, size: int) -> None:
         self.allowance -= size
@@ -54,7 +55,7 @@ def read_schemaless(node: Any, fractions: type[float] | type[Decimal] = float) -
         return hash_map(node)
     if kind is list:
         return [read_schemaless(child, fractions) if child.__class__ in _CHANGED else child for child in node]
-    return fractions(node) if kind is Decimal else node
+    return FRACTION_PARSERS[fractions](node) if kind is Decimal else node
 
 
 def reader_of(schema: Schema | None, rules: Rules) -> Reader:

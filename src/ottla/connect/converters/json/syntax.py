@@ -9,12 +9,14 @@ from typing import Any, Final, NoReturn
 import msgspec
 
 from ottla.connect.api.errors import DataError
+from ottla.connect.converters.values.numbers import float_unless_lossy
 
 _encode: Final = msgspec.json.Encoder().encode
 _encode_lines: Final = msgspec.json.Encoder().encode_lines
-_DECODERS: Final[dict[Any, Callable[[Any], Any]]] = {
-    float: msgspec.json.Decoder().decode,
-    Decimal: msgspec.json.Decoder(float_hook=Decimal).decode,
+FRACTION_PARSERS: Final[dict[type, Callable[[Any], Any]]] = {float: float_unless_lossy, Decimal: Decimal}
+"""How to read a fractional number, by the type that the reader prefers."""
+_DECODERS: Final = {
+    kind: msgspec.json.Decoder(float_hook=parse).decode for kind, parse in FRACTION_PARSERS.items()
 }
 _ESCAPE_OR_ASTRAL: Final = re.compile(rb"\\\\|\\u00..|[\xf0-\xf4]...", re.DOTALL)
 _OTHER_BYTES: Final = bytes(range(0xF0))
@@ -46,7 +48,7 @@ def read_json(data: bytes | msgspec.Raw, fractions: type[float] | type[Decimal])
     try:
         return _DECODERS[fractions](data)
     except (ValueError, ArithmeticError, msgspec.DecodeError):
-        return _read_leniently(bytes(data), fractions)
+        return _read_leniently(bytes(data), FRACTION_PARSERS[fractions])
 
 
 def _has_astral(data: bytes) -> bool:

@@ -31,6 +31,20 @@ def truncate_to_bits(number: int | Decimal, bits: int) -> int:
     return (number + half) % (2 * half) - half
 
 
+def float_unless_lossy(number: str | Decimal) -> float | Decimal:
+    """Return a JSON number as a float, or as a Decimal if a float would lose some of its digits.
+
+    Some programs print floats with more digits than they need, so we compare at the number's own length.
+    """
+    rounded = float(number)
+    if repr(rounded) == number:
+        return rounded
+
+    exact = Decimal(number)
+    places = len(exact.as_tuple().digits) - 1
+    return rounded if exact in (Decimal(repr(rounded)), Decimal(f"{rounded:.{places}e}")) else exact
+
+
 def to_float(number: float | Decimal) -> float:
     """Convert a number to the nearest float, or to infinity on overflow."""
     try:

@@ -60,6 +60,11 @@ _RANGES: Final = {
     "S": ("millisecond", 0, 999),
 }
 _REPEATED: Final = "The format has a field twice, but the two values differ. Check the letters in format."
+_UNKNOWN_CENTURY: Final = (
+    "The two-digit year could be in the past or in the future. Set two.digit.years.ahead to 0 for dates of "
+    "birth, or to the number of years that these dates can lie ahead."
+)
+_JAVA_YEARS_AHEAD: Final = 19
 
 _HOUR: Final = r"(?:[01]\d|2[0-3])"
 _ISO_OFFSETS: Final = [rf"Z|[+-]{_HOUR}{minutes}" for minutes in ("", r"[0-5]\d", r":[0-5]\d")]
@@ -78,17 +83,27 @@ _TIME_AFTER_DATE: Final = (
 class DateParser:
     """Parses strings that match one pattern completely, and that name a time that exists."""
 
-    def __init__(self, pattern: Sequence[PatternField | str], this_year: int, *, is_date_only: bool) -> None:
+    def __init__(
+        self,
+        pattern: Sequence[PatternField | str],
+        this_year: int,
+        *,
+        years_ahead: int | None,
+        is_date_only: bool,
+    ) -> None:
         """Prepare to parse `pattern`.
 
         Args:
             pattern: The result of `compile_pattern`.
-            this_year: Two-digit years are placed in the century that began 80 years before this one.
+            this_year: The year around which two-digit years are placed.
+            years_ahead: How far in the future a two-digit year may lie. If None, it is read as in Java, but
+                is rejected if that puts it after next year, because 40 could then be a year of birth.
             is_date_only: Whether the caller discards the time, so that a value may have one that the
                 pattern lacks.
         """
         self._fields = [part for part in pattern if isinstance(part, PatternField)]
-        self._first_year = this_year - 80
+        self._last_year = this_year + (_JAVA_YEARS_AHEAD if years_ahead is None else years_ahead)
+        self._last_clear_year = this_year + 1 if years_ahead is None else self._last_year
 
         padded = ["", *pattern, ""]
         self._expression = re.compile("".join(map(_expression, padded, pattern, padded[2:])))
@@ -146,7 +161,9 @@ class DateParser:
                 raise ValueError("The year must have four digits.")
             if len(text) != 2:
                 raise ValueError("The year must have two or four digits.")
-            number = self._first_year + (number - self._first_year) % 100
+            number = self._last_year - (self._last_year - number) % 100
+            if number > self._last_clear_year:
+                raise ValueError(_UNKNOWN_CENTURY)
 
         name, lowest, highest = _RANGES[letter]
         if not lowest <= number <= highest:
