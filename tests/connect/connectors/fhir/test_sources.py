@@ -25,9 +25,9 @@ def server() -> Iterator[SmallServer]:
         yield running
 
 
-def source(server: SmallServer) -> SourceDriver:
+def source(server: SmallServer, **more: object) -> SourceDriver:
     config = keys(fhir_url=server.url, topic="fhir.${type}", resource_types="Patient")
-    return SourceDriver(FhirSource, config | keys(page_size=2, poll_interval_ms=0))
+    return SourceDriver(FhirSource, config | keys(page_size=2, poll_interval_ms=0, **more))
 
 
 def test_the_source_reads_all_pages_and_continues_after_a_restart(server: SmallServer) -> None:
@@ -130,14 +130,22 @@ def test_a_deletion_during_downtime_is_read_unless_the_resource_was_recreated(se
 
 
 @pytest.mark.parametrize("status", [400, 403, 404, 501])
-def test_a_server_without_a_history_endpoint_is_still_read(server: SmallServer, status: int) -> None:
-    server.answer = lambda call: Reply(status) if "_history" in call.path else server.respond(call)
-    with source(server) as driver:
+def test_a_server_without_a_history_is_only_read_if_deletions_are_turned_off(
+    server: SmallServer, status: int
+) -> None:
+    def read_three(driver: SourceDriver) -> None:
         for id_ in range(3):
             server.put(id_, server.now_s - START_S)
             server.now_s += 100
             assert driver.read(1)[0].key == f"Patient/{id_}"
-        assert "Deletions can't be read" in (driver.warning or "")
+
+    server.answer = lambda call: Reply(status) if "_history" in call.path else server.respond(call)
+    with source(server) as driver, pytest.raises(ConnectError, match=r"read\.deletions=false"):
+        read_three(driver)
+
+    server.patients.clear()
+    with source(server, read_deletions=False) as driver:
+        read_three(driver)
 
 
 def test_a_webhook_rejects_splitting_transactions_and_their_resources_across_topics() -> None:

@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import quote
 
-from ottla.connect.api.errors import Retry
+from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.fhir.cursor import next_link, parse_instant
 from ottla.connect.connectors.fhir.resources import child, is_reference, objects, without_version
 from ottla.connect.connectors.fhir.server import GONE, Server
@@ -29,8 +29,6 @@ class Deletions:
         self._until = since
         self.next_page: str | None = None
         """The next URL to fetch in the current pass, or None between passes."""
-        self.warning: str | None = None
-        """Why the last pass could not read the history."""
 
     def extend_horizon(self, horizon_s: float) -> None:
         """Extend the next pass up to a search's horizon. Deletions before the first search are ignored."""
@@ -57,13 +55,11 @@ class Deletions:
                 raise Retry(
                     f"{response.describe()} The next page is unavailable, so the history will be read again."
                 )
-            self.warning = (
+            raise ConnectError(
                 f"{response.describe()} Deletions can't be read without {self._type}/_history. Allow access "
                 "to it, or set read.deletions=false."
             )
-            return []
 
-        self.warning = None
         candidates = dict.fromkeys(map(self._deleted_by, reversed(objects(response.resource, "entry"))))
         # Check that each resource is still gone, since it may have been recreated after its deletion.
         deleted = [

@@ -141,7 +141,6 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
                 to_record(self._topic_of(cursor), reference, ForwardedRequest("DELETE", reference))
                 for reference in await deletions.read()
             ]
-        self.task.warn(next(filter(None, (other.warning for other in self._deletions.values())), None))
         return self._with_offset(records, cursor, cursor.offset)
 
     def _to_records(self, cursor: Cursor, change: ResourceChange) -> list[SourceRecord]:
