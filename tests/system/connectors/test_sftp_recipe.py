@@ -72,19 +72,18 @@ def test_each_complete_file_is_fetched_delivered_and_moved(outbox: Path, tmp_pat
     fetch(tmp_path)
     assert [path.name for path in outbox.iterdir()] == ["uploading.csv"]
 
-    # This file has to wait for its name, because the source isn't running yet.
-    upload(outbox / "friday.csv", "test\nglucose\nlactate\n", modified_s=180)
-    fetch(tmp_path)
+    # These files reuse a name, because the source isn't running yet.
+    for modified_s, test in ((180, "lactate"), (240, "albumin")):
+        upload(outbox / "friday.csv", f"test\nglucose\n{test}\n", modified_s=modified_s)
+        fetch(tmp_path)
 
     config = dict(line.split("=", 1) for line in SOURCE.split())
     finished = tmp_path / config["finished.path"]
     with deployed(tmp_path) as deployment:
         worker = deployment.worker
         worker.put(config.pop("name"), config.pop("connector.class"), **config)
-        worker.expect(lambda: len(list(finished.iterdir())), equals=2)
-        fetch(tmp_path)
-        worker.expect(lambda: len(list(finished.iterdir())), equals=3)
-        records = deployment.kafka.read(config["topic"], 5, timeout_ms=60_000)
+        worker.expect(lambda: len(list(finished.iterdir())), equals=4)
+        records = deployment.kafka.read(config["topic"], 7, timeout_ms=60_000)
 
     tests = [json.loads(record.value or b"")["test"] for record in records]
-    assert tests == ["sodium", "urea", "glucose", "glucose", "lactate"]
+    assert tests == ["sodium", "urea", "glucose", "glucose", "lactate", "glucose", "albumin"]
