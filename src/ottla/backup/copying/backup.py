@@ -47,6 +47,8 @@ class BackupOptions:
     interval_s: float = 5.0
     keep_ms: int | None = None
     """How long to keep a series, measured from when it started. None keeps every series forever."""
+    is_keep_chosen: bool = True
+    """Whether the operator chose `keep_ms`. If not, a backup with several series reports a problem."""
     needs_new_base: bool = False
     excluded: frozenset[str] = frozenset()
     """The topics to exclude from the backup."""
@@ -286,6 +288,9 @@ class Backup:
     def _erasure_warnings(self, last: Manifest) -> list[str]:
         """Return a warning if the backup is retaining erased records for longer than `--keep` allows."""
         keep_ms = self._options.keep_ms
+        if not self._options.is_keep_chosen and last.series > 1:
+            # Neither default is safe, but refusing to run would leave the cluster without a backup.
+            return ["Older full copies keep erased records. Add --keep 30d, for example, or --keep forever."]
         if keep_ms and last is self._current and self._clocks.now_ms() - last.series_began_ms > keep_ms:
             return ["The newest full copy is older than --keep, so erased records stay in the backup."]
         return [self._expiry_failure] if self._expiry_failure else []

@@ -69,6 +69,11 @@ def _excludable_topic(name: str) -> str:
     return name
 
 
+def _keep_ms(text: str) -> int:
+    """Parse `--keep`, returning 0 for `forever`."""
+    return 0 if text == "forever" else duration_ms(text)
+
+
 @command.command()
 @cluster_options("URL", service_flag="follow")
 @click.option("--follow", is_flag=True, help="Keep running, and create a restore point every 5 seconds.")
@@ -79,7 +84,10 @@ def _excludable_topic(name: str) -> str:
     help="Don't encrypt the backup. Anyone who can read the store can read the records.",
 )
 @click.option(
-    "--keep", type=duration_ms, metavar="DURATION", help="Delete copies older than this, such as 30d."
+    "--keep",
+    type=_keep_ms,
+    metavar="DURATION",
+    help="Delete copies older than this, such as 30d, or keep them `forever`.",
 )
 @click.option(
     "--exclude",
@@ -152,7 +160,8 @@ def run(
         repository = await Repository.open_or_create(store, key, (await cluster.refresh([])).cluster_id or "")
         backup_options = BackupOptions(
             follows=follow,
-            keep_ms=options["keep"],
+            keep_ms=options["keep"] or None,
+            is_keep_chosen=options["keep"] is not None,
             needs_new_base=options["new_base"],
             excluded=frozenset(options["exclude"]),
             mirror=mirror,
