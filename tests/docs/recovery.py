@@ -105,10 +105,12 @@ def expect_production_is_unaffected(run: Run, admin: str, pager: Pager, drill_ad
 
 
 def finish_recovery(run: Run, page: Path, old_stores: str = OLD_URL) -> None:
-    """Run the page's commands for the hand-over, the sinks' offsets and the erasure of the old stores."""
+    """Run the hand-over, the offset confirmation and the erasure, on the platform that `page` describes."""
+    is_kubernetes = page.stem == "kubernetes"
     resume, check, erase = (
         step.replace("OLD_URL", old_stores).replace("NEW_URL", NEW_URL)
-        for step in steps_of(page, "Install from a backup")
+        for step in steps_of(page.with_name("maintenance.md"), "Install from a backup")
+        if step.startswith("kubectl ") == is_kubernetes
     )
 
     resumed = run(resume)
