@@ -1,6 +1,7 @@
 """Tests for the HL7 v2 connectors with TLS, with HAPI, and during outages."""
 
 import json
+import signal
 import socket
 import ssl
 import threading
@@ -169,6 +170,31 @@ def test_unacknowledged_messages_survive_session_and_producer_timeouts(
         assert [record.value for record in deployment.kafka.read(topic, 100)] == messages
         assert worker.log.count("Starting task") == 1
         assert worker.stop() == 0
+
+
+def test_only_a_killed_source_warns_about_a_sender_that_requests_no_acknowledgements(tmp_path: Path) -> None:
+    (port,) = free_ports(1)
+    with deployed(tmp_path) as deployment:
+        worker = deployment.worker
+        topic = deployment.kafka.topic()
+        worker.put("in", "MllpSource", topic=topic, port=port)
+
+        def deliver(number: int, *, starts: int) -> None:
+            worker.expect(lambda: worker.log.count("Starting task"), equals=starts)
+            worker.expect(lambda: [task["state"] for task in worker.tasks("in")], equals=["RUNNING"])
+            with socket.create_connection(("127.0.0.1", port)) as sender:
+                sender.sendall(frame(admission(number, acks="NE|NE")))
+            deployment.kafka.read(topic, number)
+
+        deliver(1, starts=1)
+        assert worker.request("POST", "/connectors/in/tasks/0/restart")[0] < 300
+        deliver(2, starts=2)
+        assert "may be lost" not in worker.log
+
+        worker.expect(lambda: "at risk" in str(worker.request("GET", "/connectors/in/offsets")))
+        worker.stop(signal.SIGKILL)
+        worker.start()
+        worker.expect(lambda: "may be lost" in str(worker.tasks("in")))
 
 
 @pytest.mark.slow

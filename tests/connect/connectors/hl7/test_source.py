@@ -266,3 +266,30 @@ def test_shutdown_reports_each_sender_with_unstored_messages(caplog: pytest.LogC
         adt.send(frame(admission(acks="NE|NE")))
         assert answer(adt.send(frame(b"x"))) == "AE"
     assert caplog.text.count("before Kafka had stored all messages from 127.0.0.1") == 1
+
+
+@pytest.mark.parametrize(
+    ("mode", "acks", "is_shown"),
+    [
+        ("requested", "NE|NE", True),
+        ("requested", "ER|NE", True),
+        ("requested", "|", False),
+        ("original", "NE|NE", False),
+    ],
+)
+def test_a_task_that_was_not_drained_shows_whose_messages_may_be_lost(
+    mode: str, acks: str, is_shown: bool
+) -> None:
+    with feed(ack_mode=mode) as adt:
+        adt.send(frame(admission(0, acks=acks)) + frame(admission(1)))
+        adt.source.read(2)
+        assert adt.source.warning is None
+
+        for number in (2, 3):  # neither a new connection nor another restart clears the warning
+            adt.source.restart()
+            adt.send(frame(admission(number)))
+            adt.source.read(1)
+            assert ("messages from 127.0.0.1" in (adt.source.warning or "")) is is_shown
+
+        for partition, offset in adt.source.offsets():
+            MllpSource(topic="adt").check_offset(partition, offset)

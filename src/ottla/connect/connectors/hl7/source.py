@@ -28,6 +28,7 @@ from ottla.connect.connectors.hl7.dead_letters import with_dead_letters
 from ottla.connect.connectors.hl7.duplicates import DuplicateDetector, digest_of, is_offset, position_of
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
 from ottla.connect.connectors.hl7.inbound import Inbound, inbound_protocol
+from ottla.connect.connectors.hl7.losses import Losses, is_loss_offset
 from ottla.connect.connectors.hl7.patient_key import PatientKey
 from ottla.connect.connectors.hl7.sequence_numbers import is_link_message
 from ottla.connect.connectors.hl7.type_header import type_header
@@ -118,7 +119,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         return self.topic
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
-        if not is_offset(offset):
+        if not (is_offset(offset) or is_loss_offset(offset)):
             raise ConnectError("The offsets only identify the last messages. You can delete them.")
 
     async def open(self) -> None:
@@ -144,7 +145,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         self._may_have_room = asyncio.Event()
         self._logged_ms = self._refused_count = 0
 
+        self._losses = Losses(self.task)
         async with AsyncExitStack() as stack:
+            stack.callback(self._losses.close)
+            await self._losses.open()
             await self._listen(stack)
             self._listening = stack.pop_all()
 
@@ -161,6 +165,8 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             connection.stop_receiving()
         if self._handlers:
             await asyncio.wait(self._handlers)
+        if not self.has_backlog:  # a handler that failed leaves its connection in the backlog
+            await self._losses.mark_drained()
 
     async def close(self) -> None:
         await self._listening.aclose()
@@ -200,7 +206,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 self.task.warn(f"The source can't accept a connection: {error.strerror}.")
                 await asyncio.sleep(_ACCEPT_RETRY_S)
                 continue
-            self.task.warn(None)
+            self._losses.show()
 
             with accepted:
                 while (
@@ -269,6 +275,8 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                     acks += self._acknowledgements(message, error)
                     if error is None:
                         group = self._feeds
+                        if not codes_for(message, self.ack_mode, is_accepted=True):
+                            await self._losses.add_sender(connection.peer)
                     else:
                         self._log_rejection(connection, error, wall_ms())
 
