@@ -52,7 +52,7 @@ def parse_path(text: str, *, allows_every: bool = False) -> FieldPath:
     if (found := _PATH.fullmatch(text)) is None:
         raise ValueError("Expected a field path such as PID-7, PID-5.1, PID-3[2].4.1 or OBX[2]-5")
     if "[*]" in text and not allows_every:
-        raise ValueError("[*] is only allowed in a path that is being set. Write a number instead")
+        raise ValueError("[*] is only allowed in a path that is being set or tested. Write a number instead")
 
     occurrence, field, repetition, component, subcomponent = (
         EVERY if number == "*" else int(number or 1) for number in found.groups()[1:6]

@@ -27,6 +27,35 @@ def misses_repetitions(message: Message, path: str) -> bool:
     return any(set(later) - {"", first} for first, *later in fields)
 
 
+def with_every_index(path: str) -> str:
+    """Return the path with `[*]` in place of each omitted index: `PID-3.1` becomes `PID[*]-3[*].1`."""
+    segment, _, rest = path.partition("-")
+    field, dot, parts = rest.partition(".")
+    segment += "" if "[" in segment else "[*]"
+    field += "" if "[" in field or parts == "*" else "[*]"
+    return f"{segment}-{field}{dot}{parts}"
+
+
+def values_at(message: Message, path: str) -> list[str]:
+    """Like `Message.get`, but `[*]` selects several values. If the segment is missing, the value is ""."""
+    place = parse_path(path, allows_every=True)
+    fields = [segment.field(place.field) for segment in message.all(place.segment)]
+    if place.occurrence != EVERY:
+        fields = fields[place.occurrence - 1 : place.occurrence]
+
+    if not fields or place.is_delimiter:
+        return fields or [""]
+    if place.is_whole:
+        return [message.delimiters.unescape(field, message.encoding) for field in fields]
+
+    separator = message.delimiters.repetition
+    if place.repetition == EVERY:
+        repetitions = [repetition for field in fields for repetition in field.split(separator)]
+    else:
+        repetitions = [part_of(field, separator, place.repetition) for field in fields]
+    return [message.value(repetition, place.component, place.subcomponent) for repetition in repetitions]
+
+
 def _texts(message: Message, segment: Segment, place: FieldPath) -> list[str]:
     """Return the raw text at `place` in each selected repetition, without trailing delimiters."""
     delimiters = message.delimiters

@@ -6,6 +6,7 @@ import pytest
 
 from ottla.connect import ConfigException, DataError, Record
 from ottla.connect.connectors.hl7.extract_fields import ExtractHl7Fields
+from ottla.connect.connectors.hl7.field_matches import Hl7FieldMatches
 from ottla.connect.connectors.hl7.set_field import SetHl7Field
 
 MESSAGE = Record(
@@ -38,7 +39,9 @@ def test_extracting_fails_if_a_later_segment_has_another_value(path: str) -> Non
         ("OBX[2]-5.2", "140"),
         ("OBX-6", "mmol/L"),
         ("OBX-7", "3.5-5"),
-        ("PID-3.1", "7"),
+        ("PID-3[1].1", "7"),
+        ("PID-3.4", "NORTH"),
+        ("PID-5.2", "Jane"),
         ("PV1-3", None),
     ],
 )
@@ -85,3 +88,44 @@ def test_setting_every_segment_rejects_a_misspelt_name(path: str) -> None:
 @pytest.mark.parametrize("path", ["GT1[*]-3", "ZPI[*]-1"])
 def test_a_message_may_lack_a_standard_or_local_segment(path: str) -> None:
     assert SetHl7Field.from_properties({"field": path, "value": "X"}).apply(MESSAGE).value == MESSAGE.value
+
+
+@pytest.mark.parametrize(("path", "advice"), [("PID-3.1", "PID-3[1].1"), ("NK1[2]-2.1.1", "NK1[2]-2[1].1.1")])
+def test_extracting_fails_if_a_later_repetition_has_another_value(path: str, advice: str) -> None:
+    with pytest.raises(DataError, match=re.escape(f"{advice} for the first")):
+        extract(path)
+    assert extract(advice) in ("7", "Poe")
+
+
+def matches(path: str, pattern: str) -> bool:
+    return Hl7FieldMatches.from_properties({"field": path, "pattern": pattern}).test(MESSAGE)
+
+
+@pytest.mark.parametrize(
+    ("path", "pattern", "advice"),
+    [("OBX-3", "NA", "OBX[*]-3[*]"), ("PID-3.1", "8", "PID[*]-3[*].1"), ("NK1[2]-2", "Low", "NK1[2]-2[*]")],
+)
+def test_a_predicate_fails_if_only_a_value_that_its_path_misses_would_match(
+    path: str, pattern: str, advice: str
+) -> None:
+    with pytest.raises(DataError, match=re.escape(advice)):
+        matches(path, pattern)
+    assert matches(advice, pattern)
+
+
+@pytest.mark.parametrize(
+    ("path", "pattern", "expected"),
+    [
+        ("OBX-3", "K", True),
+        ("OBX-3", "CRP", False),
+        ("OBX[1]-3", "NA", False),
+        ("PID-3[1].1", "8", False),
+        ("OBX[*]-3", "CRP", False),
+        ("OBX[*]-5.*", r"\^140", True),
+        ("OBX-7", "", False),
+        ("PV1[*]-3", "", True),
+        ("MSH-2", "x", False),
+    ],
+)
+def test_a_predicate_needs_no_index_if_the_answer_is_clear(path: str, pattern: str, expected: bool) -> None:
+    assert matches(path, pattern) is expected

@@ -2,6 +2,7 @@
 
 from ottla import __version__
 from ottla.config.settings import setting
+from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Predicate
 from ottla.connect.connectors.hl7.data_errors import as_data_error
@@ -9,6 +10,11 @@ from ottla.connect.transforms.shared.checks import check_regex
 from ottla.java.regex import compile_java
 from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import parse_path
+from ottla.schemas.hl7.omitted_indexes import values_at, with_every_index
+
+
+def _check_path(path: str) -> None:
+    parse_path(path, allows_every=True)
 
 
 class Hl7FieldMatches(Predicate):
@@ -17,16 +23,31 @@ class Hl7FieldMatches(Predicate):
     class_name = "ottla.connect.Hl7FieldMatches"
     plugin_version = __version__
 
-    field: str = setting(check=parse_path, importance="HIGH")
-    """The path of the value to test, such as `MSH-9.2`. A missing value counts as empty."""
+    field: str = setting(check=_check_path, importance="HIGH")
+    """The path of the value to test, such as `MSH-9.2`. A missing value counts as empty.
+
+    With `[*]`, as in `OBX[*]-8`, a match in any segment or repetition counts. A path without an index rejects
+    a message in which only a later segment or repetition matches.
+    """
     pattern: str = setting(check=check_regex, importance="HIGH")
     """A Java regular expression that must match the whole value, such as `A01|A03`."""
 
     def __post_init__(self) -> None:
         self._pattern = compile_java(self.pattern)
+        self._wide_path = with_every_index(self.field)
 
     def test(self, record: Record) -> bool:
         if record.value is None:
             return False
         with as_data_error():
-            return self._pattern.fullmatch(as_message(record.value).get(self.field)) is not None
+            message = as_message(record.value)
+        if any(map(self._pattern.fullmatch, values_at(message, self.field))):
+            return True
+
+        # Otherwise a filter for critical results would drop a message unless its first result is critical.
+        if any(map(self._pattern.fullmatch, filter(None, values_at(message, self._wide_path)))):
+            raise DataError(
+                f"The pattern doesn't match {self.field}, but it matches a later segment or repetition. "
+                f"Write {self._wide_path} to test all of them, or 1 instead of * to test only the first."
+            )
+        return False
