@@ -4,8 +4,9 @@ import pytest
 
 from ottla.client.schemas.as_json import read_message, to_json
 from ottla.client.schemas.schema import ResolvedSchema
+from ottla.schemas.conflicts import Budget
 from ottla.schemas.errors import InvalidSchema
-from ottla.schemas.formats import parse
+from ottla.schemas.formats import compare, parse
 from tests.schemas.comparing import broken
 
 pytestmark = pytest.mark.integration
@@ -114,3 +115,17 @@ def test_a_nested_message_is_found_whether_or_not_its_writer_counts_maps(
 def test_a_record_that_fits_two_nested_messages_is_rejected() -> None:
     with pytest.raises(ValueError, match=r"p\.V\.A or p\.V\.B"):
         read_message(ResolvedSchema("PROTOBUF", WITH_MAP), bytes([4, 0, 2]))
+
+
+@pytest.mark.parametrize(
+    ("fields", "paths"), [("string n = 1;", ["Bed.n"]), ("int32 n = 1; string room = 2;", [])]
+)
+def test_files_that_only_export_another_file_are_compared_by_its_messages(
+    fields: str, paths: list[str]
+) -> None:
+    wrapper = 'syntax = "proto3"; import public "bed.proto";'
+    reader, writer = (
+        parse("PROTOBUF", wrapper, [("bed.proto", f'syntax = "proto3"; message Bed {{ {each} }}')])
+        for each in (fields, "int32 n = 1;")
+    )
+    assert [each.path for each in compare(reader, writer, Budget(), is_lenient=False)] == paths

@@ -6,6 +6,7 @@ import pytest
 from google.protobuf.message_factory import GetMessageClass
 
 from ottla.client.schemas import OneOf, Protobuf, SchemaRegistry
+from ottla.client.schemas.as_json import to_json
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 
 FILE = """syntax = "proto3";
@@ -55,3 +56,12 @@ def test_message_indexes_that_include_map_entry_types_can_be_decoded() -> None:
 def test_messages_that_clients_index_differently_cannot_share_a_topic() -> None:
     with pytest.raises(ValueError, match="before any map fields"):
         OneOf(serde_of("ward.Stay.Moved"), serde_of("ward.Stay.Left"))
+
+
+@pytest.mark.parametrize(
+    ("own", "shown"), [("", '{"number":7}'), ("message Own { int32 n = 1; }", '{"n":7}')]
+)
+def test_indexes_refer_to_the_imported_file_only_if_a_schema_just_exports_it(own: str, shown: str) -> None:
+    text = f'syntax = "proto3"; import public "ward.proto"; {own}'
+    schema = ResolvedSchema("PROTOBUF", text, (("ward.proto", ResolvedSchema("PROTOBUF", FILE)),))
+    assert to_json(schema, b"\0\x08\7") == shown

@@ -4,6 +4,7 @@ from typing import Any
 
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.protocol.wire.primitives import put_varint
+from ottla.schemas.protobuf.parse import defining_file
 
 _DEPTH_MAX = 32
 
@@ -50,7 +51,7 @@ def read_indexes(data: bytes) -> tuple[list[int], int]:
 def message_at(file: Any, path: list[int]) -> Any:
     """Return the descriptor of the message at `path` in a file. Raises InvalidData."""
     descriptor = None
-    messages = list(file.message_types_by_name.values())
+    messages = list(defining_file(file).message_types_by_name.values())
     for index in path:
         if index >= len(messages):
             raise InvalidData("its message indexes are invalid")

@@ -7,7 +7,7 @@ from google.protobuf.descriptor_pb2 import FieldDescriptorProto
 
 from ottla.schemas.assumptions import ComparisonCache
 from ottla.schemas.conflicts import Budget, Conflict, Rule
-from ottla.schemas.protobuf.parse import File
+from ottla.schemas.protobuf.parse import File, defining_file
 
 _WIDER: Final = {
     "bool": ("int32", "int64", "uint32", "uint64"),
@@ -77,8 +77,8 @@ _PACKAGE: Final = Rule(
 
 def compare(reader: File, writer: File, budget: Budget) -> Iterator[Conflict]:
     """Yield the reasons why `reader` can't read every message that `writer` defines."""
-    ours = reader.descriptor
-    theirs = writer.descriptor
+    ours = defining_file(reader.descriptor)
+    theirs = defining_file(writer.descriptor)
     if ours.package != theirs.package:
         yield _PACKAGE.at("package", ours=ours.package, theirs=theirs.package)
     else:

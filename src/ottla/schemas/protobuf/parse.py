@@ -42,6 +42,16 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
     return Parsed("PROTOBUF", text, text, identity, normalized, name, File(descriptor, _base64(file)))
 
 
+def defining_file(descriptor: Any) -> Any:
+    """Return the file that defines the message types for a schema's records.
+
+    As in Confluent's registry, a file without types stands for the one that it exports with `import public`.
+    """
+    has_types = descriptor.message_types_by_name or descriptor.enum_types_by_name
+    exported = descriptor.public_dependencies
+    return exported[0] if len(exported) == 1 and not has_types else descriptor
+
+
 def _pool_of(files: list[Any]) -> Any:
     pool = DescriptorPool()
     try:
