@@ -125,6 +125,36 @@ def test_foreign_avro_unions_become_structs_and_recursive_types_become_schemales
     assert read("b", record(next=["null", "R"]), {"next": {"next": None}}) == (None, {"next": {"next": None}})
 
 
+@pytest.mark.parametrize(
+    ("content", "is_lossy"),
+    [
+        ('{"private": 1}', True),
+        ('{"beds": [{"number": 1, "private": 1}]}', True),
+        ('{"wards": {"icu": {"private": 1}}}', True),
+        ('{"private": null, "beds": [{"number": 1}], "wards": {"icu": {}}}', False),
+    ],
+)
+def test_an_undeclared_json_property_is_only_dropped_by_choice(
+    content: str, is_lossy: bool, url: str
+) -> None:
+    bed = {"type": "object", "properties": {"number": {"type": "integer"}}}
+    properties = {
+        "beds": {"type": "array", "items": bed},
+        "wards": {"type": "object", "additionalProperties": bed},
+    }
+    foreign = ResolvedSchema("JSON", json.dumps({"type": "object", "properties": properties}))
+    data = id_prefix(SchemaRegistry(url).register_blocking("t-value", foreign).number) + content.encode()
+
+    _, value = converter(JsonSchemaConverter, url, object_additional_properties="true").deserialize("t", data)
+    assert "private" not in str(value)
+    if is_lossy:
+        with pytest.raises(DataError, match=r"object\.additional\.properties=true") as raised:
+            converter(JsonSchemaConverter, url).deserialize("t", data)
+        assert "private" not in str(raised.value)
+    else:
+        assert converter(JsonSchemaConverter, url).deserialize("t", data)[1] == value
+
+
 def test_optional_properties_in_a_foreign_json_schema_stay_optional(url: str) -> None:
     properties = {"id": {"type": "string"}, "ward": {"type": "string"}}
     foreign = ResolvedSchema(

@@ -34,6 +34,10 @@ _JSON_TYPES: Final = {
 _TYPES: Final = {name: type_ for type_, name in _JSON_TYPES.items()}
 """The Connect type for each JSON type. If several match, the last one wins."""
 _NODES_MAX: Final = 100_000
+_UNDECLARED: Final = (
+    "The record has a property that its JSON Schema doesn't declare. Declare it, or set the converter's "
+    "object.additional.properties=true to drop such properties."
+)
 
 
 class JsonSchemaConverter(RegisteredConverter):
@@ -46,7 +50,11 @@ class JsonSchemaConverter(RegisteredConverter):
     """How to write a Decimal: as its unscaled bytes in Base64, or as a JSON number."""
     object_additional_properties: bool = False
     """Whether registered schemas allow additional properties. If they do, adding a field is an incompatible
-    change."""
+    change.
+
+    When reading, `true` drops the properties that a record's schema doesn't declare, and `false` rejects a
+    record that has any.
+    """
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -85,6 +93,8 @@ class JsonSchemaConverter(RegisteredConverter):
         def decode(content: bytes) -> tuple[Schema, Any]:
             rules.allowance = ALLOWANCE + 4 * len(content)
             value = read(tree := read_json(content, Decimal))
+            if not self.object_additional_properties and _has_undeclared(tree, schema):
+                raise DataError(_UNDECLARED)
             return schema, with_defaults(value, schema, tree) if needs_defaults else value
 
         return decode
@@ -122,6 +132,20 @@ class JsonSchemaConverter(RegisteredConverter):
         if keys is not None and keys.type is not Type.STRING:
             raise DataError("Map keys must be strings in JSON Schema. Use AvroConverter instead.")
         return {} if values is None else {"additionalProperties" if keys else "items": self._json_of(values)}
+
+
+def _has_undeclared(tree: Any, schema: Schema | None) -> bool:
+    """Return whether reading this JSON with `schema` drops a property that isn't null."""
+    if schema is None or not isinstance(tree, dict | list):
+        return False
+    if schema.type is Type.STRUCT and isinstance(tree, dict):
+        fields = schema.fields
+        return any(
+            _has_undeclared(child, fields[name]) if name in fields else child is not None
+            for name, child in tree.items()
+        )
+    children = tree.values() if isinstance(tree, dict) else tree
+    return any(_has_undeclared(child, schema.value_schema) for child in children)
 
 
 class _Reader:
