@@ -314,6 +314,12 @@ class App:
 
         The result is empty before the process has started. Safe to call from any thread.
 
+        A latency is NaN if nothing happened recently. The `process` latency is a batch's time divided by its
+        number of records, and `record-e2e-latency` is sampled once per batch.
+        `restore-remaining-records-total` counts offsets, so it overestimates a compacted changelog.
+        `dropped-records-total` counts a late record once for each closed window. Unlike in Java,
+        `active-paused-tasks` counts all tasks that are waiting for `resume`.
+
         Java: `KafkaStreams.metrics`.
         """
         return {} if self._runner is None else self._runner.metrics.values()
@@ -442,7 +448,11 @@ class App:
         to_ms: int = TIME_MAX,
         **options: Unpack[QueryOptions],
     ) -> list[Version[Value]]:
-        """Like `get`, but return all values that the key had in a time range, oldest first (KIP-968)."""
+        """Like `get`, but return all values that the key had in a time range, oldest first (KIP-968).
+
+        A deletion ends a version, but is not a version itself. Versions that ended more than `history` ago
+        are omitted.
+        """
         query = key_query(table, key, **options)._replace(kind="versions", from_ms=from_ms, to_ms=to_ms)
         return list((await self._look_up(query)).value)
 

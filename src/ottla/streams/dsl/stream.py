@@ -146,7 +146,8 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
 
         Args:
             create: The processor class. It takes a `Context`, and has a `process(key, value)` method.
-            stores: The stores that the processor uses, and the tables that it reads.
+            stores: The stores that the processor uses, and the tables that it reads. If a later step shares a
+                store, a scan that forwards each value takes quadratic time, so forward only the keys.
             key: The type or serde of the keys that the processor forwards.
             value: The type or serde of the values that the processor forwards.
 

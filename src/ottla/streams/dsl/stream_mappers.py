@@ -68,6 +68,10 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         Later steps see the same records in the same order as with `map_values`. Calls for the same key run
         sequentially. Calls for different keys, or without a key, run concurrently.
 
+        Records are not processed concurrently if steps before and after the call use the same store or table,
+        or if both are custom processors. If a record is skipped during or after the call, its effects on the
+        stream time and on the stores before the call remain.
+
         Args:
             function: Returns the new value.
             value: The type or serde of the new values.

@@ -168,6 +168,11 @@ class BaseContext:
         due time after a restart, at the cost of one commit per call. In a backlog, its calls continue, but
         `timestamp` stands still.
 
+        The saved due time is lost if you change `interval`. A task saves one due time for each of its ten
+        longest intervals. `timestamp` can step back after a stall, a restart or a clock change. A timer's
+        results and store changes are stamped with `timestamp`, or with the stream time if that is later, but
+        never with a time in the future.
+
         Java: `ProcessingContext.schedule`.
 
         Args:
