@@ -215,7 +215,14 @@ def test_web_workers_write_their_records_before_they_stop(
 
 
 def test_clients_stay_open_between_notebook_cells(kafka: Kafka) -> None:
-    assert "b'first'" in output_of(NOTEBOOK, *(RECIPES[f"cell {number}"] for number in (1, 2, 3)))
+    cells = [
+        "from ottla.client import Producer, blocking, environment_properties",
+        "producer = Producer(properties=environment_properties())\nawait producer.start()",
+        "await producer.send('notes', 'first')\nawait producer.close()",
+        "with blocking.Consumer('notes', properties=environment_properties()) as consumer:\n"
+        "    print(next(consumer).value)",
+    ]
+    assert "b'first'" in output_of(NOTEBOOK, *cells)
 
 
 @pytest.mark.slow

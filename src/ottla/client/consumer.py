@@ -243,6 +243,10 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         Store `cluster_id` with each offset, and return the pair `(offset, cluster_id)`. An offset with a
         different id raises `ClusterRestored`. If the cluster was restored from a backup, an offset without an
         id also raises that error.
+
+        If the function raises a connection error, the consumer calls it again. Any other error stops the
+        consumer. With `auto_offset_reset="latest"`, a partition without a stored offset starts at the group's
+        offset.
         """
         return self._stored_offsets
 
