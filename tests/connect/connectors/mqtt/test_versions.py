@@ -61,11 +61,10 @@ async def source(settings: dict[str, str]) -> None:
 
 
 @pytest.mark.parametrize("refusal", [WRONG_LEVEL_IN_3_1_1, WRONG_LEVEL_IN_5])
-def test_the_sink_stops_and_asks_for_a_choice_if_the_server_refuses_version_5(refusal: bytes) -> None:
-    with pytest.raises(ConnectError, match=r"mqtt\.version=3\.1\.1.*forbidden") as raised:
-        (server := OldServer(refusal)).connect(sink)
-    assert not isinstance(raised.value, Retry)
-    assert server.levels == [5]
+def test_the_sink_falls_back_if_the_server_refuses_version_5(refusal: bytes, caplog) -> None:
+    (server := OldServer(refusal)).connect(sink)
+    assert server.levels == [5, 4]
+    assert "can't report" in caplog.text
 
 
 @pytest.mark.parametrize(
@@ -76,7 +75,7 @@ def test_the_sink_stops_and_asks_for_a_choice_if_the_server_refuses_version_5(re
         (NOT_AUTHORIZED_IN_5, ConnectError, "mqtt.username"),
     ],
 )
-def test_any_other_failure_to_connect_names_the_settings_to_check(
+def test_no_other_failure_makes_the_sink_fall_back(
     refusal: bytes, error: type[Exception], advice: str
 ) -> None:
     with pytest.raises(error, match=advice):
@@ -87,7 +86,7 @@ def test_any_other_failure_to_connect_names_the_settings_to_check(
 def test_a_configured_version_is_the_only_one_that_is_tried() -> None:
     server = OldServer(WRONG_LEVEL_IN_3_1_1)
     server.connect(sink, **{"mqtt.version": "3.1.1"})
-    with pytest.raises(ConnectError, match=r"mqtt\.version=3\.1\.1"):
+    with pytest.raises(ConnectError, match=r"Change mqtt\.version"):
         server.connect(sink, **{"mqtt.version": "5"})
     assert server.levels == [4, 5]
 

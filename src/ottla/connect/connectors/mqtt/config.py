@@ -54,8 +54,8 @@ def _check_user(name: str) -> None:
 class MqttConfig(TlsClientConfig):
     """The settings for connecting to an MQTT server."""
 
-    default_version: ClassVar[str] = "3.1.1"
-    """The protocol version to use if `mqtt.version` isn't set."""
+    default_versions: ClassVar[tuple[str, ...]] = ("3.1.1",)
+    """The protocol versions to try, in order, if `mqtt.version` isn't set."""
 
     mqtt_server_uri: list[str] = setting(syntax="URL", importance="HIGH")
     """The server, as `tcp://HOST:PORT`, or `ssl://HOST:PORT` for TLS. If you list several servers from one
@@ -67,8 +67,7 @@ class MqttConfig(TlsClientConfig):
     mqtt_version: Literal["3.1.1", "5"] | None = None
     """The MQTT protocol version. Choose 5 if your server supports it.
 
-    By default, the source uses 3.1.1, and the sink uses 5. A 3.1.1 server silently drops the messages that
-    it forbids, and resends its retained messages after each reconnection.
+    By default, the source uses 3.1.1, and the sink uses 5 unless the server refuses that version.
     """
     mqtt_client_id: str | None = setting(default=None, check=check_text)
     """The client id of the first task.

@@ -34,9 +34,9 @@ _ADVICE_BY_REFUSAL: Final = {
     0x86: _LOGIN,
     0x87: _LOGIN,
 }
-_TO_USE_3_1_1: Final = (
-    "To use MQTT 3.1.1, set mqtt.version=3.1.1. Check the user's permissions first, because that version "
-    "drops forbidden messages silently."
+_FALLBACK: Final = (
+    "%s refuses MQTT 5, so the sink uses 3.1.1, which can't report a forbidden message. Check the user's "
+    "permissions, and set mqtt.version=3.1.1."
 )
 
 
@@ -54,6 +54,10 @@ class Disconnected(Retry):
     def __init__(self, text: str, code: int) -> None:
         super().__init__(text)
         self.code = code
+
+
+class _VersionRefused(ConnectError):
+    """The server reported that it doesn't support the protocol version."""
 
 
 class _Client(Client):
@@ -317,9 +321,10 @@ class Connection:
     ) -> None:
         if reason.is_failure:
             text = f"{self.name} refused the connection: {reason}.{_redirection(limits)}"
-            advice = _ADVICE_BY_REFUSAL.get(reason.value)
             if reason.value == _UNSUPPORTED_VERSION:
-                advice = _TO_USE_3_1_1 if self.is_version_5 else "Set mqtt.version=5."
+                self.fail(_VersionRefused(f"{text} Change mqtt.version."))
+                return
+            advice = _ADVICE_BY_REFUSAL.get(reason.value)
             self.fail(ConnectError(f"{text} {advice}") if advice else Retry(text))
             return
 
@@ -380,19 +385,22 @@ async def connect(
         ConnectError: If retrying wouldn't help, for example because the credentials are wrong.
     """
 
-    async def connect_to(server: Server) -> Connection:
-        version = config.mqtt_version or config.default_version
+    async def connect_to(server: Server, version: str, *fallbacks: str) -> Connection:
         connection = Connection(config, client_id, version, is_clean=is_clean)
         prepare(connection)
         try:
             await connection.open(server)
-        except BaseException:
+        except BaseException as error:
             connection.close()
-            raise
+            if not (fallbacks and isinstance(error, _VersionRefused)):
+                raise
+            _log.warning(_FALLBACK, connection.name)
+            return await connect_to(server, *fallbacks)
         return connection
 
+    versions = [config.mqtt_version] if config.mqtt_version else config.default_versions
     *others, last = config.servers
     for server in others:
         with suppress(Retry):
-            return await connect_to(server)
-    return await connect_to(last)
+            return await connect_to(server, *versions)
+    return await connect_to(last, *versions)
