@@ -119,7 +119,7 @@ def extracted(path: str, field: str) -> object:
     [("OBX-5", "^182"), ("OBX-5", "<^0.01"), ("OBX-5", "a~b"), ("OBX-5", "a&b"), ("OBX-5[2]", "a~<^0.01")],
 )
 def test_a_value_that_would_lose_a_part_is_rejected(path: str, field: str) -> None:
-    with pytest.raises(DataError, match=r"OBX-5\.\* .* OBX-5\[[12]\]\.1"):
+    with pytest.raises(DataError, match=r"OBX-5\.\* .* OBX-5(\[2\])?\.1"):
         extracted(path, field)
 
 

@@ -39,7 +39,7 @@ def test_extracting_fails_if_a_later_segment_has_another_value(path: str) -> Non
         ("OBX[2]-5.2", "140"),
         ("OBX-6", "mmol/L"),
         ("OBX-7", "3.5-5"),
-        ("PID-3[1].1", "7"),
+        ("PID-3.1", "7"),
         ("PID-3.4", "NORTH"),
         ("PID-5.2", "Jane"),
         ("PV1-3", None),
@@ -88,13 +88,6 @@ def test_setting_every_segment_rejects_a_misspelt_name(path: str) -> None:
 @pytest.mark.parametrize("path", ["GT1[*]-3", "ZPI[*]-1"])
 def test_a_message_may_lack_a_standard_or_local_segment(path: str) -> None:
     assert SetHl7Field.from_properties({"field": path, "value": "X"}).apply(MESSAGE).value == MESSAGE.value
-
-
-@pytest.mark.parametrize(("path", "advice"), [("PID-3.1", "PID-3[1].1"), ("NK1[2]-2.1.1", "NK1[2]-2[1].1.1")])
-def test_extracting_fails_if_a_later_repetition_has_another_value(path: str, advice: str) -> None:
-    with pytest.raises(DataError, match=re.escape(f"{advice} for the first")):
-        extract(path)
-    assert extract(advice) in ("7", "Poe")
 
 
 def matches(path: str, pattern: str) -> bool:

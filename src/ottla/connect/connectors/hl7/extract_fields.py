@@ -17,7 +17,7 @@ from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.time_zones import LocalZone, time_zone
 from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import Message, parse_path
-from ottla.schemas.hl7.omitted_indexes import misses_repetitions, misses_segments
+from ottla.schemas.hl7.omitted_indexes import misses_segments
 from ottla.schemas.hl7.times import parse_dtm
 
 _PRECISIONS: Final = frozenset("YLDHMS")
@@ -28,7 +28,7 @@ def _paths(entries: list[str]) -> dict[str, str]:
     """Parse `name:path` entries into a dict, raising ValueError if any of them is invalid."""
     paths = {name.strip(): path.strip() for name, _, path in (entry.partition(":") for entry in entries)}
     if not entries or len(paths) < len(entries) or not all([*paths, *paths.values()]):
-        raise ValueError("Give each field a unique name, such as family:PID-5[1].1,born:PID-7")
+        raise ValueError("Give each field a unique name, such as family:PID-5.1,born:PID-7")
     for path in paths.values():
         parse_path(path)
     return paths
@@ -41,9 +41,9 @@ class ExtractHl7Fields(Transformation):
     plugin_version = __version__
 
     fields: list[str] = setting(check=_paths, importance="HIGH")
-    """The values to extract, as `name:path` pairs such as `family:PID-5[1].1,bed:PV1-3.3`. Empty values and
-    `""` become null. If a field has several parts, its path must name one, or all with `.*`. If several
-    segments or repetitions have different values, it must name one, as in `OBX[1]-5` or `PID-3[1].1`."""
+    """The values to extract, as `name:path` pairs such as `family:PID-5.1,bed:PV1-3.3`. Empty values and `""`
+    become null. If a field has several parts, its path must name one, or all with `.*`. If several
+    segments have different values, it must name one, as in `OBX[1]-5`."""
     timestamps: list[str] = setting(default=[])
     """The names in `fields` to convert from HL7 times to timestamps, such as `admitted,discharged`."""
     dates: list[str] = setting(default=[])
@@ -89,18 +89,10 @@ class ExtractHl7Fields(Transformation):
                     f"The field {name} has different values in several {segment} segments. Write "
                     f"{segment}[1]-{rest} for the first, or split the message with Streams."
                 )
-            if misses_repetitions(message, path):
-                field = path.partition(".")[0]
-                raise DataError(
-                    f"The field {name} has different values in several repetitions. Write "
-                    f"{path.replace('.', '[1].', 1)} for the first, or {field}.* for all of them."
-                )
             if message.has_other_parts(path) and not self._is_time_with_precision(message, name):
-                field = _REPETITION.sub("", path)
-                first = f"{path}[1].1" if path == field else f"{path}.1"
                 raise DataError(
                     f"The field {name} has several components or repetitions, and {path} would only keep the "
-                    f"first. Write {field}.* for all of them, or {first} for the first."
+                    f"first. Write {_REPETITION.sub('', path)}.* for all of them, or {path}.1 for the first."
                 )
 
         row = {name: self._convert(message, name) for name, path in self._paths.items()}
