@@ -166,13 +166,13 @@ def _decode_field(
     if data is None:
         return None
 
-    id_, start = schema_id_of(data, record.headers, header)
+    id_, content = schema_id_of(data, record.headers, header)
     if id_ is not None:
         if registry is None:
             raise InvalidData("it appears to use a schema. Pass `registry`, or a typed `Topic`")
         from ottla.client.schemas.as_objects import to_objects  # needs optional dependencies
 
-        return to_objects(registry.find_blocking(id_), data[start:])
+        return to_objects(registry.find_blocking(id_), content)
 
     if data.lstrip().startswith((b"{", b"[")):
         with suppress(ValueError):

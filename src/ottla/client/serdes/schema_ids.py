@@ -35,17 +35,19 @@ def split_id(data: bytes) -> tuple[int | str | None, int]:
     return None, 0
 
 
-def schema_id_of(data: bytes, headers: Sequence[Header], name: str) -> tuple[int | str | None, int]:
-    """Return the schema id of a key or value in an unknown format, and where its payload starts.
+def schema_id_of(data: bytes, headers: Sequence[Header], name: str) -> tuple[int | str | None, bytes]:
+    """Return the schema id of a key or value in an unknown format, and the bytes that follow the id.
 
     As in the deserializers, the id is taken from the last header called `name`. If there is no such header,
-    the id may precede the data.
+    the id may precede the data. For Protobuf, the header also holds the message indexes.
     """
-    for header, prefix in reversed(headers):
-        if header == name and (id_ := split_id(prefix or b"")[0]) is not None:
-            return id_, 0
-    id_, start = split_id(data)
-    return (id_, start) if isinstance(id_, int) and 0 < id_ < _ID_MAX else (None, 0)
+    prefix = next((value for header, value in reversed(headers) if header == name), None) or b""
+    id_, size = split_id(prefix)
+    if id_ is not None:
+        return id_, prefix[size:] + data
+
+    id_, size = split_id(data)
+    return (id_, data[size:]) if isinstance(id_, int) and 0 < id_ < _ID_MAX else (None, data)
 
 
 def move_ids_from_headers(record: RawRecord, names: Sequence[str]) -> RawRecord:

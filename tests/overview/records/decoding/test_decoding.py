@@ -330,3 +330,15 @@ def test_a_pattern_that_python_does_not_support_is_explained() -> None:
     name = int.from_bytes(value_of(ResolvedSchema("JSON", json.dumps({"pattern": r"\p{L}"})), b""))
     with pytest.raises(ReadRefused, match="pattern"):
         encode(Draft("schema", '"a"', str(name)), Schemas(REGISTRY))
+
+
+def test_a_protobuf_record_has_its_message_indexes_in_the_schema_id_header() -> None:
+    data = registered(PROTOBUF, "May")
+    record = stored(data[6:], **{VALUE_HEADER: data[:6]})
+    assert finds(Decoder(Schemas(REGISTRY)), record, value='"birth_date": "may"')
+
+
+def test_a_last_schema_id_header_that_is_null_hides_earlier_ones() -> None:
+    old, new = registered(PROTOBUF, "May"), registered(AVRO, "May")
+    record = stored(new)._replace(headers=((VALUE_HEADER, old[:6]), (VALUE_HEADER, None)))
+    assert finds(Decoder(Schemas(REGISTRY)), record, value='"birth_date": "may"')

@@ -178,13 +178,15 @@ class Decoder:
             return _MASKED
         return None if data is None else self._plain(data, None)
 
-    def _decode(self, data: bytes, id_: int | str | None, start: int, mask: DisplayMask | None) -> Content:
+    def _decode(
+        self, data: bytes, id_: int | str | None, content: bytes, mask: DisplayMask | None
+    ) -> Content:
         """Decode and mask a key or value. If there is a mask, unstructured text is hidden entirely."""
         if id_ is None:
             return self._plain(data, mask)
 
         try:
-            return self._registered(id_, data, start, mask)
+            return self._registered(id_, data, content, mask)
         except Unmaskable:
             return _UNMASKABLE
         except NoSchema as error:
@@ -195,9 +197,8 @@ class Decoder:
             problem = Text("It does not match its schema.")
         return _UNMASKABLE if mask else Content("binary", "", data, problem=problem)
 
-    def _registered(self, id_: int | str, data: bytes, start: int, mask: DisplayMask | None) -> Content:
+    def _registered(self, id_: int | str, data: bytes, content: bytes, mask: DisplayMask | None) -> Content:
         schema = self._schemas.find(id_)
-        content = data[start:]
         if schema.kind != "JSON":
             tree = decode_tree(schema, content)
             encode = _ENCODERS[schema.kind]
