@@ -50,6 +50,12 @@ def test_two_processes_produce_identical_traces(kind: str) -> None:
 
 
 @pytest.mark.slow
+def test_the_order_of_a_share_consumers_fetches_does_not_depend_on_the_hash_seed() -> None:
+    runs = ("shares 12",)
+    assert _traces(sys.executable, "1", runs) == _traces(sys.executable, "2", runs)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("python", [pytest.param(name, marks=pytest.mark.needs(name)) for name in _PYTHONS])
 def test_traces_do_not_depend_on_the_python_version_or_hash_seed(
     python: str, traces: list[str], tmp_path: Path

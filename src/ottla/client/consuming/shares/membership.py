@@ -87,7 +87,7 @@ class ShareMembership:
         """Return the assigned partitions, grouped by their leader's node id."""
         view = self._cluster.view
         partitions = dict[int, set[TopicIdPartition]]()
-        for assigned in self._member.assigned:
+        for assigned in sorted(self._member.assigned):  # a simulation must not depend on hash order
             name = view.name_of(assigned.topic_id)
             leader = NO_LEADER if name is None else view.leader(TopicPartition(name, assigned.partition))
             if leader != NO_LEADER:
