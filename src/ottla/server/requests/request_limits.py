@@ -21,6 +21,8 @@ _IN_STEPS: Final = 20_000
 _FORWARDED_BYTES_PER_ELEMENT: Final = 500
 """The bytes allowed per element, chosen so that a forwarded request fits within a controller's default
 request size limit."""
+_ONLY_EXISTING_PARTITIONS: Final = frozenset({REQUESTS["produce"].key, REQUESTS["fetch"].key})
+"""Requests that are handled in one step, and that no client needs to be larger than the cluster."""
 _WITH_OFFSET_METADATA: Final = frozenset({REQUESTS["offset_commit"].key, REQUESTS["txn_offset_commit"].key})
 _OFFSET_METADATA_BYTES_MAX: Final = 20_000_000
 
@@ -71,11 +73,13 @@ def elements_max(context: RequestContext, *, is_in_steps: bool) -> int:
         return SMALL_ELEMENTS_MAX
 
     trusted = (Operation.CLUSTER_ACTION, Operation.ALTER, Operation.CREATE)
-    if authorizer is None or any(authorizer.authorize(session, operation, CLUSTER) for operation in trusted):
+    if context.header.key not in _ONLY_EXISTING_PARTITIONS and (
+        authorizer is None or any(authorizer.authorize(session, operation, CLUSTER) for operation in trusted)
+    ):
         return ELEMENTS_MAX
 
     limit = SMALL_ELEMENTS_MAX
-    if authorizer.allows_anything(session):
+    if authorizer is None or authorizer.allows_anything(session):
         limit = _WITH_PERMISSION + _PER_PARTITION * context.image.topics.count_partitions()
     return min(ELEMENTS_MAX, limit + (_IN_STEPS if is_in_steps else 0))
 

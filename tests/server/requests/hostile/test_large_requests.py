@@ -7,6 +7,8 @@ import pytest
 from ottla.net.channel import Disconnected
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.uuid import ZERO
+from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
 from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsRequest
@@ -80,6 +82,26 @@ def test_having_a_permission_raises_the_request_size_limit() -> None:
         await allow_eve(members, Operation.DESCRIBE, "t")
         response = await (await connect(members, "eve")).request(request)
         assert response.error_code == ErrorCode.GROUP_AUTHORIZATION_FAILED
+
+    run_secured(story)
+
+
+@pytest.mark.parametrize("api", ["produce", "fetch"])
+def test_even_an_administrator_cannot_name_far_more_partitions_than_exist(api: str) -> None:
+    def request(count: int) -> Message:
+        if api == "fetch":
+            fetch = a_fetch_request(ZERO)
+            fetch.topics[0].partitions = [FetchPartition(partition=index) for index in range(count)]
+            return fetch
+        produce = a_produce_request(ZERO)
+        produce.topic_data[0].partition_data = [PartitionProduceData(index=index) for index in range(count)]
+        return produce
+
+    async def story(members: Members) -> None:
+        admin = await connect(members, "admin")
+        assert (await admin.request(request(9_000))).responses
+        with pytest.raises(Disconnected):
+            await admin.request(request(11_000))
 
     run_secured(story)
 
