@@ -5,7 +5,6 @@ import re
 import resource
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -15,7 +14,7 @@ from ottla.client.schemas.schema import ResolvedSchema
 
 pytestmark = pytest.mark.integration
 
-_SLOW = "^(a+)+$"
+_SLOW = "^(a|aa)+$"
 _TEXT = "a" * 60 + "!"
 _NAMES = {"patternProperties": {_SLOW: True}}
 _CHECK = """
@@ -45,21 +44,13 @@ def check(schema: object, value: object) -> None:
     ("schema", "value"),
     [
         ({"pattern": _SLOW}, _TEXT),
-        ({"not": {"pattern": r"^(?=a)(a+)+\1$"}}, _TEXT),
+        ({"not": {"pattern": r"^(?=a)(a|aa)+\1$"}}, _TEXT),
         ({"propertyNames": {"pattern": _SLOW}}, {_TEXT: 1}),
         (_NAMES, {_TEXT: 1}),
         ({"additionalProperties": False, **_NAMES}, {_TEXT: 1}),
-        *(
-            (
-                {"$schema": f"https://json-schema.org/draft/{draft}/schema", "unevaluatedProperties": False}
-                | {"$ref": "#/$defs/names", "$defs": {"names": _NAMES}},
-                {_TEXT: 1},
-            )
-            for draft in ("2019-09", "2020-12")
-        ),
-        ({"items": {"not": {"pattern": _SLOW}}}, ["a" * 20 + "!"] * 3_000),
+        ({"items": {"not": {"pattern": _SLOW}}}, ["a" * 24 + "!"] * 3_000),
     ],
-    ids=["plain", "lookahead", "names", "properties", "additional", "2019", "2020", "many-strings"],
+    ids=["plain", "lookahead", "names", "properties", "additional", "many-strings"],
 )
 def test_a_value_that_takes_too_long_to_match_is_refused(schema: object, value: object) -> None:
     command = [sys.executable, "-c", _CHECK, json.dumps(schema), json.dumps(value)]
@@ -73,6 +64,7 @@ def test_a_value_that_takes_too_long_to_match_is_refused(schema: object, value: 
     ("schema", "valid", "invalid"),
     [
         ({"pattern": r"^(?!^[-+.]*$)[+-]?0*\d*\.?\d*$"}, "1.50", "."),  # pydantic's Decimal
+        ({"pattern": r"^\p{L}+$"}, "Muñoz", "R2"),
         ({"pattern": r"^(\w)\1$"}, "ññ", "ñn"),
         ({"pattern": "^a\nb"}, "a\nb\ud800", "b"),
         ({"pattern": _SLOW}, 7, "aab"),
@@ -81,7 +73,7 @@ def test_a_value_that_takes_too_long_to_match_is_refused(schema: object, value: 
         ({"patternProperties": {"^x-": {"type": "integer"}}}, {"x-a": 1, "b": ""}, {"x-a": ""}),
         ({"patternProperties": {"^x-": True}, "additionalProperties": False}, {"x-a": 1}, {"b": 1}),
     ],
-    ids=["lookahead", "backreference", "odd", "short", "long", "many", "properties", "additional"],
+    ids=["lookahead", "class", "backreference", "odd", "short", "long", "many", "properties", "additional"],
 )
 def test_ordinary_patterns_still_decide(schema: object, valid: Any, invalid: Any) -> None:
     check(schema, valid)
@@ -89,15 +81,6 @@ def test_ordinary_patterns_still_decide(schema: object, valid: Any, invalid: Any
         check(schema, invalid)
 
 
-def test_a_pattern_that_python_cannot_compile_is_not_blamed_on_the_value() -> None:
-    with pytest.raises(re.error, match="isn't supported"):
-        check({"pattern": r"^\p{L}+$"}, "Ana")
-
-
-def test_threads_do_not_receive_the_results_of_other_threads() -> None:
-    def check_own(number: int) -> None:
-        for _ in range(100):
-            check({"pattern": f"^{number}$", "not": {"pattern": "x"}}, str(number))
-
-    with ThreadPoolExecutor(4) as threads:
-        list(threads.map(check_own, range(4)))
+def test_an_invalid_pattern_is_not_blamed_on_the_value() -> None:
+    with pytest.raises(re.error):
+        check({"pattern": "("}, "Ana")

@@ -15,29 +15,24 @@ from referencing import Registry, Resource
 from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7
 
-from ottla.client.schemas.json_patterns import PatternMatcher
+from ottla.client.schemas.json_patterns import PATTERN_KEYWORDS
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.schemas.json_schema.parse import CHECKS_MAX, TOO_MANY_CHECKS
 
 _BRANCHING: Final = ("$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "oneOf")
-_MATCHING_NAMES: Final = ("patternProperties", "additionalProperties", "unevaluatedProperties")
 Keyword = Callable[[Any, Any, Any, Any], Any]
 
 
 _CHECKS: Final = ContextVar[Counter[int]]("checks")
 """How often each part of the value has been checked, by its `id()`. Shared subschemas can make that
 exponential."""
-_MATCHER: Final = ContextVar[PatternMatcher]("matcher")
-_SCHEMA: Final = ContextVar[ResolvedSchema]("schema")
 
 
 def first_error(schema: ResolvedSchema, tree: Any) -> Any:
     """Return the first ValidationError, or None. Raises InvalidData if the value can't be checked."""
     context = Context()
     context.run(_CHECKS.set, Counter())
-    context.run(_MATCHER.set, PatternMatcher())
-    context.run(_SCHEMA.set, schema)
     try:
         return context.run(next, _validator(schema).iter_errors(tree), None)
     except Unresolvable:
@@ -59,10 +54,7 @@ def _validator(schema: ResolvedSchema) -> Any:
 def _extended(draft: Any) -> Any:
     """Return a draft's validator class with our keywords."""
     keywords = {name: _counted(check) for name, check in draft.VALIDATORS.items() if name in _BRANCHING}
-    keywords |= {
-        name: _timed(name, check) for name, check in draft.VALIDATORS.items() if name in _MATCHING_NAMES
-    }
-    keywords |= {"multipleOf": _multiple_of, "pattern": _pattern}
+    keywords |= {"multipleOf": _multiple_of, **PATTERN_KEYWORDS}
     extended = validators.extend(draft, keywords)  # type: ignore[no-untyped-call]
     plain_evolve = extended.evolve
 
@@ -104,45 +96,6 @@ def _counted(check: Keyword) -> Keyword:
                 del checks[id(value)]
 
     return counted
-
-
-def _pattern(_validator: Any, pattern: str, value: Any, _schema: Any) -> Iterator[ValidationError]:
-    if isinstance(value, str) and not _MATCHER.get().count_matches([pattern], [value]):
-        yield ValidationError("pattern")
-
-
-def _timed(keyword: str, check: Keyword) -> Keyword:
-    """Wrap a keyword for which jsonschema matches property names itself, without a time limit.
-
-    We try the same searches first. If they finish in time, jsonschema's will too.
-    """
-
-    def timed(validator: Any, argument: Any, value: Any, schema: Any) -> Iterator[ValidationError]:
-        if isinstance(value, dict):
-            patterns = list(schema.get("patternProperties", ()))
-            if keyword == "unevaluatedProperties":  # this one follows references into other subschemas
-                patterns = _name_patterns(_SCHEMA.get())
-            elif keyword == "additionalProperties" and len(patterns) > 1:
-                patterns.append("|".join(patterns))
-            _MATCHER.get().count_matches(patterns, value)
-        yield from check(validator, argument, value, schema)
-
-    return timed
-
-
-@lru_cache(100)
-def _name_patterns(schema: ResolvedSchema) -> list[str]:
-    """Return the patterns in every `patternProperties` in a schema and its references."""
-    patterns: set[str] = set()
-
-    def collect(node: dict[str, Any]) -> dict[str, Any]:
-        if isinstance(own := node.get("patternProperties"), dict):
-            patterns.update(own)
-        return node
-
-    for text in (schema.text, *(text for _, text in schema.dependencies())):
-        json.loads(text, object_hook=collect)
-    return sorted(patterns)
 
 
 def _multiple_of(validator: Any, step: float, value: Any, schema: Any) -> Iterator[ValidationError]:

@@ -327,7 +327,7 @@ def test_infinity_stays_a_number_in_a_masked_topic() -> None:
 
 
 def test_a_pattern_that_python_does_not_support_is_explained() -> None:
-    name = int.from_bytes(value_of(ResolvedSchema("JSON", json.dumps({"pattern": r"\p{L}"})), b""))
+    name = int.from_bytes(value_of(ResolvedSchema("JSON", json.dumps({"pattern": r"\p{Unknown}"})), b""))
     with pytest.raises(ReadRefused, match="pattern"):
         encode(Draft("schema", '"a"', str(name)), Schemas(REGISTRY))
 
