@@ -20,8 +20,8 @@ _PATH: Final = re.compile(
     r"(?:(?:\[([1-9]\d*|\*)\])?(?:\.([1-9]\d*))?(?:\.([1-9]\d*))?|(\.\*))"
 )
 _NAME: Final = re.compile("[A-Z][A-Z0-9]{2}")
-_PREAMBLE: Final = ("SFT", "UAC", "ARV")
-_OPENING_SEGMENTS: Final = ("EVN", "PID", "SCH", "MFI", "MSA", "QPD", "QRD")
+_PREAMBLE: Final = ("SFT", "UAC", "ARV", "NTE")
+_OPENING_SEGMENTS: Final = ("EVN", "PID", "ORC", "OBR", "EQU", "SCH", "MFI", "MSA", "QPD", "QRD")
 """Segments that begin a message's content, so the segments after them don't depend on earlier ones."""
 _LINE_END: Final = re.compile(f"([\r\n][{BLANKS}]*)")
 

@@ -28,11 +28,14 @@ def misses_repetitions(message: Message, path: str) -> bool:
 
 
 def with_every_index(path: str) -> str:
-    """Return the path with `[*]` in place of each omitted index: `PID-3.1` becomes `PID[*]-3[*].1`."""
+    """Return the path with `[*]` in place of each omitted index: `OBX-8` becomes `OBX[*]-8[*]`.
+
+    A path that names a component, such as `PID-3.1`, has thereby chosen the first repetition.
+    """
     segment, _, rest = path.partition("-")
     field, dot, parts = rest.partition(".")
     segment += "" if "[" in segment else "[*]"
-    field += "" if "[" in field or parts == "*" else "[*]"
+    field += "" if "[" in field or dot else "[*]"
     return f"{segment}-{field}{dot}{parts}"
 
 

@@ -96,9 +96,9 @@ def matches(path: str, pattern: str) -> bool:
 
 @pytest.mark.parametrize(
     ("path", "pattern", "advice"),
-    [("OBX-3", "NA", "OBX[*]-3[*]"), ("PID-3.1", "8", "PID[*]-3[*].1"), ("NK1[2]-2", "Low", "NK1[2]-2[*]")],
+    [("OBX-3", "NA", "OBX[*]-3[*]"), ("OBX-3", "K", "OBX[*]-3[*]"), ("NK1[2]-2", "Low", "NK1[2]-2[*]")],
 )
-def test_a_predicate_fails_if_only_a_value_that_its_path_misses_would_match(
+def test_a_predicate_fails_if_a_value_that_its_path_misses_would_change_the_answer(
     path: str, pattern: str, advice: str
 ) -> None:
     with pytest.raises(DataError, match=re.escape(advice)):
@@ -109,7 +109,8 @@ def test_a_predicate_fails_if_only_a_value_that_its_path_misses_would_match(
 @pytest.mark.parametrize(
     ("path", "pattern", "expected"),
     [
-        ("OBX-3", "K", True),
+        ("OBX-3", "K|NA", True),
+        ("PID-3.1", "8", False),
         ("OBX-3", "CRP", False),
         ("OBX[1]-3", "NA", False),
         ("PID-3[1].1", "8", False),

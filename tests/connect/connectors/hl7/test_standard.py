@@ -211,6 +211,13 @@ def test_the_sink_names_release_2_if_a_receiver_only_sends_commit_acknowledgemen
         assert "MLLP release 2" in asyncio.run(exchange(port))
 
 
+@pytest.mark.parametrize("start", [b"NTE|1||note\rPID|1||7\r", b"ORC|NW\r", b"OBR|1\r", b"EQU|1\r"])
+def test_a_whole_order_with_another_value_in_msh_14_is_no_fragment(start: bytes) -> None:
+    order = numbered("", "other", HEADER + start + b"OBX|1|NM|||12\r")
+    row = ExtractHl7Fields(fields=["dose:OBX-5"]).apply(SourceRecord(topic="adt", value=order))
+    assert row.value == {"dose": "12"}
+
+
 def test_the_last_fragment_of_a_message_is_invalid(tmp_path: Path) -> None:
     fragment = numbered("", "next", HEADER + b"OBX|9|NM|||12\r")
     assert read_file(tmp_path, fragment + admission(2), 1) == ([admission(2)], [fragment])
@@ -254,7 +261,9 @@ def test_a_file_trailer_that_counts_missing_batches_is_an_invalid_record(
         ("202610250235+0100", 1),
         ("202610250235+0200", 0),
         ("202610250235", 0),
-        ("202610250135+0000", 0),
+        ("202610250135+0000", 1),
+        ("202610250210+0100", 0),
+        ("202610250900+0100", 0),
         ("x", 0),
     ],
 )

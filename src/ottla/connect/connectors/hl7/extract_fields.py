@@ -104,12 +104,17 @@ class ExtractHl7Fields(Transformation):
         return is_time and message.get(f"{self._paths[name]}.2") in _PRECISIONS
 
     def _instant(self, message: Message, moment: datetime) -> datetime:
-        """Add the zone to a time that lacks one. In a repeated hour, MSH-7's offset picks the occurrence."""
+        """Add the zone to a time that lacks one.
+
+        A time in the repeated hour is its first occurrence, unless MSH-7 shows that the message was sent
+        during the second, and after that time.
+        """
         instant = self._zone.instant(moment)
         if moment.tzinfo is None and self._zone.is_repeated(moment):
-            second = instant.replace(fold=1)
+            second = instant.replace(fold=1).astimezone(UTC)
             with suppress(ValueError):
-                if parse_dtm(message.get("MSH-7")).utcoffset() == second.utcoffset():
+                sent = parse_dtm(message.get("MSH-7"))
+                if sent.tzinfo and second <= sent and self._zone.is_repeated(self._zone.local(sent)):
                     return second
         return instant
 

@@ -27,7 +27,7 @@ class Hl7FieldMatches(Predicate):
     """The path of the value to test, such as `MSH-9.2`. A missing value counts as empty.
 
     With `[*]`, as in `OBX[*]-8`, a match in any segment or repetition counts. A path without an index rejects
-    a message in which only a later segment or repetition matches.
+    a message if a later segment or repetition would give another answer.
     """
     pattern: str = setting(check=check_regex, importance="HIGH")
     """A Java regular expression that must match the whole value, such as `A01|A03`."""
@@ -41,13 +41,17 @@ class Hl7FieldMatches(Predicate):
             return False
         with as_data_error():
             message = as_message(record.value)
-        if any(map(self._pattern.fullmatch, values_at(message, self.field))):
-            return True
+        if "[*]" in self.field:
+            return any(map(self._matches, values_at(message, self.field)))
 
-        # Otherwise a filter for critical results would drop a message unless its first result is critical.
-        if any(map(self._pattern.fullmatch, filter(None, values_at(message, self._wide_path)))):
+        # A filter for normal results must not drop a message whose second result is critical.
+        first = self._matches(message.get(self.field))
+        if any(self._matches(value) != first for value in values_at(message, self._wide_path) if value):
             raise DataError(
-                f"The pattern doesn't match {self.field}, but it matches a later segment or repetition. "
-                f"Write {self._wide_path} to test all of them, or 1 instead of * to test only the first."
+                f"The pattern matches only some of the values at {self.field}. Write {self._wide_path} to "
+                "look for a match in any of them, or 1 instead of * to test only the first."
             )
-        return False
+        return first
+
+    def _matches(self, value: str) -> bool:
+        return self._pattern.fullmatch(value) is not None
