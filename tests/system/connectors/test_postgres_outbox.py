@@ -208,15 +208,19 @@ def interrupted_in_snapshot(database: Database) -> SourceDriver:
     return source
 
 
+@pytest.mark.parametrize(
+    ("purge", "kept"), [("delete from outbox where id = 2", [3]), ("truncate outbox", [])]
+)
 def test_capture_stops_if_a_row_is_deleted_before_an_interrupted_snapshot_reads_it(
-    database: Database,
+    database: Database, purge: str, kept: list[int]
 ) -> None:
     with interrupted_in_snapshot(database) as source:
-        database.execute("delete from outbox where id = 2")
-        expect(source, 3)
-        emit(database, 4)
+        database.execute(purge)
+        if kept:
+            expect(source, *kept)
         with pytest.raises(ConnectError, match=DELETED):
             source.read(1)
+        emit(database, 4)
 
         request(source, "dismiss", "public.outbox")
         source.restart()

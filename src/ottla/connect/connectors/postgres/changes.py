@@ -98,9 +98,10 @@ class ChangeHandler:
         self, streamed: StreamedTable, change: TableChange, progress: CaptureProgress
     ) -> bool:
         """Return whether a change is to a row that its table's first snapshot hasn't reached."""
-        row = change.new or change.old
         if streamed.is_unread:
             return True
-        if self._snapshot is None or streamed.table is None or row is None or change.oid in progress.repeated:
+        if self._snapshot is None or streamed.table is None or change.oid in progress.repeated:
             return False
+        if (row := change.new or change.old) is None:  # a truncate
+            return not progress.has_passed(change.oid)
         return not await self._snapshot.has_passed(streamed.table, row)

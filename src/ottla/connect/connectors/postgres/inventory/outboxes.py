@@ -104,10 +104,10 @@ def count_unread_event(table: str, op: str, progress: CaptureProgress) -> Captur
     """Account for a streamed change to an outbox row that no snapshot has read.
 
     If the stream sends such a row's insert, the row is already gone, so its delete follows. Any further
-    delete removes an event that was never sent.
+    delete removes an event that was never sent, and so may a truncate.
     """
     early_events = progress.early_events + {"c": 1, "d": -1}.get(op, 0)
-    if early_events < 0:
+    if early_events < 0 or op == "t":
         return progress.with_gap(table, _DELETED_UNREAD)
     return progress._replace(early_events=early_events)
 
