@@ -115,6 +115,7 @@ def test_a_predicate_fails_if_a_value_that_its_path_misses_would_change_the_answ
         ("OBX[1]-3", "NA", False),
         ("PID-3[1].1", "8", False),
         ("OBX[*]-3", "CRP", False),
+        ("NK1[*]-2", "Low", True),
         ("OBX[*]-5.*", r"\^140", True),
         ("OBX-7", "", False),
         ("PV1[*]-3", "", True),

@@ -27,7 +27,8 @@ class Hl7FieldMatches(Predicate):
     """The path of the value to test, such as `MSH-9.2`. A missing value counts as empty.
 
     With `[*]`, as in `OBX[*]-8`, a match in any segment or repetition counts. A path without an index rejects
-    a message if a later segment or repetition would give another answer.
+    a message if a later segment or repetition would give another answer. A component, as in `PID-3.1`, is
+    that of the first repetition, unless you write `PID-3[*].1`.
     """
     pattern: str = setting(check=check_regex, importance="HIGH")
     """A Java regular expression that must match the whole value, such as `A01|A03`."""
@@ -42,7 +43,7 @@ class Hl7FieldMatches(Predicate):
         with as_data_error():
             message = as_message(record.value)
         if "[*]" in self.field:
-            return any(map(self._matches, values_at(message, self.field)))
+            return any(map(self._matches, values_at(message, self._wide_path)))
 
         # A filter for normal results must not drop a message whose second result is critical.
         first = self._matches(message.get(self.field))
