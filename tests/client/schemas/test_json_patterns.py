@@ -64,6 +64,7 @@ def test_a_value_that_takes_too_long_to_match_is_refused(schema: object, value: 
     ("schema", "valid", "invalid"),
     [
         ({"pattern": r"^(?!^[-+.]*$)[+-]?0*\d*\.?\d*$"}, "1.50", "."),  # pydantic's Decimal
+        ({"pattern": r"^/{id}/{d}/x{2}\{$"}, "/{id}/{d}/xx{", "/{id}//xx{"),
         ({"pattern": r"^\p{L}+$"}, "Muñoz", "R2"),
         ({"pattern": r"^(\w)\1$"}, "ññ", "ñn"),
         ({"pattern": "^a\nb"}, "a\nb\ud800", "b"),
@@ -73,7 +74,18 @@ def test_a_value_that_takes_too_long_to_match_is_refused(schema: object, value: 
         ({"patternProperties": {"^x-": {"type": "integer"}}}, {"x-a": 1, "b": ""}, {"x-a": ""}),
         ({"patternProperties": {"^x-": True}, "additionalProperties": False}, {"x-a": 1}, {"b": 1}),
     ],
-    ids=["lookahead", "class", "backreference", "odd", "short", "long", "many", "properties", "additional"],
+    ids=[
+        "lookahead",
+        "braces",
+        "class",
+        "backreference",
+        "odd",
+        "short",
+        "long",
+        "many",
+        "properties",
+        "additional",
+    ],
 )
 def test_ordinary_patterns_still_decide(schema: object, valid: Any, invalid: Any) -> None:
     check(schema, valid)

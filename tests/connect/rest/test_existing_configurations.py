@@ -22,12 +22,15 @@ BASES = {
     "http": "HttpSink http.api.url=https://h topics=a",
     "mqtt": "MqttSource mqtt.server.uri=tcp://h mqtt.topics=a",
     "webhook": "WebhookSource topic=a port=1",
+    "json": "FileStreamSink topics=a value.converter=JsonSchemaConverter "
+    "value.converter.schema.registry.url=http://h",
     "outbox": "FileStreamSink topics=a transforms=t transforms.t.type=EventRouter",
     "unwrap": "FileStreamSink topics=a transforms=t transforms.t.type=ExtractNewRecordState",
     "helpers": "FileStreamSink topics=a transforms=t transforms.t.type=ReplaceField$Value "
     "value.converter=AvroConverter value.converter.schema.registry.url=http://h",
 }
 APPLIED = {
+    "json": "value.converter.object.additional.properties=true",
     "capture": "table.include.list=a column.exclude.list=b column.mask.with.3.chars=c "
     "config.action.reload=none",
     "source": "catalog.pattern=lab dialect.name=MySqlDatabaseDialect "

@@ -7,6 +7,7 @@ engine won't do, because ordinary schemas use lookaheads, as pydantic does for `
 import re
 from collections.abc import Iterator
 from contextvars import ContextVar
+from functools import lru_cache
 from time import thread_time
 from typing import Any, Final
 
@@ -20,8 +21,18 @@ _TOO_SLOW: Final = (
     f"matching it against the patterns in its schema takes more than {_CPU_S_MAX:.0f} s. Avoid nested "
     "repetitions such as (a+)+"
 )
+_ESCAPE_OR_BRACE: Final = re.compile(r"(\\[pPN]\{|\\.)|\{(?![0-9,]*\})", re.DOTALL)
 _REMAINING_S: Final = ContextVar("remaining_s", default=_CPU_S_MAX)
 """The time that is left for the current value. Each value must be validated in a new context."""
+
+
+@lru_cache(1_000)
+def _compiled(pattern: str) -> "regex.Pattern[str]":
+    """Compile a pattern. A brace in `/users/{id}` is text in JSON Schema, but a fuzzy match for `regex`."""
+    try:
+        return regex.compile(_ESCAPE_OR_BRACE.sub(lambda found: found[1] or r"\{", pattern))
+    except regex.error as error:
+        raise re.error(str(error)) from None
 
 
 def _matches(pattern: str, text: str) -> bool:
@@ -29,11 +40,9 @@ def _matches(pattern: str, text: str) -> bool:
     remaining_s = _REMAINING_S.get()
     started_s = thread_time()
     try:
-        return regex.search(pattern, text, timeout=max(remaining_s, 0)) is not None
+        return _compiled(pattern).search(text, timeout=max(remaining_s, 0)) is not None
     except TimeoutError:
         raise InvalidData(_TOO_SLOW) from None
-    except regex.error as error:
-        raise re.error(str(error)) from None
     finally:
         _REMAINING_S.set(remaining_s - (thread_time() - started_s))
 
