@@ -48,7 +48,7 @@ def observe(run: Run) -> Observations:
     """Run a simulation. Raises Violation."""
     nodes: list[Node] = []
     requests: list[str] = []
-    retained: dict[str, int] = {}
+    retained = Counter[str]()
     log = _Lines()
     close = SimWorld.close
 
@@ -64,6 +64,7 @@ def observe(run: Run) -> Observations:
         count = len(log.lines)
         close(world)
         del log.lines[count:]
+        _stop_collecting_garbage()  # a restore runs in another world, which must not count these leftovers
 
     logging.basicConfig(level=logging.INFO, handlers=[log], force=True)
     _stop_collecting_garbage()
@@ -72,7 +73,7 @@ def observe(run: Run) -> Observations:
 
     assert log.lines, "nodes log their startup"
     assert requests, "nodes have served requests"
-    return Observations(trace, log.lines, requests, retained)
+    return Observations(trace, log.lines, requests, dict(retained))
 
 
 def _stop_collecting_garbage() -> None:
