@@ -3,6 +3,8 @@
 import asyncio
 import sys
 import threading
+from functools import partial
+from types import MethodType
 from typing import Any
 
 import pytest
@@ -106,9 +108,12 @@ def test_sys_exit_in_a_callback_exits_an_asyncio_program_after_the_other_callbac
     assert len(results) == 1
 
 
-def test_a_coroutine_function_is_rejected_as_a_callback(topic: str) -> None:
+@pytest.mark.parametrize(
+    "wrap", [lambda function: function, partial, lambda function: MethodType(function, 1)]
+)
+def test_a_coroutine_function_is_rejected_as_a_callback(topic: str, wrap: Any) -> None:
     async def never_awaited(result: object) -> None: ...
 
-    callback: Any = never_awaited
+    callback: Any = wrap(never_awaited)
     with pytest.raises(TypeError, match="on_delivery must be a plain function"):
         Producer().enqueue(topic, "0", on_delivery=callback)

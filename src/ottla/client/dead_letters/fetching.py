@@ -1,6 +1,7 @@
 """Reads committed records at given offsets, without a consumer. All functions raise KafkaError."""
 
 from collections.abc import AsyncIterator, Iterable
+from math import inf
 from typing import Final, NamedTuple
 
 from ottla.client.administering.offsets import find_offsets
@@ -49,8 +50,13 @@ async def find_topic(cluster: Cluster, name: str) -> TopicView | None:
     return topic
 
 
-async def fetch(cluster: Cluster, partition: TopicPartition, offset: int, wait_ms: int = 0) -> Fetched:
-    """Fetch records starting at `offset`, or at the start of the log if `offset` is out of range."""
+async def fetch(
+    cluster: Cluster, partition: TopicPartition, offset: int, wait_ms: int = 0, *, last_offset: float = inf
+) -> Fetched:
+    """Fetch records starting at `offset`, or at the start of the log if `offset` is out of range.
+
+    Batches after `last_offset` may be left out, to save decoding them.
+    """
     for failures in range(1, _ATTEMPTS + 1):
         data = await _request(cluster, partition, offset, wait_ms)
         if data is None:
@@ -61,7 +67,7 @@ async def fetch(cluster: Cluster, partition: TopicPartition, offset: int, wait_m
         else:
             if data.error_code != ErrorCode.CORRUPT_MESSAGE:  # decoding reports it, with the offset
                 raise_error(data.error_code)
-            return _decode(partition, data, offset)
+            return _decode(partition, data, offset, last_offset)
 
     raise ApiError(ErrorCode.LEADER_NOT_AVAILABLE, f"The partition {partition} is unavailable.")
 
@@ -73,10 +79,14 @@ async def fetch_letters(
 
     Pass the ids in ascending order, so that one fetch can serve several of them.
     """
+    ids = list(ids)
+    last_offsets = {id_.partition: id_.offset for id_ in ids}
     cached: dict[tuple[int, int], RawRecord] = {}
     for id_ in ids:
         if id_ not in cached and id_.partition in cluster.view.partitions_of(topic):
-            fetched = await fetch(cluster, TopicPartition(topic, id_.partition), id_.offset)
+            partition = TopicPartition(topic, id_.partition)
+            last_offset = max(id_.offset, last_offsets[id_.partition])
+            fetched = await fetch(cluster, partition, id_.offset, last_offset=last_offset)
             cached = {(record.partition, record.offset): record for record in fetched.records}
         yield id_, DeadLetter(cached[id_]) if id_ in cached else None
 
@@ -114,7 +124,7 @@ async def _request(
     return None if error_code(data.error_code).retriable else data
 
 
-def _decode(partition: TopicPartition, data: PartitionData, offset: int) -> Fetched:
+def _decode(partition: TopicPartition, data: PartitionData, offset: int, last_offset: float) -> Fetched:
     batches = FetchedPartition(
         partition, data, offset, read_committed=True, check_crcs=True, headers_max=_HEADERS_MAX
     )
@@ -122,7 +132,9 @@ def _decode(partition: TopicPartition, data: PartitionData, offset: int) -> Fetc
     size = 0
 
     try:
-        while size < _DECODED_BYTES_MAX and (more := batches.next_records()):
+        while (
+            size < _DECODED_BYTES_MAX and batches.position <= last_offset and (more := batches.next_records())
+        ):
             records += more
             size += sum(map(size_of, more))
     except DECODING_ERRORS as error:

@@ -3,7 +3,8 @@
 import asyncio
 import logging
 from collections.abc import Callable
-from inspect import iscoroutinefunction
+from functools import partial
+from inspect import CO_COROUTINE
 from typing import Any, NamedTuple
 
 from ottla.client.core.producer.producer import Failed, Outcome
@@ -120,7 +121,9 @@ def notify_handler(
 
 def check_callback(on_delivery: object) -> None:
     """Raise TypeError unless `on_delivery` is a plain function."""
-    if not callable(on_delivery) or iscoroutinefunction(on_delivery):
+    # This runs for every record, and `inspect.iscoroutinefunction` would take as long as enqueuing it.
+    code = getattr(on_delivery.func if isinstance(on_delivery, partial) else on_delivery, "__code__", None)
+    if not callable(on_delivery) or (code is not None and code.co_flags & CO_COROUTINE):
         raise TypeError(
             "on_delivery must be a plain function. In a coroutine, use `await producer.send(...)`."
         )

@@ -21,6 +21,8 @@ from ottla.protocol.wire.messages.init_producer_id_request import InitProducerId
 from ottla.protocol.wire.messages.init_producer_id_response import InitProducerIdResponse
 from ottla.protocol.wire.messages.produce_response import ProduceResponse
 
+_COMPRESSED_INLINE_BYTES_MAX = 4096
+"""Handing a smaller batch to a thread would take longer than compressing it."""
 _TRANSACTION_TIMEOUT_NONE = 2_147_483_647
 _ALIVE_MS = 3_000
 _log = logging.getLogger("ottla.client")
@@ -220,8 +222,8 @@ class Sender:
         metrics = self._cluster.metrics
         for batch in send.batches:
             metrics.measure("record.queue.time", self._time_ms() - batch.created_ms)
-            if settings.codec is Codec.NONE:
-                batch.compress(Codec.NONE, None)
+            if settings.codec is Codec.NONE or batch.size <= _COMPRESSED_INLINE_BYTES_MAX:
+                batch.compress(settings.codec, settings.compression_level)
             else:
                 compress = partial(batch.compress, settings.codec, settings.compression_level)
                 await asyncio.get_running_loop().run_in_executor(None, compress)
