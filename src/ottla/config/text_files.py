@@ -48,7 +48,9 @@ def describe_long_line(line_number: int) -> str:
 
 def is_utf_16(content: bytes) -> bool:
     """Return whether one or more whole lines are in UTF-16."""
-    return content.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) or _UTF_16_LINE_END.search(content) is not None
+    if content.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
+        return True
+    return 0 in content and _UTF_16_LINE_END.search(content) is not None  # the first test is much faster
 
 
 def read_pem_file(path: str | PathLike[str]) -> bytes:

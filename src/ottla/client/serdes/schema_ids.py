@@ -41,10 +41,10 @@ def schema_id_of(data: bytes, headers: Sequence[Header], name: str) -> tuple[int
     As in the deserializers, the id is taken from the last header called `name`. If there is no such header,
     the id may precede the data. For Protobuf, the header also holds the message indexes.
     """
-    prefix = next((value for header, value in reversed(headers) if header == name), None) or b""
-    id_, size = split_id(prefix)
-    if id_ is not None:
-        return id_, prefix[size:] + data
+    if headers and (prefix := dict(headers).get(name)):
+        id_, size = split_id(prefix)
+        if id_ is not None:
+            return id_, prefix[size:] + data
 
     id_, size = split_id(data)
     return (id_, data[size:]) if isinstance(id_, int) and 0 < id_ < _ID_MAX else (None, data)

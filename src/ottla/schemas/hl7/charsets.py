@@ -2,6 +2,7 @@
 
 import codecs
 import re
+from functools import lru_cache
 from typing import Final
 
 from ottla.schemas.hl7.errors import Hl7Error
@@ -40,9 +41,12 @@ def declared_encoding(header: str) -> str | None:
     the meaning of other bytes.
     """
     fields = header.split(header[3], 40)[17:]
-    if not any(fields):
-        return None
+    return _encoding_in(*fields) if any(fields) else None
 
+
+@lru_cache(16)
+def _encoding_in(*fields: str) -> str | None:
+    """Return the encoding for the fields from MSH-18 on, which rarely differ between a sender's messages."""
     names = [[_PUNCTUATION.sub("", name).upper() for name in _REPETITIONS.findall(field)] for field in fields]
     if wide := [name for name in _WIDE if any(name in field for field in names)]:
         return _WIDE[wide[0]]

@@ -137,7 +137,7 @@ class Decoder:
             value=value,
             headers=self.headers(record),
             size=size,
-            is_dead_letter=any(name in ORIGIN_HEADERS for name, _ in record.headers),
+            is_dead_letter=bool(record.headers) and any(name in ORIGIN_HEADERS for name, _ in record.headers),
         )
 
     def key(self, record: RawRecord) -> Content | None:
