@@ -2,7 +2,6 @@
 
 import ast
 from collections.abc import Iterator
-from importlib.util import find_spec
 from pathlib import Path
 from textwrap import fill
 from typing import Final
@@ -47,9 +46,9 @@ def _row(api: Api) -> str:
 
 
 def _summary(module: str) -> str:
-    spec = find_spec(module)
-    assert spec is not None, f"no module {module}"
-    docstring = ast.get_docstring(ast.parse(Path(spec.origin or "").read_text(encoding="utf-8"))) or ""
+    """Read a module's first line from its source, because the module that is loaded may be compiled."""
+    source = Path(ottla.__file__).parent.parent / f"{module.replace('.', '/')}.py"
+    docstring = ast.get_docstring(ast.parse(source.read_text(encoding="utf-8"))) or ""
     return docstring.partition("\n")[0]
 
 
