@@ -289,6 +289,23 @@ def test_deleted_records_are_intact_if_a_power_cut_restores_them() -> None:
     assert [record.offset for record in contents(again)][:8] == list(range(8))
 
 
+def test_batches_that_recovery_removed_do_not_return_after_a_second_power_cut() -> None:
+    disk = CrashingDisk()
+    log = a_log(disk)
+    for value in (b"a", b"b", b"c"):
+        put(log, a_batch(value))
+    first_batch = log.segments.active.file.read(0, log.size // 3)
+    log.segments.active.file.write(0, bytes(len(first_batch)))
+    disk.revive()
+
+    again, _ = opened(disk)
+    assert again.log_end_offset == 0
+    again.segments.active.file.write(0, first_batch)  # as a follower fetches it again
+    disk.cut_power(lambda changes: [change for change in changes if change[1] is not None])
+
+    assert [record.value for record in contents(opened(disk)[0])] == [b"a"]
+
+
 def table(ledger: Ledger, log: PartitionLog) -> dict[bytes, bytes]:
     """Return the latest value of each key in the records that are left."""
     everything = ledger.written | ledger.pending

@@ -358,6 +358,7 @@ class _LogLoader:
                 # Remove the later segments first, so that a crash before the truncation doesn't leave a gap.
                 self._discard(later)
                 segment.become_inactive()
+                segment.file.sync()  # or the next power cut could bring back the batches after the damage
                 assert self._segments.active is segment, "the log ends where its first damage was"
                 return
 
