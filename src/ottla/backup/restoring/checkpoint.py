@@ -58,8 +58,9 @@ class StagedLog(Struct, array_like=True):
         if is_same_series and copy.id == old.id:
             return replace(self, copy=copy)
 
-        # Within one leader epoch, a log only grows, unless compaction removes records.
-        is_same_log = copy.leader_epoch == old.leader_epoch and not copy.has_gaps
+        # Within one leader epoch, a log only grows, unless compaction removes records. The old copy may have
+        # begun on another leader, which had compacted more.
+        is_same_log = copy.leader_epoch == old.leader_epoch and not (copy.has_gaps or old.has_gaps)
         is_later = old.start_offset <= copy.start_offset and old.end_offset <= copy.end_offset
         # Deleted records can share a segment with live ones. Keep them for at most one more series.
         keeps_deleted = any(base < self.deleted_below for base in self.segments)
