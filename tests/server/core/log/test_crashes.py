@@ -32,6 +32,7 @@ from tests.server.core.log.a_log import (
     contents,
     opened,
     put,
+    put_copy,
     put_marker,
 )
 from tests.server.core.log.crashing_disk import Change, Crash, CrashingDisk, Survivors
@@ -304,6 +305,42 @@ def test_batches_that_recovery_removed_do_not_return_after_a_second_power_cut() 
     disk.cut_power(lambda changes: [change for change in changes if change[1] is not None])
 
     assert [record.value for record in contents(opened(disk)[0])] == [b"a"]
+
+
+def a_truncated_follower(disk: CrashingDisk) -> PartitionLog:
+    """Return a log that has just removed its second record, which was on disk."""
+    log = a_log(disk)
+    put_copy(log, a_batch(b"common"), 0)
+    put_copy(log, a_batch(b"stale"), 1)
+    log.sync()
+    log.truncate_to(Offset(1), at())
+    return log
+
+
+@pytest.mark.parametrize("rolls", [False, True])
+def test_a_power_cut_does_not_put_a_truncated_batch_before_those_of_the_new_leader(rolls: bool) -> None:
+    """The last epoch would match the leader's, so the follower would never notice the difference."""
+    disk = CrashingDisk()
+    log = a_truncated_follower(disk)
+    put_copy(log, a_batch(b"fresh"), 1, epoch=1)
+    if rolls:
+        log.roll(at())
+    put_copy(log, a_batch(b"last"), 2, epoch=1)
+    disk.sync_dir(log.directory)
+    disk.cut_power(
+        lambda changes: [(position, data) for position, data in changes if b"last" in (data or b"")]
+    )
+
+    assert [record.value for record in contents(opened(disk, has_gaps=False)[0])] == [b"common"]
+
+
+def test_a_power_cut_does_not_put_a_truncated_batch_below_the_checkpointed_high_watermark() -> None:
+    disk = CrashingDisk()
+    log = a_truncated_follower(disk)
+    put_copy(log, a_batch(b"fresh"), 1, epoch=1)
+    disk.cut_power(none)
+
+    assert [record.value for record in contents(opened(disk, high_watermark=2)[0])] == [b"common"]
 
 
 def table(ledger: Ledger, log: PartitionLog) -> dict[bytes, bytes]:

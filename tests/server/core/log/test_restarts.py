@@ -114,7 +114,14 @@ def a_log_with_replaced_batches(disk: CrashingDisk) -> PartitionLog:
     log = a_log(disk)
     put_each(log, [b"kept", b"old", b"old"])
     flush(disk, log)
+    file = log.segments.active.file
+    before = file.read(0, log.size)
     log.truncate_to(Offset(1), at())
+
+    # Repeat the truncation as Apache Kafka does it, without a sync.
+    file.write(0, before)
+    file.sync()
+    file.truncate(log.size)
     put(log, a_batch(b"new"), epoch=1)
     return log
 

@@ -16,9 +16,9 @@ Invariants:
 For example, with the entries (3, 0) and (5, 100), a follower that asks about epoch 4 learns that epoch 3 ends
 at offset 100. It truncates to 100, and then appends records from epoch 5.
 
-Simply trusting the file at startup would be wrong. A power cut can undo that follower's truncation and
-appends, yet keep its new checkpoint. The old records would then appear to belong to epoch 5, which would hide
-the divergence.
+Simply trusting the file at startup would be wrong. If that follower ran Apache Kafka, a power cut can undo
+its truncation and appends, yet keep its new checkpoint. The old records would then appear to belong to epoch
+5, which would hide the divergence.
 """
 
 from bisect import bisect_right
@@ -108,8 +108,8 @@ class LeaderEpochs:
     def observe(self, epoch: int, first_offset: int, last_offset: int) -> None:
         """Record a batch's epoch during loading. Batches may come in any order; call `settle` last.
 
-        If the batch and the checkpoint file disagree, the batch wins. A power cut can lose a truncation and
-        the appends that followed it, leaving the old batches in the log but the new epoch in the file.
+        If the batch and the checkpoint file disagree, the batch wins. A power cut can lose an unsynced
+        truncation and the later appends, leaving the old batches in the log but the new epoch in the file.
         """
         assert epoch >= 0, "batches without an epoch start none"
 

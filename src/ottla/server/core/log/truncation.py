@@ -12,6 +12,9 @@ Invariants:
   start of a transaction but miss its marker.
 - Everything that the truncation reads is loaded by a worker first, so a slow disk doesn't block the event
   loop.
+- The shortened log file is synced before the next append, even if appends are never synced. Otherwise a power
+  cut could leave removed batches in front of the new leader's, where comparing epochs can't find them. The
+  indexes need no sync, because recovery rebuilds those of the active segment.
 - Bytes that were lent to a socket are never truncated in place.
 
 For example, a segment has lent its first 9,000 bytes to sockets, and must shrink to 6,000. We copy the first
@@ -152,7 +155,9 @@ def file_truncator(segment: Segment) -> Callable[[Disk], None]:
         if is_lent:
             _replace_by_prefix(disk, log_path, size)
         else:
-            disk.open(log_path).truncate(size)
+            file = disk.open(log_path)
+            file.truncate(size)
+            file.sync()
 
     return shorten
 

@@ -1,7 +1,7 @@
 """Recovers one segment after a crash: keeps its valid batches and removes the rest (`LogSegment.recover`).
 
-After a power cut, any unsynced write may be missing or incomplete. That includes truncations, so the file can
-also contain intact batches that the log had already removed.
+After a power cut, any unsynced write may be missing or incomplete. Apache Kafka and Ottla 0.1.0 don't sync
+truncations, so their files can also contain intact batches that the log had already removed.
 
 Invariants:
 
