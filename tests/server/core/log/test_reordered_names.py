@@ -31,8 +31,9 @@ IRRELEVANT = (".deleted", ".snapshot")
 class ReorderingDisk(MemoryDisk):
     """Collects the files that a power cut can leave. Each rename is atomic, and contents are never lost."""
 
-    def __init__(self, files: Files) -> None:
+    def __init__(self, files: Files, irrelevant: tuple[str, ...] = IRRELEVANT) -> None:
         super().__init__()
+        self._irrelevant = irrelevant
         self.files = {path: bytearray(data) for path, data in files}
         self.outcomes: set[Files] = set()
         self._durable = dict(self.files)
@@ -60,7 +61,9 @@ class ReorderingDisk(MemoryDisk):
                 if is_kept:
                     files.pop(old, None)
                     files[new] = data
-            kept = {name: data for name, data in files.items() if name and not name.endswith(IRRELEVANT)}
+            kept = {
+                name: data for name, data in files.items() if name and not name.endswith(self._irrelevant)
+            }
             self.outcomes.add(frozenset((name, bytes(data)) for name, data in kept.items()))
         self._durable, self._changes = dict(self.files), []
 
@@ -105,6 +108,21 @@ def test_two_power_cuts_during_compaction_leave_either_the_old_or_the_new_segmen
             disk.outcomes.clear()
     found = {first_segment(each) for files in disk.outcomes for each in after_power_cuts(files)}
     assert found == {old, first_segment(log)}
+
+
+def test_a_power_cut_during_a_full_truncation_leaves_no_transaction_without_its_records() -> None:
+    """No marker would ever end that transaction, because the leader has never seen it."""
+    disk = ReorderingDisk(frozenset(), irrelevant=(".deleted",))
+    log = a_log(disk)
+    put(log, an_idempotent_batch(b"diverged", sequence=0, transactional=True))
+    log.close(at())  # writes a snapshot at the offset where the log will restart
+    disk.outcomes.clear()
+
+    log.truncate_fully_and_start_at(Offset(1), at())
+    disk.sync_dir(FOLDER)
+
+    logs = [opened(ReorderingDisk(files))[0] for files in disk.outcomes]
+    assert {(len(contents(each)), len(each.producers())) for each in logs} == {(1, 1), (0, 0)}
 
 
 def test_an_interrupted_index_rebuild_keeps_aborted_transactions() -> None:

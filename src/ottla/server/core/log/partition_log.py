@@ -509,10 +509,11 @@ class PartitionLog(ReadableLog):
         """Remove all records, leaving an empty log that starts at `offset`."""
         with self.changes.truncation():
             self._discard(list(self.segments)[::-1], now)
+            # Remove the snapshots first, or recovery could take one at `offset` for the new segment's.
+            self._producers.restart_at(offset)
             self.segments.add(self._partition_dir.create_sole_segment(offset, self.config, now))
             self._truncated_to(offset)
             self.epochs.clear()
-            self._producers.restart_at(offset)
         self.log_start_offset = offset
         assert self.log_end_offset == offset, "the log is empty"
 

@@ -52,6 +52,7 @@ class PartitionDirectory:
         segment = self._empty_segment(base_offset, config, now, "")
 
         def create(disk: Disk) -> None:
+            disk.sync_dir(segment.directory)  # or a power cut could restore removed files beside the new ones
             segment.create_files(disk, config)
             disk.sync_dir(segment.directory)
 
