@@ -1,4 +1,4 @@
-# A temporary cluster for practising a restore from your backup. See docs/operations/restore-drill.md for the steps.
+# A temporary cluster for practising a restore from your backup. See docs/operations/backup.md#restore-drill.
 # This file doesn't extend ../production/compose.yaml, so it can't inherit production's ports, credentials or services.
 # Don't add Connect: the restored connectors would write to your real databases and receivers.
 name: ottla-drill

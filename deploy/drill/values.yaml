@@ -1,4 +1,4 @@
-# Helm values for a restore drill. See docs/operations/restore-drill.md for the steps.
+# Helm values for a restore drill. See docs/operations/backup.md#restore-drill.
 # Pass this file last, so that it overrides your own values.
 
 # Disable the services, because restored connectors would write to your real databases and receivers.

@@ -17,7 +17,7 @@ from tests.docs.page import blocks
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
-DRILL_PAGE = ROOT / "docs/operations/restore-drill.md"
+DRILL_PAGE = ROOT / "docs/operations/backup.md"
 OLD_URL = "/backups/first"
 NEW_URL = "/backups/second"
 _TOPIC = "connect-alarms"  # User:connect may read every topic with this prefix

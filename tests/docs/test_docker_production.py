@@ -167,7 +167,7 @@ def follow_drill(production: Production, pager: recovery.Pager) -> None:
 
     project = f"ottla-drill-{os.getpid()}"
     point = next_restore_point(production.run, "./ottla")
-    check, restore, verify, delete = recovery.drill_steps("Docker", project, point)
+    check, restore, verify, delete = recovery.drill_steps("Drill with Docker", project, point)
     compose = f"docker compose -p {project} -f {production.directory.parent}/drill/compose.yaml"
     (production.directory / "../drill/drill.env").write_text(BACKUP_KEY)
     (production.directory / "../drill/.env").write_text(f"RESTORE_DIRECTORY={production.directory}/backups\n")
@@ -266,7 +266,7 @@ def follow_drill_with_mirror(production: Production, store: history.Store, point
         return production.run(f"cd ../..\n{commands}")
 
     project = f"ottla-drill-{os.getpid()}"
-    *steps, delete = recovery.drill_steps("Docker", project, point)
+    *steps, delete = recovery.drill_steps("Drill with Docker", project, point)
     compose = f"docker compose -p {project} -f deploy/drill/compose.yaml"
     variables = BACKUP_KEY + store.variables + recovery.drill_mirror_variables(store.bucket)
     (production.directory / "../drill/drill.env").write_text(variables)

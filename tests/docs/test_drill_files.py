@@ -1,5 +1,4 @@
-"""Tests that the files and commands in docs/operations/restore-drill.md can't reach production or change its
-backup."""
+"""Tests that the drill in docs/operations/backup.md can't reach production or change its backup."""
 
 import shutil
 from pathlib import Path
@@ -28,7 +27,9 @@ _PRODUCTION_VALUES = {
 
 
 def test_every_command_targets_the_drill_and_none_hands_over_the_backup() -> None:
-    commands = "".join(steps_of(DRILL_PAGE, "Docker") + steps_of(DRILL_PAGE, "Kubernetes"))
+    commands = "".join(
+        steps_of(DRILL_PAGE, "Drill with Docker") + steps_of(DRILL_PAGE, "Drill on Kubernetes")
+    )
     for command in commands.splitlines():
         if "docker " in command:
             assert f"docker compose -p {_DRILL['name']} -f deploy/drill/compose.yaml " in command
@@ -96,7 +97,7 @@ def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     (directory / "drill.yaml").write_text(yaml.safe_dump(request.param | values))
     (directory / "deploy").symlink_to(ROOT / "deploy")
 
-    _, install, _, _ = steps_of(DRILL_PAGE, "Kubernetes")
+    _, install, _, _ = steps_of(DRILL_PAGE, "Drill on Kubernetes")
     command = install.replace(" install ", " template ").partition(" --wait")[0]
     objects = filter(None, yaml.safe_load_all(shell(f"{command} --set secrets.create=false", directory)))
     return {(found["kind"], found["metadata"]["name"].removeprefix("drill-")): found for found in objects}

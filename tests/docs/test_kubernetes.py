@@ -138,7 +138,7 @@ def follow_drill(release: Release, pager: recovery.Pager) -> None:
     """Run the drill in production's own Kubernetes cluster."""
     namespace = f"ottla-drill-{os.getpid()}"
     point = next_restore_point(release.run, _ADMIN)
-    create, restore, verify, delete = recovery.drill_steps("Kubernetes", namespace, point)
+    create, restore, verify, delete = recovery.drill_steps("Drill on Kubernetes", namespace, point)
     pods = release.node_pods()
 
     files = shutil.copytree(ROOT / "deploy/drill", release.directory / "deploy/drill")

@@ -43,7 +43,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/connect/tutorial.md",
     "docs/connectors/cdc-recovery.md",
     "docs/connectors/files.md",
-    "docs/connectors/hl7-recipes.md",
+    "docs/connectors/hl7.md",
     "docs/clients/testing.md",
     "docs/operations/image.md",
     "docs/operations/docker.md",

@@ -38,7 +38,7 @@ TERMS_BY_PAGE = {
     "connect/transformations": ["single message transform", "SMT"],
     "connectors/cdc": ["change data capture", "CDC", "snapshot", "Debezium"],
     "connectors/jdbc": ["upsert"],
-    "operations/backup": ["point-in-time recovery"],
+    "operations/backup": ["point-in-time recovery", "restore drill"],
     "operations/dead-letter-queues": ["dead-letter queue", "DLQ", "poison pill", "reprocessing"],
     "operations/disaster-recovery": ["disaster recovery", "runbook", "RPO", "RTO", "failover", "failback"],
     "operations/topics-and-groups": ["consumer lag"],

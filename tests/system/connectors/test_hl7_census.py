@@ -19,12 +19,11 @@ from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.postgres import Database
 
-PAGE = ROOT / "docs/connectors/hl7-recipes.md"
-TIMES_PAGE = ROOT / "docs/connectors/hl7.md"
+PAGE = ROOT / "docs/connectors/hl7.md"
 TEXTS = [block.text for block in blocks(PAGE)]
 START = next(index for index, text in enumerate(TEXTS) if "CREATE VIEW bed_census" in text)
 TABLES, SOURCE, SINK, MESSAGES = TEXTS[START : START + 4]
-[TIME_SETTINGS] = (block.text for block in blocks(TIMES_PAGE) if "transforms.row.dates" in block.text)
+[TIME_SETTINGS] = (block.text for block in blocks(PAGE) if "transforms.row.dates" in block.text)
 ADMITTED = datetime(2026, 2, 11, 20, 30, 15, tzinfo=UTC)
 
 
@@ -96,9 +95,7 @@ def test_an_invalid_movement_is_rejected_and_leaves_the_bed_unchanged(
 def test_the_documented_table_of_times_is_accurate() -> None:
     config = {key.removeprefix("transforms.row."): value for key, value in settings(TIME_SETTINGS).items()}
     transform = ExtractHl7Fields.from_properties(config)
-    rows = re.findall(
-        r"^\| `(2026.*)` \| (.*) \| (.*) \|$", TIMES_PAGE.read_text(encoding="utf-8"), re.MULTILINE
-    )
+    rows = re.findall(r"^\| `(2026.*)` \| (.*) \| (.*) \|$", PAGE.read_text(encoding="utf-8"), re.MULTILINE)
     assert rows
     for text, timestamp, day in rows:
         message = f"MSH|^~\\&|ADT\rPID|||||||{text}\rPV1{'|' * 44}{text}\r"

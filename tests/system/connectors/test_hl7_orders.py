@@ -12,7 +12,7 @@ from tests.support.postgres import Database
 from tests.system.connectors.deployment import deployed
 
 pytestmark = pytest.mark.needs("postgres")
-TEXTS = [block.text for block in blocks(ROOT / "docs/connectors/hl7-recipes.md")]
+TEXTS = [block.text for block in blocks(ROOT / "docs/connectors/hl7.md")]
 START = next(index for index, text in enumerate(TEXTS) if "CREATE TABLE lab_orders" in text)
 TABLES, SOURCE, SINK, MESSAGE = TEXTS[START : START + 4]
 INSERT = "insert into lab_orders (patient, family, given, test, ordered) values (%s, %s, %s, %s, %s)"

@@ -26,7 +26,7 @@ def settings(text: str) -> dict[str, str]:
 def test_three_observations_become_three_rows_even_if_their_message_is_repeated(
     database: Database, tmp_path: Path
 ) -> None:
-    texts = [block.text for block in blocks(ROOT / "docs/connectors/hl7-recipes.md")]
+    texts = [block.text for block in blocks(ROOT / "docs/connectors/hl7.md")]
     start = next(index for index, text in enumerate(texts) if "ORU^R01" in text)
     message, of_source, program, of_sink = texts[start : start + 4]
     (port,) = free_ports(1)
