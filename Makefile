@@ -28,7 +28,7 @@ PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
 # Without Python's bytecode cache, half of every startup would be spent compiling.
 unexport PYTHONDONTWRITEBYTECODE
-# These would hide tools/, disable assertions or change pytest's options. tests/conftest.py clears the rest.
+# These would hide tools/, disable assertions or change pytest's options. tests/support/suites.py clears the rest.
 unexport PYTHONSAFEPATH PYTHONOPTIMIZE $(filter PYTEST_%,$(.VARIABLES))
 # These would install packages outside the checkout, or hide pip's settings from uv.
 unexport PIP_TARGET PIP_PREFIX PIP_ROOT PIP_QUIET

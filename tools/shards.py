@@ -1,6 +1,6 @@
 """Splits the tests into shards that CI runs in parallel.
 
-A test file belongs to the shard with the longest matching path. One shard in each suite lists `tests` itself,
+A test file belongs to the shard with the longest matching path. One shard in each suite lists the root,
 so a new test always runs somewhere. `python3 -m tools.shards` prints shard names as JSON for the workflows.
 """
 
@@ -29,7 +29,7 @@ INTEGRATION: Shards = {
     "console": ["tests/console", "tests/overview", "tests/system/console", "tests/system/hospital"],
     "docs": ["tests/docs"],
     "kafka": ["tests/system/differential", "tests/system/interchange"],
-    "server": ["tests"],
+    "server": ["."],
     "simulation": ["tests/sim"],
     "streams": ["tests/streams"],
     "upgrade": ["tests/system/upgrade"],
@@ -39,7 +39,7 @@ INTEGRATION: Shards = {
 NIGHTLY: Shards = {
     "connect": INTEGRATION["connect"] + INTEGRATION["connectors"],
     "docs": ["tests/docs"],
-    "packages": ["tests"],
+    "packages": ["."],
     "simulation": ["tests/sim"],
     "system": ["tests/system"],
     "weekly": [

@@ -67,7 +67,7 @@ class Database:
     name: str
 
     def connect(self, **options: Any) -> Any:
-        import psycopg  # conftest.py imports this module
+        import psycopg  # suites.py imports this module
 
         login = {"host": "127.0.0.1", "port": self.port, "user": USER, "password": PASSWORD}
         return psycopg.connect(**{"dbname": self.name, **login, **options})

@@ -1,6 +1,6 @@
 """A pytest plugin that runs the tests on the wide build if `OTTLA_WIDE` is set (`ottla/compiled.py`).
 
-It is loaded before `conftest.py`, which imports Ottla. The nodes that tests start inherit the variable.
+It is loaded before `suites.py`, which imports Ottla. The nodes that tests start inherit the variable.
 
 Compiled code calls its own functions directly, is invisible to tracers, and rejects fakes. Tests that rely on
 any of these have the mark `interpreted`. A wide run leaves them out, and `-m interpreted` selects them.
