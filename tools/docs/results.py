@@ -16,8 +16,6 @@ from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.harness.figures import rounded
-
 from tools.journal import Result, read_results
 from tools.shards import EVERY_NIGHT
 
@@ -111,8 +109,13 @@ def without_removed(attempts: Sequence[Result], changes: Iterable[Change], start
 
 def _measurement(name: str, value: object) -> str:
     """Format a measurement such as "412 to 488 ms", rounding numbers from 100 up to two digits."""
-    text = re.sub(r"(?<![\d.])\d{3,}(\.\d+)?", lambda number: rounded(float(number[0])), str(value))
+    text = re.sub(r"(?<![\d.])\d{3,}(\.\d+)?", lambda number: _rounded(float(number[0])), str(value))
     return f"{name}: {text}"
+
+
+def _rounded(value: float, *, decimals: int = 0) -> str:
+    """Format a value with two significant digits, or with `decimals` places if it is below 10."""
+    return f"{value:.{decimals}f}" if value < 10 else f"{float(f'{value:.2g}'):,.0f}"
 
 
 def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[str]:
@@ -132,7 +135,7 @@ def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[st
     yield f"- **Container images:** {'; '.join(images) or 'none'}"
     yield f"- **Python:** {', '.join(sorted({result.python for result in final}))}"
     yield f"- **Machine:** {platform.system()} on {platform.machine()}, {os.cpu_count()} cores"
-    yield f"- **Duration:** {rounded(sum(_minutes_by_path(attempts).values()), decimals_max=0)} minutes"
+    yield f"- **Duration:** {_rounded(sum(_minutes_by_path(attempts).values()))} minutes"
 
 
 def _minutes_by_path(attempts: Iterable[Result]) -> dict[str, float]:
@@ -168,7 +171,7 @@ def _table(results: Iterable[Result], minutes: dict[str, float]) -> Iterator[str
     for path, subject in _SUBJECTS.items():
         passed, failed, skipped = (outcomes[path][name] for name in ("passed", "failed", "skipped"))
         if passed or failed:
-            duration = rounded(minutes[path], decimals_max=1)
+            duration = _rounded(minutes[path], decimals=1)
             yield f"| {subject} | `{path}` | {passed:,} | {failed} | {skipped} | {duration} |"
 
 
