@@ -72,7 +72,7 @@ def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
             # These shards cover packages that other tests depend on, such as `protocol`, so run everything.
             shard = shard_of(f"tests/{package}", INTEGRATION)
             return INTEGRATION if shard in ("client", "server", "simulation") else [shard, "upgrade"]
-        case ("tests", *_, name) if name.startswith("test_"):
+        case ("tests" | "bench", *_, name) if name.startswith("test_"):
             return [shard_of(str(path), INTEGRATION)]
         case ("docs", *_):
             return ["docs"]

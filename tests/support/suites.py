@@ -200,7 +200,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatu
 def _selected_suites(config: pytest.Config) -> set[Suite]:
     if config.getoption("--slow"):
         return set(Suite)
-    if [Path(argument).absolute() for argument in config.args] != [_TESTS]:
+    if _TESTS not in [Path(argument).absolute() for argument in config.args]:
         return {Suite.QUICK, Suite.INTEGRATION}
     return {Suite.INTEGRATION if config.getoption("--integration") else Suite.QUICK}
 

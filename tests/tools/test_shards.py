@@ -11,13 +11,14 @@ from tools.shards import EVERY_NIGHT, INTEGRATION, NIGHTLY, Shards, shard_of, sh
 from tests.support.paths import ROOT
 
 each_suite = pytest.mark.parametrize("shards", [INTEGRATION, NIGHTLY], ids=["integration", "nightly"])
+_TEST_FILES = [*ROOT.glob("tests/**/test_*.py"), *ROOT.glob("bench/tests/test_*.py")]
 
 
 def collected(*options: str) -> list[str]:
     """Return the ids of the tests that pytest selects."""
     command = [sys.executable, "-m", "pytest", "--collect-only", "-q", *options]
     lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
-    return [line for line in lines if line.startswith("tests/")]
+    return [line for line in lines if line.startswith(("tests/", "bench/tests/"))]
 
 
 @pytest.mark.slow
@@ -34,7 +35,7 @@ def test_the_shards_together_select_every_test_exactly_once(
 
 @each_suite
 def test_every_test_file_has_a_shard_and_no_shard_is_empty(shards: Shards) -> None:
-    files = [str(path.relative_to(ROOT)) for path in ROOT.glob("tests/**/test_*.py")]
+    files = [str(path.relative_to(ROOT)) for path in _TEST_FILES]
     assert {shard_of(file, shards) for file in files} == set(shards)
 
 
@@ -45,7 +46,7 @@ def test_each_listed_path_exists_and_belongs_to_its_shard(shards: Shards) -> Non
 
 
 def test_only_the_weekly_shard_needs_kubernetes_or_wine() -> None:
-    for file in ROOT.glob("tests/**/test_*.py"):
+    for file in _TEST_FILES:
         if re.search(r'needs\([^)]*"(kubernetes|wine)"', file.read_text(encoding="utf-8")):
             assert shard_of(str(file.relative_to(ROOT)), NIGHTLY) == "weekly"
 
@@ -62,6 +63,7 @@ def test_the_nightly_workflow_runs_every_shard() -> None:
         (["src/ottla/cli/main.py", "docs/images/board.png"], ["commands", "docs", "upgrade"]),
         (["tests/system/connectors/test_mqtt.py"], ["connectors"]),
         (["src/ottla/connect/connectors/file_stream_sink.py"], ["connect", "connectors", "upgrade"]),
+        (["bench/tests/test_budgets.py"], ["server"]),
         ([], []),
     ],
 )

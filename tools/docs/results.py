@@ -23,6 +23,7 @@ _ROOT = Path(__file__).parents[2]
 _PAGE = _ROOT / "build/test-results.md"
 _FIXES = "Fixes: "
 _SUBJECTS = {
+    "bench/tests": "The benchmarks and budgets, and a node's pauses and memory as its data grows",
     "tests/backup": "Backups, restores and standby sites",
     "tests/cli": "Ottla's commands, and its Kafka tools compared with the originals",
     "tests/client": "The Python client, with Ottla and with Apache Kafka",

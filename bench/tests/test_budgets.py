@@ -8,10 +8,10 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.support.paths import ROOT, sources
+
 from bench.budgets.__main__ import NAMES, main
 from bench.budgets.counts import PYTHON, Verdict, read_budgets, update_budgets
-
-from tests.support.paths import ROOT, sources
 
 needs_the_images_python = pytest.mark.skipif(
     not platform.python_version().startswith(f"{PYTHON}."), reason=f"the budgets need Python {PYTHON}"
@@ -21,7 +21,7 @@ needs_the_images_python = pytest.mark.skipif(
 def failure_with_planted(name: str) -> str:
     """Return the output of a check with a planted regression, which must fail."""
     environment = os.environ | {"PYTHONPATH": sources(), "OTTLA_INTERPRETED": "1"}
-    command = [sys.executable, "-m", "tests.bench.planted", name]
+    command = [sys.executable, "-m", "bench.tests.planted", name]
     result = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
     assert (result.returncode, result.stderr) == (1, ""), result.stdout
     return result.stdout

@@ -5,6 +5,8 @@ import shutil
 from pathlib import Path
 
 import pytest
+from tests.support.paths import ROOT
+
 from bench.harness.figures import (
     BUSIEST_BROKER,
     CPU_OF_NODES,
@@ -21,8 +23,6 @@ from bench.harness.figures import (
 )
 from bench.harness.results import CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX, Results, Row, Summary
 from bench.reports import documents
-
-from tests.support.paths import ROOT
 
 PAGES = ("README.md", "README.es.md", "docs/performance.md")
 GENERATED = re.compile("<!-- make bench -->(.*?)<!-- end -->", re.DOTALL)

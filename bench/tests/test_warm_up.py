@@ -7,6 +7,7 @@ import warnings
 from collections.abc import Iterator
 
 import pytest
+
 from bench.harness.figures import Unrepresentative
 from bench.harness.warm_up import compiling_s, when_warm
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 
 import pytest
+
 from bench.aging.scenario import OPERATIONS, SIZES_MB, measure_all
 from bench.harness.contenders import Contender
 from bench.harness.figures import LOOP_PAUSE, PEAK_MEMORY, WRITE_WAIT, Figures

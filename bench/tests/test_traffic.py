@@ -1,6 +1,7 @@
 """Tests that traffic between simulated nodes grows at most linearly with the cluster size."""
 
 import pytest
+
 from bench.traffic import measure
 
 

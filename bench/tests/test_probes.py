@@ -7,9 +7,9 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from bench.aging.probes import NodeProbe
-
 from tests.support.nodes.ottla_node import OttlaNode
+
+from bench.aging.probes import NodeProbe
 
 pytestmark = [
     pytest.mark.integration,

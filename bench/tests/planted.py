@@ -1,4 +1,4 @@
-"""Check one budget with a planted regression: `python -m tests.bench.planted NAME`.
+"""Check one budget with a planted regression: `python -m bench.tests.planted NAME`.
 
 This is a program, because only a new process can run all of Ottla interpreted.
 """
@@ -8,13 +8,13 @@ import sys
 from typing import Any
 from unittest.mock import patch
 
+from tests.support.nodes.ottla_node import OttlaNode
+
 from bench.budgets.__main__ import main
 from bench.budgets.counts import read_budgets
 from bench.budgets.start import measure_start
-
 from ottla.protocol.uuid import Uuid, is_reserved
 from ottla.protocol.wire import messages
-from tests.support.nodes.ottla_node import OttlaNode
 
 _CALLED_ONCE = {
     "produce": "ottla.server.requests.fast.repeated_produce.RepeatedProduce.append",
