@@ -16,6 +16,7 @@ from ottla.protocol.wire.messages.fetch_response import (
 )
 from ottla.protocol.wire.messages.response_header import ResponseHeader
 from ottla.server.core.log.partition_log import Slice
+from ottla.server.core.replication.fetch_sessions import FetchResult, RequestedPartition
 from ottla.server.requests.data.fetch_response_frame import COPIED_MAX, FileBackedResponse
 
 VERSIONS = range(4, 19)
@@ -41,9 +42,12 @@ class _Segment:
         self.file = _File(content)
 
 
-def a_slice(records: bytes) -> Slice:
-    segment = cast("Any", _Segment(b"xx" + records))
-    return Slice(segment, 2, len(records), Offset(1))
+def a_result(records: bytes) -> FetchResult:
+    result = FetchResult(RequestedPartition("a", bytes(16), 0, 2**20, 0, -1, -1, -1))
+    if records:
+        result.slice = Slice(cast("Any", _Segment(b"xx" + records)), 2, len(records), Offset(1))
+        result.size = len(records)
+    return result
 
 
 def a_response(version: int, records: list[bytes]) -> FetchResponse:
@@ -84,8 +88,6 @@ def test_both_encodings_produce_the_same_bytes(version: int, records: list[bytes
     ResponseHeader(correlation_id=77).write(expected, response_header_version(1, version))
     a_response(version, records).write(expected, version)
     Struct(">i").pack_into(expected, 0, len(expected) - 4)
-    slices = [a_slice(each) if each else None for each in records]
-    response = FileBackedResponse(
-        a_response(version, [b"", b"", b""]), slices, FrameMemory(), lambda: None, [], []
-    )
+    results = list(map(a_result, records))
+    response = FileBackedResponse(a_response(version, [b"", b"", b""]), results, FrameMemory(), lambda: None)
     assert response.encode(RequestHeader(1, version, 77, None, 0)) == (0, expected)

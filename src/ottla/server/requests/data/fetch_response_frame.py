@@ -7,7 +7,7 @@ inserts them. The records in small responses are still copied, because at that s
 
 from collections.abc import Callable
 from struct import Struct
-from typing import Final, NamedTuple
+from typing import Final
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.frame_memory import FrameMemory
@@ -21,7 +21,6 @@ from ottla.protocol.wire.messages.fetch_response import (
     PartitionData,
 )
 from ottla.protocol.wire.primitives import Bytes, put_unsigned_varint
-from ottla.server.core.log.partition_log import Slice
 from ottla.server.core.replication.fetch_sessions import FetchResult
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.current_leader import leader_endpoints, set_leaders
@@ -78,31 +77,38 @@ class EncodedResult(FetchResult):
         self.entry = _EncodedPartition(_partition(result), version)
 
 
-class FileBackedResponse(NamedTuple):
-    """A fetch response without its records, plus the log slice to insert for each partition, in order."""
+class FileBackedResponse:
+    """A fetch response without its records, which are inserted from the log when it is encoded."""
 
-    response: FetchResponse
-    slices: list[Slice | None]
-    memory: FrameMemory
-    idle_socket: Callable[[], int | None]
-    """The `idle_socket` method of the client's `Connection`."""
-    errors: list[ErrorCode]
-    """The partition-level errors in the response."""
-    results: list[FetchResult]
+    __slots__ = ("_idle_socket", "_memory", "errors", "response", "results")
+
+    def __init__(
+        self,
+        response: FetchResponse,
+        results: list[FetchResult],
+        memory: FrameMemory,
+        idle_socket: Callable[[], int | None],
+    ) -> None:
+        """`results` are in the response's order, and `idle_socket` is a method of the client's connection."""
+        self.response = response
+        self.results = results
+        self.errors = [result.error for result in results if result.error]
+        self._memory = memory
+        self._idle_socket = idle_socket
 
     def encode(self, header: RequestHeader) -> tuple[int, Bytes]:
         """Encode the frame. Return the number of bytes already sent, and the bytes that remain to be sent."""
-        if sum([log_slice.length for log_slice in self.slices if log_slice is not None]) <= COPIED_MAX:
+        if sum([result.size for result in self.results]) <= COPIED_MAX:
             return 0, self._encode_with_copy(header)
 
         is_consumer = any(result.traffic is not None for result in self.results)
-        return send_or_copy(self._parts(header), self.idle_socket(), self.memory, is_consumer=is_consumer)
+        return send_or_copy(self._parts(header), self._idle_socket(), self._memory, is_consumer=is_consumer)
 
     def _encode_with_copy(self, header: RequestHeader) -> bytearray:
-        slices = iter(self.slices)
+        results = iter(self.results)
         for topic in self.response.responses:
             for partition in topic.partitions:
-                log_slice = next(slices)
+                log_slice = next(results).slice
                 if log_slice is not None:
                     partition.records = read_slice(log_slice)
 
@@ -129,7 +135,7 @@ class FileBackedResponse(NamedTuple):
         del out[-(2 if flexible else 4) :]
         _put_count(out, len(topics), flexible)
 
-        slices = iter(self.slices)
+        results = iter(self.results)
         for topic in topics:
             partitions = topic.partitions
             topic.partitions = []
@@ -139,7 +145,7 @@ class FileBackedResponse(NamedTuple):
 
             for partition in partitions:
                 partition.write(out, version)
-                log_slice = next(slices)
+                log_slice = next(results).slice
                 if log_slice is not None:
                     # Replace the empty records field with the length of the real records.
                     del out[-(2 if flexible else 4) :]
@@ -166,7 +172,6 @@ def build_fetch_response(
 ) -> FileBackedResponse:
     """Build a response from `results`, grouping consecutive results for the same topic."""
     response = FetchResponse(session_id=session_id)
-    slices: list[Slice | None] = []
     topic: FetchableTopicResponse | None = None
 
     for result in results:
@@ -175,14 +180,11 @@ def build_fetch_response(
             topic = FetchableTopicResponse(topic=requested.topic, topic_id=requested.topic_id)
             response.responses.append(topic)
         topic.partitions.append(result.entry if isinstance(result, EncodedResult) else _partition(result))
-        slices.append(result.slice)
 
-    errors = [result.error for result in results if result.error]
-    if errors and context.version >= _LEADERS_FROM:
+    built = FileBackedResponse(response, results, context.frame_memory, context.connection.idle_socket)
+    if built.errors and context.version >= _LEADERS_FROM:
         _add_leaders(response, context)
-    return FileBackedResponse(
-        response, slices, context.frame_memory, context.connection.idle_socket, errors, results
-    )
+    return built
 
 
 def _add_leaders(response: FetchResponse, context: RequestContext) -> None:

@@ -9,7 +9,7 @@ rest.
 from typing import Final, NamedTuple
 
 from ottla.protocol.authorization import Session
-from ottla.protocol.wire.messages.fetch_request import FetchRequest
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest
 from ottla.server.core.replication.fetch_plan import FetchParams
 from ottla.server.core.replication.fetch_sessions import (
     INVALID_SESSION,
@@ -26,6 +26,7 @@ from ottla.server.requests.data.fetch_response_frame import EncodedResult
 
 PARTITIONS_MAX: Final = 40_000
 """The maximum number of partitions across all of a broker's implicit sessions. Each one takes about 1 kB."""
+_UNLISTED: Final = -1
 
 
 class _Scope(NamedTuple):
@@ -34,6 +35,26 @@ class _Scope(NamedTuple):
     client: Session
     version: int
     read_committed: bool
+
+
+class _Entry:
+    """One partition of an implicit session. Hashing a key is slow, so each request looks it up only once."""
+
+    __slots__ = ("position", "requested", "result")
+
+    def __init__(self, requested: RequestedPartition) -> None:
+        self.requested = requested
+        self.position = _UNLISTED
+        """The partition's position in the current request."""
+        self.result: FetchResult | None = None
+        """The result at the time that the partition last became idle."""
+
+    def idle_result(self, version: int) -> EncodedResult:
+        result = self.result
+        assert result is not None, "a partition is either read or idle"
+        if not isinstance(result, EncodedResult):
+            result = self.result = EncodedResult(result, version)
+        return result
 
 
 class ImplicitSession(FetchSession):
@@ -52,44 +73,41 @@ class ImplicitSession(FetchSession):
         """The number of partitions that count against `PARTITIONS_MAX`."""
         self._authorizer = authorizer
         self._acl_version: int | None = None
-        self._positions: dict[Key, int] = {}
-        """Each partition's position in the current request. Empty between requests."""
-        self._idle: dict[Key, FetchResult] = {}
-        """Each partition's result at the time that it last became idle."""
+        self._entries: dict[Key, _Entry] = {}
+        self._listed: list[_Entry] = []
+        """The partitions of the current request, in order. Empty between requests."""
 
     def begin(self, request: FetchRequest) -> None:
         """Update the session to match the request's partitions, marking new and changed ones as due."""
-        positions = self._positions
-        assert not positions, "a connection has one fetch at a time"
+        listed = self._listed
+        assert not listed, "a connection has one fetch at a time"
 
         for topic in request.topics:
             for wanted in topic.partitions:
                 key = topic.topic, topic.topic_id, wanted.partition
-                positions.setdefault(key, len(positions))
-                cached = self.partitions.get(key)
-                if (
-                    cached is None
-                    or cached.fetch_offset != wanted.fetch_offset
-                    or cached.current_leader_epoch != wanted.current_leader_epoch
-                    or cached.last_fetched_epoch != wanted.last_fetched_epoch
-                    or cached.max_bytes != wanted.partition_max_bytes
-                ):
+                entry = self._entries.get(key)
+                if entry is None or _has_changed(entry.requested, wanted):
                     self.update({key: requested_partition(topic, wanted)}, [])
+                if entry is None:
+                    entry = self._entries[key] = _Entry(self.partitions[key])
+                if entry.position == _UNLISTED:
+                    entry.position = len(listed)
+                    listed.append(entry)
 
-        if len(self.partitions) > len(positions):
-            self.update({}, [key for key in self.partitions if key not in positions])
+        if len(self._entries) > len(listed):
+            self.update({}, [key for key, entry in self._entries.items() if entry.position == _UNLISTED])
 
     def due_partitions(self) -> list[RequestedPartition]:
         """Return the partitions to read, in request order. An ACL change makes all of them due."""
         if self._authorizer is not None and self._authorizer.version != self._acl_version:
             self._acl_version = self._authorizer.version
             self.due = dict.fromkeys(self.partitions)
-        return [self.partitions[key] for key in sorted(self.due, key=self._positions.__getitem__)]
+        return [self.partitions[key] for key in sorted(self.due, key=self._position_of)]
 
     def mark_idle(self, result: FetchResult, *, needs_recheck: bool) -> None:
         """Reuse `result` until its partition changes."""
         super().mark_idle(result, needs_recheck=needs_recheck)
-        self._idle[result.requested.key] = result
+        self._entries[result.requested.key].result = result
 
     def notify(self, key: Key) -> None:
         """Reread the partition if a request is waiting. Otherwise, drop it until it is requested again.
@@ -97,7 +115,7 @@ class ImplicitSession(FetchSession):
         This way, a connection that stops fetching neither slows down commits nor keeps a deleted log in
         memory.
         """
-        if key in self._positions:
+        if self._listed:
             super().notify(key)
         else:
             self._forget(key)
@@ -109,21 +127,31 @@ class ImplicitSession(FetchSession):
         client has made up.
         """
         self.record_sent(results)
-        read = {result.requested.key: result for result in results}
-        ordered = [read.get(key) or self._idle_result(key) for key in self._positions]
-        self._positions = {}
-        self.update({}, [key for key, result in read.items() if result.error])
+        read = {self._position_of(result.requested.key): result for result in results}
+        version = self.scope.version
+        ordered = [read.get(entry.position) or entry.idle_result(version) for entry in self._listed]
+
+        for entry in self._listed:
+            entry.position = _UNLISTED
+        self._listed = []
+        self.update({}, [result.requested.key for result in results if result.error])
         return ordered
 
-    def _idle_result(self, key: Key) -> EncodedResult:
-        result = self._idle[key]
-        if not isinstance(result, EncodedResult):
-            result = self._idle[key] = EncodedResult(result, self.scope.version)
-        return result
+    def _position_of(self, key: Key) -> int:
+        return self._entries[key].position
 
     def _forget(self, key: Key) -> None:
         super()._forget(key)
-        self._idle.pop(key, None)
+        self._entries.pop(key, None)
+
+
+def _has_changed(cached: RequestedPartition, wanted: FetchPartition) -> bool:
+    return (
+        cached.fetch_offset != wanted.fetch_offset
+        or cached.current_leader_epoch != wanted.current_leader_epoch
+        or cached.last_fetched_epoch != wanted.last_fetched_epoch
+        or cached.max_bytes != wanted.partition_max_bytes
+    )
 
 
 class ImplicitSessions:
