@@ -1,6 +1,5 @@
 """Tests for the commands that change topics, records and groups."""
 
-import io
 import json
 import time
 from collections.abc import Callable, Iterator
@@ -16,6 +15,7 @@ from ottla.overview.records.decoding.registered import Schemas
 from ottla.overview.records.drafts import Draft, encode
 from ottla.protocol.murmur2 import partition_for_key
 from ottla.testing import Kafka, broker, schema_registry
+from tests.support.standard_input import standard_input
 
 pytestmark = pytest.mark.integration
 
@@ -30,10 +30,10 @@ def kafka() -> Iterator[Kafka]:
 
 
 @pytest.fixture
-def ottla(kafka: Kafka, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Ottla:
+def ottla(kafka: Kafka, capsys: pytest.CaptureFixture[str]) -> Ottla:
     def command(line: str, stdin: bytes = b"") -> tuple[int, str]:
-        monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(stdin)))
-        code = run([*line.split(), kafka.bootstrap])
+        with standard_input(stdin):
+            code = run([*line.split(), kafka.bootstrap])
         return code, "".join(capsys.readouterr()).replace(f"Cluster: {kafka.bootstrap}\n", "")
 
     return command

@@ -7,7 +7,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import chdir, redirect_stderr, redirect_stdout
-from io import BytesIO, StringIO, TextIOWrapper
+from io import StringIO
 from pathlib import Path
 from typing import NamedTuple
 
@@ -31,6 +31,7 @@ from ottla.testing import Kafka, broker, schema_registry
 from ottla.web.local_authenticators import PasswordFile
 from ottla.web.users import Credentials
 from tests.support.paths import ROOT
+from tests.support.standard_input import standard_input
 
 WARD = "Cardiología"
 PROPERTIES = f"name=beds\n# The ward.\nclient.id={WARD}\n"
@@ -158,8 +159,7 @@ def registry(kafka: Kafka) -> Iterator[str]:
 
 def produce(kafka: Kafka, path: Path, *options: str) -> list[bytes | None]:
     topic = kafka.topic()
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("sys.stdin", TextIOWrapper(BytesIO(path.read_bytes())))
+    with standard_input(path.read_bytes()):
         ottla("produce", topic, kafka.bootstrap, *options)
     return [record.value for record in kafka.read(topic)]
 

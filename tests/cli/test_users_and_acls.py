@@ -1,6 +1,5 @@
 """`ottla users` and `ottla acls` change only what they name, and don't lock anyone out."""
 
-import io
 import json
 import re
 import shlex
@@ -18,6 +17,7 @@ from ottla.client.blocking import Admin
 from ottla.protocol.errors import TopicAlreadyExists
 from tests.cli.completing import candidates
 from tests.support.guarded import guarded_broker
+from tests.support.standard_input import standard_input
 from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.integration
@@ -46,8 +46,8 @@ class Shell:
 
     def run(self, line: str, stdin: str = "", code: int = 0) -> str:
         """Return standard output, or standard error if the command is expected to fail."""
-        self.monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(stdin.encode())))
-        actual = self.exit_code(line)
+        with standard_input(stdin.encode()):
+            actual = self.exit_code(line)
         output = self.capsys.readouterr()
         assert actual == code, output
         return output.err if code else output.out

@@ -7,9 +7,11 @@ from codecs import BOM_UTF8
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from functools import partial
+from typing import Any, Final
 
 import click
+from msgspec import Struct
 
 from ottla.cli.targets.addresses import REGISTRY
 from ottla.cli.targets.cluster_access import TargetCluster, cluster_options, run_connected
@@ -35,6 +37,8 @@ from ottla.protocol.errors import AuthorizationFailed, RecordTooLarge
 from ottla.schemas.errors import Code
 
 _REMEDY: Final = "Specify a registry with --registry URL, or a --subject. For plain data, add --no-schema."
+_READ_BYTES: Final = 2**20
+"""Each read passes the GIL to the producer's thread, which is costly if it only has a few records to take."""
 
 
 @click.command()
@@ -256,7 +260,7 @@ def _producer(target: TargetCluster, topic: str) -> Iterator[Producer]:
         yield producer
 
 
-class _Line(NamedTuple):
+class _Line(Struct, frozen=True):
     """An input line, without its line ending."""
 
     number: int
@@ -284,11 +288,12 @@ class _Line(NamedTuple):
 
 def _numbered_lines() -> Iterator[_Line]:
     """Yield the non-empty lines of standard input, without a leading byte order mark."""
-    for number, line in enumerate(iter(lambda: sys.stdin.buffer.readline(LINE_BYTES_MAX), b""), start=1):
-        if len(line) == LINE_BYTES_MAX:
-            raise click.ClickException(describe_long_line(number))
-        content = line.removesuffix(b"\n").removesuffix(b"\r")
-        if number == 1:
-            content = content.removeprefix(BOM_UTF8)
-        if content:
-            yield _Line(number, content, is_whole_input=number == 1 and not line.endswith(b"\n"))
+    with open(sys.stdin.fileno(), "rb", _READ_BYTES, closefd=False) as stdin:
+        for number, line in enumerate(iter(partial(stdin.readline, LINE_BYTES_MAX), b""), start=1):
+            if len(line) == LINE_BYTES_MAX:
+                raise click.ClickException(describe_long_line(number))
+            content = line.removesuffix(b"\n").removesuffix(b"\r")
+            if number == 1:
+                content = content.removeprefix(BOM_UTF8)
+            if content:
+                yield _Line(number, content, is_whole_input=number == 1 and not line.endswith(b"\n"))

@@ -2,7 +2,7 @@
 
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
-from typing import Annotated, Any, Final, NamedTuple
+from typing import Annotated, Any, Final
 
 from msgspec import Meta, MsgspecError, Raw, Struct, json
 
@@ -17,7 +17,7 @@ from ottla.schemas.json_text import describe_depth
 _NULL: Final = Raw(b"null")
 
 
-class ExportedPart(NamedTuple):
+class ExportedPart(Struct, frozen=True):
     """A key or value to produce, which may still need to be encoded with a schema."""
 
     data: bytes | None
@@ -25,7 +25,7 @@ class ExportedPart(NamedTuple):
     """Whether `data` is JSON that was decoded with a schema."""
 
 
-class ExportedRecord(NamedTuple):
+class ExportedRecord(Struct, frozen=True):
     """A record without a partition or offset, since the destination topic assigns those."""
 
     key: ExportedPart
@@ -48,6 +48,10 @@ class _Line(Struct, rename="camel"):
     key_text: str | None = None
     headers: tuple[_Header, ...] = ()
     timestamp: Annotated[int, Meta(le=2**63 - 1)] = -1
+
+
+_decode_line: Final = json.Decoder(_Line).decode
+_decode_string: Final = json.Decoder(str).decode
 
 
 def format_json_line(topic: str, record: DisplayRecord) -> bytes:
@@ -99,17 +103,17 @@ def _value(content: Content) -> object:
 def parse_json_line(text: bytes) -> ExportedRecord:
     """Parse a line written by `format_json_line`. Only `value` is required. Raises ValueError."""
     try:
-        line = json.decode(text, type=_Line)
+        line = _decode_line(text)
         key = _part(line.key, line.key_format)
         if line.key_text and json.decode(line.key_text) == json.decode(line.key):  # unless the key was edited
             key = ExportedPart(line.key_text.encode())
 
         value = _part(line.value, line.value_format)
-        old_ids = {name for name, part in ((KEY_HEADER, key), (VALUE_HEADER, value)) if part.needs_schema}
+        needs_new_id = {KEY_HEADER: key.needs_schema, VALUE_HEADER: value.needs_schema}
         headers = [
             (header.name, _part(header.value, header.value_format).data)
             for header in line.headers
-            if header.name not in old_ids
+            if not needs_new_id.get(header.name)
         ]
     except RecursionError:
         raise ValueError(f"It {describe_depth(text)}.") from None
@@ -121,14 +125,15 @@ def parse_json_line(text: bytes) -> ExportedRecord:
 def _part(raw: Raw, format_: Format | None) -> ExportedPart:
     if format_ == "masked":
         raise ValueError("The record is masked.")
-    if raw == _NULL:
+    data = bytes(raw)
+    if data == b"null":
         return ExportedPart(None)
 
     needs_schema = format_ in ("Avro", "Protobuf", "JSON Schema")
-    if needs_schema or not bytes(raw).startswith(b'"'):
-        return ExportedPart(bytes(raw), needs_schema)
+    if needs_schema or not data.startswith(b'"'):
+        return ExportedPart(data, needs_schema)
 
-    text = json.decode(raw, type=str)
+    text = _decode_string(data)
     if format_ == "HL7" and not text.isascii():
         return ExportedPart(Message.from_text(text).to_bytes())  # in its declared character set
     return ExportedPart(b64decode(text, validate=True) if format_ == "binary" else text.encode())
