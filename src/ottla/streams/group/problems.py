@@ -45,8 +45,8 @@ _ADVICE: Final = {
     ProblemCode.INCORRECTLY_PARTITIONED_TOPICS: (
         "Topics that are joined need the same number of partitions: call `repartition` on one of the "
         "streams. An internal topic's partition count can't be changed: if it belongs to a `repartition` "
-        "step, rename that step. Otherwise, stop all processes and run the `reset` command. "
-        f"{RESET_WARNING}"
+        "step and no later step has state, rename that step. Otherwise, stop all processes and run the "
+        f"`reset` command. {RESET_WARNING}"
     ),
 }
 PROBLEM_TIMEOUT_MS: Final = {
