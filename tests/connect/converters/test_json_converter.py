@@ -159,3 +159,25 @@ def test_missing_fields_cannot_exhaust_memory() -> None:
     struct = {"type": "struct", "fields": [{"type": "int8", "optional": True, "field": "x" * 100_000}]}
     with pytest.raises(DataError, match="too large"):
         JsonConverter().deserialize("t", envelope({"type": "array", "items": struct}, [{}] * 10_000))
+
+
+@pytest.mark.parametrize(
+    ("number", "text"),
+    [(0.00099, "9.9E-4"), (0.001, "0.001"), (9999999.5, "9999999.5"), (1e7, "1.0E7"), (7, "7.0")],
+)
+def test_a_float_field_has_an_exponent_where_java_writes_one(number: float, text: str) -> None:
+    schema = Schema(Type.STRUCT, fields={"mg": Schema(Type.FLOAT64)})
+    assert PLAIN.serialize("doses", schema, {"mg": number}) == f'{{"mg":{text}}}'.encode()
+
+
+@pytest.mark.parametrize(
+    ("character", "text"),
+    [
+        ("\x1f", r"\u001F"),
+        ("\uffff", "\uffff"),
+        ("\U00010000", r"\uD800\uDC00"),
+        ("\U0010ffff", r"\uDBFF\uDFFF"),
+    ],
+)
+def test_only_control_and_astral_characters_are_escaped(character: str, text: str) -> None:
+    assert PLAIN.serialize("notes", None, f"ñ{character}") == f'"ñ{text}"'.encode()

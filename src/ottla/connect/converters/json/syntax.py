@@ -19,8 +19,10 @@ _DECODERS: Final = {
     kind: msgspec.json.Decoder(float_hook=parse).decode for kind, parse in FRACTION_PARSERS.items()
 }
 _ESCAPE_OR_ASTRAL: Final = re.compile(rb"\\\\|\\u00..|[\xf0-\xf4]...", re.DOTALL)
-_OTHER_BYTES: Final = bytes(range(0xF0))
-"""Every byte except those that start a UTF-8 character above U+FFFF."""
+_BACKSLASH: Final = ord("\\")
+"""Searching for this one byte first is several times as fast as searching for a whole escape."""
+_ASTRAL_STARTS: Final = range(0xF0, 0xF5)
+"""The bytes that start a UTF-8 character above U+FFFF."""
 _STRING_OR_ZEROS: Final = re.compile(r'("(?:[^"\\]++|\\.)*+"?)|(?<![0-9.])0+(?=[0-9])', re.DOTALL)
 
 
@@ -30,9 +32,9 @@ def write_json(tree: Any) -> bytes:
         data = _encode(tree)
     except UnicodeEncodeError:
         raise DataError("A string is not valid Unicode: it contains an unpaired surrogate.") from None
-    if data.find(b"\\u00") < 0 and (data.isascii() or not _has_astral(data)):
-        return data
-    return _ESCAPE_OR_ASTRAL.sub(_escape, data)
+    if (_BACKSLASH in data and b"\\u00" in data) or (not data.isascii() and _has_astral(data)):
+        return _ESCAPE_OR_ASTRAL.sub(_escape, data)
+    return data
 
 
 def write_json_lines(trees: Sequence[Any]) -> list[bytes]:
@@ -53,7 +55,7 @@ def read_json(data: bytes | msgspec.Raw, fractions: type[float] | type[Decimal])
 
 def _has_astral(data: bytes) -> bool:
     """Return whether UTF-8 data contains a character above U+FFFF. Much faster than using a regex."""
-    return bool(data.translate(None, delete=_OTHER_BYTES))
+    return any(map(data.__contains__, _ASTRAL_STARTS))
 
 
 def _escape(match: re.Match[bytes]) -> bytes:

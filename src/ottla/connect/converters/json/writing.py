@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import date, time
 from decimal import Decimal
+from functools import partial
 from itertools import chain
 from typing import Any, Final
 
@@ -39,8 +40,12 @@ _CLASSES: Final[dict[Type, type]] = {
     Type.ARRAY: list,
 }
 _TEMPORAL: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
+_TEMPORAL_CLASSES: Final = (date, time)
 LOGICAL_NAMES: Final = (DECIMAL_NAME, *_TEMPORAL)
 _LONG: Final = 2**63
+_PLAIN_FLOAT_MIN: Final = 1e-3
+_PLAIN_FLOAT_END: Final = 1e7
+"""Java writes a float outside these bounds with an exponent."""
 _INSPECTED: Final[tuple[Any, ...]] = (float, dict, list)
 _PLAIN: Final = _UNCHANGED | {int, *_INSPECTED}
 _PLAIN_DEPTH_MAX: Final = 32
@@ -106,7 +111,7 @@ def _write_pairs(value: dict[Any, Any]) -> Any:
 
 
 def _write_float(value: float) -> Any:
-    if 1e-3 <= abs(value) < 1e7 or value == 0:
+    if _PLAIN_FLOAT_MIN <= abs(value) < _PLAIN_FLOAT_END or value == 0:
         return value
     return Raw(format_double(value)) if math.isfinite(value) else format_double(value)
 
@@ -138,13 +143,13 @@ class Writers:
     def _of_present(self, schema: Schema) -> Writer:
         kind = schema.type
         if schema.name == DECIMAL_NAME:
-            return lambda value: self._write_decimal(schema, value)
+            return partial(self._write_decimal, schema)
         if schema.name in _TEMPORAL:
-            return lambda value: _write_temporal(schema, value)
+            return partial(_write_temporal, schema)
         if kind in BITS:
             return _integer_writer(kind)
         if kind in FLOATS:
-            return lambda value: _write_number(kind, value)
+            return partial(_write_number, kind)
         if kind is Type.STRUCT:
             return self._of_struct(schema)
         if kind is Type.MAP:
@@ -166,10 +171,10 @@ class Writers:
             if len(tree) > len(absent):
                 unknown = next(name for name in tree if name not in absent)
                 raise InvalidValue(UNKNOWN_FIELD).within(unknown)
-            for name, classes, low, high, write in fields:
+            for name, classes, number_class, low, high, write in fields:
                 item: Any = tree[name]
                 kind = type(item)
-                if (kind is int and low <= item < high) or kind in classes:
+                if (kind is number_class and low <= item < high) or kind in classes:
                     continue
                 try:
                     tree[name] = write(item)
@@ -179,17 +184,19 @@ class Writers:
 
         return write_struct
 
-    def _passthrough_values(self, schema: Schema) -> tuple[set[type], int, int]:
-        """Return the classes and the integer range that a schema's writer passes through unchanged."""
+    def _passthrough_values(self, schema: Schema) -> tuple[set[type], type, float, float]:
+        """Return what a schema's writer leaves unchanged: whole classes, and a range of one number class."""
         classes: set[type] = set()
         if schema.optional and for_null(schema, self.replaces_null) is None:
             classes.add(type(None))
         if schema.name in LOGICAL_NAMES:
-            return classes, 0, 0
+            return classes, int, 0, 0
+        if schema.type is Type.FLOAT64:
+            return classes, float, _PLAIN_FLOAT_MIN, _PLAIN_FLOAT_END
         if schema.type in (Type.BOOLEAN, Type.STRING, Type.BYTES):
             classes.add(_CLASSES[schema.type])
         limit = 1 << BITS[schema.type] - 1 if schema.type in BITS else 0
-        return classes, -limit, limit
+        return classes, int, -limit, limit
 
     def _of_map(self, schema: Schema) -> Writer:
         if schema.key_schema is None:
@@ -244,7 +251,7 @@ def _write_number(kind: Type, value: Any) -> Any:
 
 
 def _write_temporal(schema: Schema, value: Any) -> int:
-    if not isinstance(value, date | time):
+    if not isinstance(value, _TEMPORAL_CLASSES):
         raise invalid_type_error(str(schema.name).rpartition(".")[2], value)
 
     wall_ms = to_ms(value)

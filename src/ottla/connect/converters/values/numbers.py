@@ -2,6 +2,7 @@
 
 import re
 from decimal import MAX_EMAX, MAX_PREC, MIN_EMIN, Context, Decimal
+from functools import lru_cache
 from typing import Final
 
 from ottla.connect.api.schema import Schema, Type
@@ -63,15 +64,13 @@ def parse_decimal(text: str) -> Decimal | None:
 
 def scale_of(number: Decimal) -> int:
     """Return the number of digits after the decimal point. Raises DataError."""
-    exponent = number.as_tuple().exponent
-    if not isinstance(exponent, int):
-        raise InvalidValue("A Decimal must be finite.")
-    return -exponent
+    _check_finite(number)
+    return -int(number.as_tuple().exponent)
 
 
 def format_decimal(number: Decimal) -> str:
     """Format a number the same way as `BigDecimal.toString`. Raises DataError."""
-    scale_of(number)
+    _check_finite(number)
     return _EXACT.to_sci_string(number or number.copy_abs())
 
 
@@ -85,7 +84,7 @@ def format_integer(number: int) -> str:
 def decimal_to_bytes(number: Decimal, schema: Schema) -> bytes:
     """Encode the unscaled value in two's complement. Raises DataError if the number would need rounding."""
     scale = _schema_scale(schema)
-    scale_of(number)
+    _check_finite(number)
     unscaled = _limited(number.scaleb(scale, _EXACT))
     whole = int(unscaled)
     if whole != unscaled:
@@ -103,6 +102,11 @@ def decimal_from_bytes(data: bytes, schema: Schema) -> Decimal:
     return _limited(Decimal(int.from_bytes(data, signed=True))).scaleb(-_schema_scale(schema), _EXACT)
 
 
+def _check_finite(number: Decimal) -> None:
+    if not number.is_finite():
+        raise InvalidValue("A Decimal must be finite.")
+
+
 def _limited(number: Decimal) -> Decimal:
     if number and number.adjusted() >= DIGITS_MAX:
         raise InvalidValue(_TOO_LONG)
@@ -110,7 +114,11 @@ def _limited(number: Decimal) -> Decimal:
 
 
 def _schema_scale(schema: Schema) -> int:
-    text = str((schema.parameters or {}).get("scale"))
+    return _parse_scale(str((schema.parameters or {}).get("scale")))
+
+
+@lru_cache(64)
+def _parse_scale(text: str) -> int:
     if not re.fullmatch(r"[+-]?[0-9]{1,9}", text):
         raise InvalidValue("Invalid Decimal schema: scale parameter not found.")
     return int(text)
