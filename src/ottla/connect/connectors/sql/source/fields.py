@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import UTC, datetime, time, timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -79,7 +79,7 @@ class Fields:
             return ColumnField(Schema(fitting), int)
         if scale and (mapping == "best_fit_eager_double" or (mapping == "best_fit" and fitting)):
             return ColumnField(Schema(Type.FLOAT64), float)
-        return ColumnField(decimal_schema(scale or 0), lambda value: Decimal(str(value)))
+        return ColumnField(decimal_schema(scale or 0), _decimal)
 
     def _timestamp(self, zone: LocalZone) -> ColumnField:
         def instant(value: Any) -> datetime:
@@ -105,6 +105,14 @@ def _with_zero_as_null(field: ColumnField) -> ColumnField:
     )
 
 
+def _decimal(value: Any) -> Decimal:
+    return value if isinstance(value, Decimal) else Decimal(str(value))
+
+
+def _date(value: Any) -> date:
+    return value if type(value) is date else parse_iso_date(str(value))
+
+
 def _time(value: Any) -> time:
     if isinstance(value, timedelta):
         return time_of_day(value)
@@ -118,7 +126,7 @@ def _text(value: Any) -> Any:
 
 
 _TEXT: Final = ColumnField(Schema(Type.STRING), _text)
-_DATE: Final = ColumnField(DATE_SCHEMA, lambda value: parse_iso_date(str(value)))
+_DATE: Final = ColumnField(DATE_SCHEMA, _date)
 _BITS: Final = ColumnField(BITS, lambda data: data[::-1])
 _SIMPLE: Final[dict[Kind, ColumnField]] = {
     "boolean": ColumnField(Schema(Type.BOOLEAN), {0: False, 1: True}.__getitem__),

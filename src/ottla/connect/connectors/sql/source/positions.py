@@ -1,7 +1,6 @@
 """The order in which the source reads rows, and the offsets that mark positions in that order."""
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -93,9 +92,11 @@ class Order:
         return _offset_of(self._settled(moment, zone))
 
     def _id(self, value: Any) -> int:
-        with suppress(ValueError, ArithmeticError):
-            if value == int(value):
-                return int(value)
+        try:
+            if value == (whole := int(value)):
+                return whole
+        except (ValueError, ArithmeticError):  # `suppress` would cost more than the rest of a row's offset
+            pass
         raise ConnectError(f"Each {self.id_name} must be an integer. Check incrementing.column.name.")
 
     def _parameter(self, moment: datetime) -> sa.BindParameter[Any]:

@@ -316,7 +316,8 @@ class TableReader:
 
         def rows() -> Rows:
             with connection.execute(query.execution_options(yield_per=size)) as result:
-                yield from result
+                for fetched in result.partitions():
+                    yield from fetched
 
         def record_of(row: Sequence[Any], offset: Position | None) -> SourceRecord:
             value, rejection = _value(names, row, conversions)
@@ -353,10 +354,11 @@ def _with_offsets(order: Order, query: Callable[[], Rows]) -> Rows:
     If several rows share a position, only the last one gets an offset, so that a restart can't skip the
     others.
     """
-    start = -len(order.terms)
+    terms = slice(-len(order.terms), None)
     with closing(query()) as rows:
         for row, following in pairwise(chain(rows, [()])):
-            yield row, None if row[start:] == following[start:] else order.offset(row[start:])
+            position = row[terms]
+            yield row, None if position == following[terms] else order.offset(position)
 
 
 def _value(
