@@ -2,6 +2,8 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from datetime import date, datetime, time
+from decimal import Decimal
 from typing import Any, Final, Literal, NamedTuple
 
 from ottla.connect.api.errors import DataError
@@ -22,6 +24,8 @@ Action = Literal["insert", "upsert", "update", "patch", "delete", "truncate"]
 """
 KAFKA_COLUMNS: Final = ("__connect_topic", "__connect_partition", "__connect_offset")
 _KAFKA_TYPES: Final = ("string", "int32", "int64")
+_NEVER_PLACEHOLDERS: Final = frozenset({type(None), bool, int, float, Decimal, date, time, datetime})
+"""Comparing these with each form of the placeholder would take longer than converting them."""
 
 
 class RowChange(NamedTuple):
@@ -73,7 +77,11 @@ class Planner:
         types = {**field_types(record, record.value_schema, VALUE_HEADER), **key_types}
         if self.fields:
             value = {name: item for name, item in value.items() if name in self.fields}
-        available = {name: item for name, item in value.items() if item not in self.placeholders}
+        available = {
+            name: item
+            for name, item in value.items()
+            if type(item) in _NEVER_PLACEHOLDERS or item not in self.placeholders
+        }
         action = "patch" if self.mode == "upsert" and len(available) < len(value) else self.mode
         return RowChange(record.topic, action, key | available | key, tuple(key), types, is_event)
 

@@ -39,6 +39,9 @@ _NO_UNIT: Final = (
     "The number's unit is unknown. Use a converter with schemas, send ISO 8601, or specify the unit with "
     "the TimestampConverter transformation."
 )
+_ToParameter = Callable[[Any, "Binding"], Any]
+_SizeCheck = Callable[[Any], bool]
+"""Returns whether a parameter is too large for its column."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,12 +62,12 @@ class Binding:
             return None
 
         try:
-            if decode := self._decoders.get(type(value)):
+            decoders_by_type, convert, classes, is_too_large = self._conversion
+            if decode := decoders_by_type.get(type(value)):
                 value = decode(value)
-            convert, classes = ACCEPTED[self.kind]
             if isinstance(value, classes):
                 parameter = convert(value, self)
-                if self._is_too_large and self._is_too_large(parameter):
+                if is_too_large and is_too_large(parameter):
                     raise InvalidValue("The value is too large. Widen the column.")
                 return parameter
             is_temporal = self.kind in ("date", "time", "timestamp", "interval")
@@ -106,8 +109,12 @@ class Binding:
         return 1 if digits is None else int(10 ** (6 - digits))
 
     @cached_property
-    def _is_too_large(self) -> Callable[[Any], bool] | None:
-        """A size check for a PostgreSQL column, because the server's own error doesn't name the column."""
+    def _conversion(self) -> tuple[Mapping[type, Convert], _ToParameter, tuple[type, ...], _SizeCheck | None]:
+        """Everything that `parameter` needs for each value, so that one lookup finds it."""
+        return self._decoders(), *ACCEPTED[self.kind], self._size_check()
+
+    def _size_check(self) -> _SizeCheck | None:
+        """Return a check for a PostgreSQL column, because the server's own error doesn't name the column."""
         column = self.sql_type
         name = type(column).__name__
         if self.dialect != "postgresql":
@@ -120,7 +127,6 @@ class Binding:
             return lambda number: number.is_normal() and number.adjusted() >= column.precision - column.scale
         return None
 
-    @cached_property
     def _decoders(self) -> Mapping[type, Convert]:
         by_type = dict(decoders(self.logical_type or ""))
         if self.kind == "integer":
@@ -233,6 +239,8 @@ def _infinite(text: str, binding: Binding) -> str:
 def _date(value: Any, binding: Binding) -> str:
     if value in _INFINITE:
         return _infinite(value, binding)
+    if type(value) is date:
+        return str(value)
     moment = value if isinstance(value, datetime) else parse_iso_timestamp(str(value))
     if moment.time() != time():
         raise InvalidValue("The column would drop the time of day. Use a timestamp column.")
@@ -347,7 +355,7 @@ def _other(value: Any, binding: Binding) -> str:
 
 _NUMBERS: Final = (int, float, Decimal)
 _PRINTABLE: Final = (str, *_NUMBERS, date, time, timedelta, list, dict)
-ACCEPTED: Final[Mapping[Kind, tuple[Callable[[Any, Binding], Any], tuple[type, ...]]]] = {
+ACCEPTED: Final[Mapping[Kind, tuple[_ToParameter, tuple[type, ...]]]] = {
     "boolean": (_boolean, (int, str)),
     "integer": (_integer, (*_NUMBERS, str, Bits)),
     "year": (_year, (int, str)),

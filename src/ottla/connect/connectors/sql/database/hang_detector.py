@@ -14,7 +14,7 @@ from typing import Any, Final, Self
 
 import psycopg
 
-from ottla.client.runtime.ports import wall_ms
+from ottla.client.runtime.ports import current_ports
 from ottla.connect.connectors.sql.libpq import server_responds
 
 SILENCE_S: float = 60
@@ -78,8 +78,9 @@ class WatchedConnection(psycopg.Connection[Any]):
 
         Psycopg resumes the generator periodically, sending a true value if the socket is ready.
         """
+        now_s = current_ports().wall_s
         ready = None
-        ready_ms = wall_ms()
+        ready_s = now_s()
         while True:
             try:
                 awaited = steps.send(ready)
@@ -87,12 +88,12 @@ class WatchedConnection(psycopg.Connection[Any]):
                 return end.value
 
             if not (ready := (yield awaited)):
-                if abs(wall_ms() - ready_ms) < (self.timeout_s or SILENCE_S) * 1000:
+                if abs(now_s() - ready_s) < (self.timeout_s or SILENCE_S):
                     continue
                 if self.timeout_s or not (self.backend.is_working() or has_input(self.fileno())):
                     self.close()
                     raise psycopg.errors.ConnectionTimeout
-            ready_ms = wall_ms()
+            ready_s = now_s()
 
 
 def has_input(descriptor: int) -> bool:

@@ -215,8 +215,10 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
             identities = frozenset(name for name in names if columns[name].get("identity", {}).get("always"))
             cascades = cascades_of(table) if first.action in ("delete", "truncate") else ()
             statement = Statement(table, first.action, names, len(first.key), identities, cascades)
+            converters = [(field, binding.parameter) for field, binding in bindings.items()]
             for record, change in members:
-                row = [binding.parameter(change.values[field]) for field, binding in bindings.items()]
+                values = change.values
+                row = [convert(values[field]) for field, convert in converters]
                 yield Write(record, statement, tuple(row))
 
     def _cascades(self, table: TableName) -> tuple[Cascade, ...]:
