@@ -4,8 +4,9 @@ Empty parts are omitted, except for an empty last part, which is needed to resto
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from decimal import Decimal
+from functools import lru_cache
 from typing import Any, Final
 
 from ottla.schemas.hl7.charsets import check_encoding, declared_encoding
@@ -37,9 +38,8 @@ def to_json(message: Message) -> dict[str, Any]:
         result["end"] = end
     if message.start:
         result["start"] = message.start
-    if message.encoding != (_declared(message.header, message.start) or "utf-8") or _falsely_declares_ascii(
-        message
-    ):
+    declared = _declared(message.header, message.start)
+    if message.encoding != (declared or "utf-8") or _falsely_declares_ascii(message, declared):
         result["encoding"] = message.encoding
     return result
 
@@ -66,11 +66,9 @@ def from_json(value: Mapping[str, Any]) -> Message:
         raise Hl7Error(_SHAPE) from None
 
     message = Message(segments, delimiters, encoding, start)
-    return (
-        message.in_encoding(encoding)
-        if "encoding" not in value and _falsely_declares_ascii(message)
-        else message
-    )
+    if "encoding" not in value and _falsely_declares_ascii(message, _declared(message.header, start)):
+        return message.in_encoding(encoding)
+    return message
 
 
 def is_json_form(value: object) -> bool:
@@ -92,9 +90,9 @@ def as_message(value: object) -> Message:
     raise Hl7Error(_SHAPE)
 
 
-def _falsely_declares_ascii(message: Message) -> bool:
+def _falsely_declares_ascii(message: Message, declared: str | None) -> bool:
     """Return whether MSH-18 declares ASCII even though the message contains other characters."""
-    names_ascii = bool(message.header.field(18)) and _declared(message.header, message.start) is None
+    names_ascii = bool(message.header.field(18)) and declared is None
     return names_ascii and not message.to_text().isascii()
 
 
@@ -102,6 +100,12 @@ def _declared(header: Segment, start: str) -> str | None:
     if start.startswith("\ufeff"):
         return "utf-8"
     return declared_encoding(header.fields[1].join(["MSH", *header.fields[2:]]))
+
+
+@lru_cache(128)
+def _finder_of(characters: str) -> Callable[[str], object]:
+    """Return a search for these characters, and for the control characters that a value must escape."""
+    return re.compile(f"[\n\x0b\x1c{re.escape(characters)}]").search
 
 
 class _Form:
@@ -113,8 +117,8 @@ class _Form:
         self._gaps = 0
         self._levels = (delimiters.component, delimiters.subcomponent or "\r")  # CR never occurs in a value
         self._escape = delimiters.escape_character or "\r"
-        self._is_special = re.compile(f"[\n\x0b\x1c{re.escape(delimiters.characters[1:5])}]").search
-        self._may_differ = re.compile(f"[\n\x0b\x1c{re.escape(self._escape)}]").search
+        self._is_special = _finder_of(delimiters.characters[1:5])
+        self._may_differ = _finder_of(self._escape)
 
     def read_segment(self, segment: Segment, usual_end: str) -> dict[str, Any]:
         fields = segment.fields
@@ -149,12 +153,11 @@ class _Form:
         return result
 
     def _read_field(self, field: str, name: Name) -> Any:
-        if name.is_list and not field:
-            return []
-        values = [
-            self._read(repetition, name.parts, 0) for repetition in field.split(self._delimiters.repetition)
-        ]
-        return values if name.is_list or len(values) > 1 else values[0]
+        separator = self._delimiters.repetition
+        if not name.is_list and separator not in field:
+            return self._read(field, name.parts, 0)
+        repetitions = field.split(separator) if field else []
+        return [self._read(repetition, name.parts, 0) for repetition in repetitions]
 
     def _read(self, text: str, names: Names | None, level: int) -> Any:
         component, subcomponent = self._levels
@@ -164,10 +167,16 @@ class _Form:
         parts = text.split(self._levels[level]) if text else []
         known = (names or NO_NAMES).by_number
         result: dict[str, Any] = {}
+        last = len(parts)
         for number, part in enumerate(parts, 1):
-            if part or number == len(parts):
-                name = known.get(number, _UNNAMED)
-                result |= to_json_entries(name.key or str(number), self._read(part, None, 1), name)
+            if not part and number < last:
+                continue
+            name = known.get(number, _UNNAMED)
+            key = name.key or str(number)
+            if subcomponent in part or self._escape in part:
+                result |= to_json_entries(key, self._read(part, None, 1), name)
+            else:
+                result[key] = part
         return result
 
     def write_segment(self, value: Mapping[str, Any], usual_end: str) -> Segment:
