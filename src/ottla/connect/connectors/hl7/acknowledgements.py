@@ -13,7 +13,7 @@ from ottla.schemas.hl7.message import Message, Segment
 
 Mode = Literal["requested", "both", "original"]
 CODES: Final = ("AA", "AE", "AR", "CA", "CE", "CR")
-_CONDITIONS: Final = ("AL", "NE", "ER", "SU")
+_CONDITIONS: Final = frozenset({"AL", "NE", "ER", "SU"})
 _INVALID_MESSAGE_CODES: Final = re.compile(r"10[0-4]|19[89]|20[0-5]")
 """The codes in HL7 table 0357 that mean the message is invalid. The others indicate a receiver error."""
 _RECEIVER_ERRORS: Final = {"206": "206 (record locked)", "207": "207 (internal error)"}
@@ -69,18 +69,18 @@ def parse_partial_header(data: bytes) -> Message:
 
 def is_enhanced(message: Message, mode: Mode) -> bool:
     """Return whether MSH-15 and MSH-16 decide which acknowledgements the sender receives."""
-    return mode != "original" and any(message.header.field(number) in _CONDITIONS for number in (15, 16))
+    return mode != "original" and not _CONDITIONS.isdisjoint(message.header.fields[15:17])
 
 
 def codes_for(message: Message, mode: Mode, *, is_accepted: bool) -> list[str]:
     """Return the acknowledgement codes that the sender requested in MSH-15 and MSH-16."""
-    accept = message.header.field(15)
-    application = message.header.field(16)
     # AR and CR are for an unsupported kind of message, and AR also for an outage, so senders often retry it.
     commit_code, application_code = ("CA", "AA") if is_accepted else ("CE", "AE")
     if not is_enhanced(message, mode):
         return [application_code]
 
+    accept = message.header.field(15)
+    application = message.header.field(16)
     unwanted = ("NE", "ER" if is_accepted else "SU")
     codes = [commit_code] * (accept not in unwanted) + [application_code] * (application not in unwanted)
     return codes if mode == "both" and is_accepted and application in _CONDITIONS else codes[:1]

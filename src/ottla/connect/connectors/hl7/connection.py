@@ -1,7 +1,7 @@
 """A TCP connection that sends and receives MLLP frames."""
 
 import asyncio
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
 from ottla.host.system_calls import enable_keepalive
@@ -36,7 +36,8 @@ class Connection:
         Raises Hl7Error if the data isn't MLLP, or TimeoutError if the peer stalls in the middle of a frame.
         """
         while (frame := self._decoder.next_frame()) is None:
-            async with asyncio.timeout(pause_s_max if self._decoder.is_in_frame else None):
+            is_timed = pause_s_max is not None and self._decoder.is_in_frame
+            async with asyncio.timeout(pause_s_max) if is_timed else nullcontext():
                 data = await self._read()
             if not data:
                 return None

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Callable
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.connectors.hl7.acknowledgements import Acknowledgement, read_acknowledgement
@@ -37,7 +37,7 @@ class Session:
         self._sent_ids: set[int] = set()
         """Hashes of the control ids sent on this connection. Each id may still get a second
         acknowledgement."""
-        self._waiting: tuple[Outbound, asyncio.Future[Acknowledgement]] | None = None
+        self._waiting: tuple[Outbound, asyncio.Future[Acknowledgement | None]] | None = None
         self._undecided: dict[str, Outbound] = {}
         """Recent messages that have received `CA` and are still awaiting an application acknowledgement."""
         self._undecided_bytes = 0
@@ -45,6 +45,7 @@ class Session:
         """Why the last message wasn't acknowledged, worded to complete a sentence that starts "The
         receiver"."""
         self._reading = asyncio.create_task(self._read())
+        self._reading.add_done_callback(lambda _: self._end_wait(None))
 
     @property
     def is_reused(self) -> bool:
@@ -61,16 +62,13 @@ class Session:
     async def exchange(self, message: Outbound) -> Acknowledgement | None:
         """Send a message and return its first acknowledgement, or None if the session ends first.
 
-        Raises OSError if the message can't be sent.
+        The session must be new, or have just passed `can_send`. Raises OSError if the message can't be sent.
         """
         self.problem = f"did not acknowledge the message within ack.timeout.ms. {_ADVICE}"
-        ack: asyncio.Future[Acknowledgement] = asyncio.get_running_loop().create_future()
+        ack: asyncio.Future[Acknowledgement | None] = asyncio.get_running_loop().create_future()
         self._waiting = message, ack
         await self._send(message)
-
-        outcomes: list[asyncio.Future[Any]] = [ack, self._reading]
-        await asyncio.wait(outcomes, return_when=asyncio.FIRST_COMPLETED)
-        return ack.result() if ack.done() else self._reading.result()
+        return await ack or self._reading.result()  # raises the reader's error, if it had one
 
     async def finish(self) -> None:
         """Close the connection, after waiting briefly for any outstanding application acknowledgements."""
@@ -122,11 +120,10 @@ class Session:
         """Apply an acknowledgement to its message. Return False if there is no such message."""
         control_id = ack.control_id if self._matches_ids else ""
         if self._waiting is not None:
-            message, result = self._waiting
+            message, _ = self._waiting
             # A receiver that can't parse a message does not know its control id.
             if control_id == message.control_id or not (control_id or ack.is_positive or self.is_reused):
-                self._waiting = None
-                result.set_result(ack)
+                self._end_wait(ack)
                 if ack.code == "CA":
                     self._keep(message)
                 return True
@@ -138,6 +135,13 @@ class Session:
             if not ack.is_positive:
                 message.reject(ack.refusal(" after it had accepted the message"))
         return True
+
+    def _end_wait(self, ack: Acknowledgement | None) -> None:
+        if self._waiting is not None:
+            _, result = self._waiting
+            self._waiting = None
+            if not result.cancelled():  # as it is after a timeout
+                result.set_result(ack)
 
     def _keep(self, message: Outbound) -> None:
         while self._undecided_bytes > _UNDECIDED_BYTES_MAX:

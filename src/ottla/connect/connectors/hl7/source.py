@@ -5,7 +5,7 @@ import logging
 import socket
 from contextlib import AsyncExitStack, ExitStack, suppress
 from datetime import UTC, datetime
-from functools import partial
+from functools import lru_cache, partial
 from secrets import token_hex
 from typing import Final
 
@@ -272,10 +272,11 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                     except BaseException:
                         _log.error(_NOT_STORED, self._name, connection.peer)
                         raise
-                    acks += self._acknowledgements(message, error)
+                    own_acks = self._acknowledgements(message, error)
+                    acks += own_acks
                     if error is None:
                         group = self._feeds
-                        if not codes_for(message, self.ack_mode, is_accepted=True):
+                        if not own_acks:
                             await self._losses.add_sender(connection.peer)
                     else:
                         self._log_rejection(connection, error, wall_ms())
@@ -292,7 +293,6 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         Returns the message and, if it was rejected, the reason. If the message can't be parsed, only its
         header is returned.
         """
-        await asyncio.sleep(0)  # a flood of duplicates must not starve other senders
         if error is not None:
             with suppress(DataError):  # raised once the dead letter is stored
                 await self.task.offer(
@@ -306,8 +306,8 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             else:
                 async with self._reading_large:  # one at a time: the JSON can be 100 times larger
                     message, record = await asyncio.to_thread(self._read, data)
-            if not is_link_message(message):
-                await self._write_once(record, digest_of(data))
+            if is_link_message(message) or not await self._write_once(record, digest_of(data)):
+                await asyncio.sleep(0)  # a flood of messages that skip Kafka must not starve other senders
         except Hl7Error as parse_error:
             # Drop the traceback, to avoid a reference cycle that retains `data`.
             return await self._store(data, parse_error.with_traceback(None))
@@ -327,12 +327,13 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             original=data,
         )
 
-    async def _write_once(self, record: SourceRecord, digest: str) -> None:
+    async def _write_once(self, record: SourceRecord, digest: str) -> bool:
+        """Write a record and return True, or return False if it is a duplicate."""
         while digest in self._writing:  # the sender timed out, reconnected and resent the message
             await self._writing[digest].wait()
         if self._duplicates.is_duplicate(digest, now_ms := wall_ms()):
             self.task.count_duplicate()
-            return
+            return False
 
         if self.duplicates_window_ms:
             partition, offset = position_of(digest, now_ms)
@@ -344,9 +345,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 self._duplicates.add(digest, wall_ms())
         finally:
             self._writing.pop(digest).set()
+        return True
 
     def _acknowledgements(self, message: Message, error: Hl7Error | None) -> list[bytes]:
-        time = datetime.fromtimestamp(wall_ms() // 1000, UTC).strftime("%Y%m%d%H%M%S+0000")
+        time = _hl7_time(wall_ms() // 1000)
         return [
             acknowledge(message, code, error, mode=self.ack_mode, time=time, control_id=token_hex(10))
             for code in codes_for(message, self.ack_mode, is_accepted=error is None)
@@ -373,6 +375,11 @@ def _response(frame: Frame, acks: list[bytes], message_count: int) -> bytes:
     elif message_count > 1:
         acks = [b"".join(acks)]
     return b"".join(b"\x0b%b\x1c\r" % ack.replace(b"\x1c", b"") for ack in acks)
+
+
+@lru_cache(1)
+def _hl7_time(wall_s: int) -> str:
+    return datetime.fromtimestamp(wall_s, UTC).strftime("%Y%m%d%H%M%S+0000")
 
 
 def _count_parts(message: Message) -> int:
