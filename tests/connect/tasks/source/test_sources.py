@@ -371,7 +371,7 @@ async def test_the_size_limit_ends_a_transaction_early_but_does_not_split_a_bloc
                     await until(lambda: task.progress.records == number)  # noqa: B023
 
     async with running(exact.runner(Large(), {"transaction.boundary": "interval"})) as task:
-        await until(lambda: task.progress.records == 40)
+        await until(lambda: task.progress.has_run_returned)  # a stop within the block would abort it
     offsets = [json.loads(each)["line"] for each in await values(kafka, exact.offsets_topic)]
     assert (len(offsets), offsets[-1]) == (1 if is_block else 2, 40)
 
