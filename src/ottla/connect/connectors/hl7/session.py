@@ -62,13 +62,17 @@ class Session:
     async def exchange(self, message: Outbound) -> Acknowledgement | None:
         """Send a message and return its first acknowledgement, or None if the session ends first.
 
-        The session must be new, or have just passed `can_send`. Raises OSError if the message can't be sent.
+        Raises OSError if the message can't be sent.
         """
+        assert not self._reading.done(), "the session is new, or has just passed `can_send`"
         self.problem = f"did not acknowledge the message within ack.timeout.ms. {_ADVICE}"
         ack: asyncio.Future[Acknowledgement | None] = asyncio.get_running_loop().create_future()
         self._waiting = message, ack
         await self._send(message)
-        return await ack or self._reading.result()  # raises the reader's error, if it had one
+
+        if (received := await ack) is None:
+            self._reading.result()  # raises the reader's error, if it had one
+        return received
 
     async def finish(self) -> None:
         """Close the connection, after waiting briefly for any outstanding application acknowledgements."""

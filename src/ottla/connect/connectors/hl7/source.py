@@ -306,7 +306,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             else:
                 async with self._reading_large:  # one at a time: the JSON can be 100 times larger
                     message, record = await asyncio.to_thread(self._read, data)
-            if is_link_message(message) or not await self._write_once(record, digest_of(data)):
+            is_written = False
+            if not is_link_message(message):
+                is_written = await self._write_once(record, digest_of(data))
+            if not is_written:
                 await asyncio.sleep(0)  # a flood of messages that skip Kafka must not starve other senders
         except Hl7Error as parse_error:
             # Drop the traceback, to avoid a reference cycle that retains `data`.

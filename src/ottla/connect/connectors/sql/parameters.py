@@ -39,9 +39,6 @@ _NO_UNIT: Final = (
     "The number's unit is unknown. Use a converter with schemas, send ISO 8601, or specify the unit with "
     "the TimestampConverter transformation."
 )
-_ToParameter = Callable[[Any, "Binding"], Any]
-_SizeCheck = Callable[[Any], bool]
-"""Returns whether a parameter is too large for its column."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -62,12 +59,12 @@ class Binding:
             return None
 
         try:
-            decoders_by_type, convert, classes, is_too_large = self._conversion
-            if decode := decoders_by_type.get(type(value)):
+            if decode := self._decoders.get(type(value)):
                 value = decode(value)
+            convert, classes = ACCEPTED[self.kind]
             if isinstance(value, classes):
                 parameter = convert(value, self)
-                if is_too_large and is_too_large(parameter):
+                if self._is_too_large and self._is_too_large(parameter):
                     raise InvalidValue("The value is too large. Widen the column.")
                 return parameter
             is_temporal = self.kind in ("date", "time", "timestamp", "interval")
@@ -109,12 +106,8 @@ class Binding:
         return 1 if digits is None else int(10 ** (6 - digits))
 
     @cached_property
-    def _conversion(self) -> tuple[Mapping[type, Convert], _ToParameter, tuple[type, ...], _SizeCheck | None]:
-        """Everything that `parameter` needs for each value, so that one lookup finds it."""
-        return self._decoders(), *ACCEPTED[self.kind], self._size_check()
-
-    def _size_check(self) -> _SizeCheck | None:
-        """Return a check for a PostgreSQL column, because the server's own error doesn't name the column."""
+    def _is_too_large(self) -> Callable[[Any], bool] | None:
+        """A size check for a PostgreSQL column, because the server's own error doesn't name the column."""
         column = self.sql_type
         name = type(column).__name__
         if self.dialect != "postgresql":
@@ -127,6 +120,7 @@ class Binding:
             return lambda number: number.is_normal() and number.adjusted() >= column.precision - column.scale
         return None
 
+    @cached_property
     def _decoders(self) -> Mapping[type, Convert]:
         by_type = dict(decoders(self.logical_type or ""))
         if self.kind == "integer":
@@ -355,7 +349,7 @@ def _other(value: Any, binding: Binding) -> str:
 
 _NUMBERS: Final = (int, float, Decimal)
 _PRINTABLE: Final = (str, *_NUMBERS, date, time, timedelta, list, dict)
-ACCEPTED: Final[Mapping[Kind, tuple[_ToParameter, tuple[type, ...]]]] = {
+ACCEPTED: Final[Mapping[Kind, tuple[Callable[[Any, Binding], Any], tuple[type, ...]]]] = {
     "boolean": (_boolean, (int, str)),
     "integer": (_integer, (*_NUMBERS, str, Bits)),
     "year": (_year, (int, str)),
