@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from bench.harness.figures import shown
 from bench.harness.results import OURS, Row, Summary, main_figures, titles_of
 
-_CASE = 64
+_CASE = 68
 _FIGURE = 34
 _CELL = 19
 _RATIO = 10
