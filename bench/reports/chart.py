@@ -10,7 +10,7 @@ _WIDTH = 760
 _LABELS = 430
 _BARS = 180
 _PEERS = 660
-_LINE = 20
+_LINE = 32
 _MARGIN = 8
 _COST_MAX = 6
 """Longer bars are clipped, so that the others stay long enough to compare."""
@@ -22,7 +22,8 @@ _WORSE = "#d9822b"
 class Bar(NamedTuple):
     """Ottla's cost for one workload, as a multiple of the named peer's cost."""
 
-    label: str
+    case: str
+    figure: str
     cost: float
     peer: str
 
@@ -48,9 +49,10 @@ def chart(bars: Sequence[Bar]) -> str:
 
 
 def _draw(bar: Bar, unit: float, top: int) -> str:
-    label, cost, peer = bar
+    case, figure, cost, peer = bar
     return (
-        f'<text x="{_LABELS - 10}" y="{top + 14}" text-anchor="end">{escape(label)}</text>'
+        f'<text x="{_LABELS - 10}" y="{top + 8}" text-anchor="end">{escape(case)}</text>'
+        f'<text x="{_LABELS - 10}" y="{top + 21}" text-anchor="end" font-size="10.5">{escape(figure)}</text>'
         f'<rect x="{_LABELS}" y="{top + 4}" width="{min(cost, _COST_MAX) * unit:.1f}" height="12" rx="2" '
         f'fill="{_WORSE if cost > 1 else _BETTER}"/>'
         f'<text x="{_PEERS - 10}" y="{top + 14}" text-anchor="end" font-weight="600">{rounded(cost)}</text>'

@@ -41,7 +41,7 @@ def update(results: Results, root: Path = ROOT) -> None:
     results = replace(results, rows=without_before(results.rows))
     tables = [_hospital(results), summary(results), _defaults(results), _sizing(results), sections(results)]
     _fill(root / "docs/performance.md", [f"\n\n{text}\n" for text in tables])
-    bars = [Bar(_cost_label(row), row.cost or 1, row.peer) for row in standings(results.rows)]
+    bars = [Bar(row.case, _cost_label(row), row.cost or 1, row.peer) for row in standings(results.rows)]
     (root / "docs/images/performance.svg").write_text(chart(bars), encoding="utf-8")
     if {START, MEMORY} <= {each for each, row in found(results, (START, MEMORY)) if row.cost}:
         _fill(root / "README.md", ["\n" + _readme(results, ENGLISH)])
@@ -49,8 +49,8 @@ def update(results: Results, root: Path = ROOT) -> None:
 
 
 def _cost_label(row: Row) -> str:
-    """Return the label of a bar. The chart inverts rates, so they are labelled as times."""
-    return f"{row.case}: {'time' if row.figure.more_is_better else row.figure.name}"
+    """Return what a bar measures. The chart inverts rates, so they are labelled as times."""
+    return "time" if row.figure.more_is_better else row.figure.name
 
 
 def _fill(page: Path, texts: Sequence[str]) -> None:
