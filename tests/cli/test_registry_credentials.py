@@ -1,6 +1,5 @@
 """Every command that talks to a registry sends the same credentials, and only those that the user chose."""
 
-import io
 import ssl
 import threading
 from collections.abc import Callable, Iterator
@@ -18,6 +17,7 @@ from ottla.web.users import Credentials
 from tests.support.certificates import Certificates, create_certificates
 from tests.support.guarded import guarded_broker
 from tests.support.identity_provider import IdentityProvider, allowing
+from tests.support.standard_input import standard_input
 
 pytestmark = pytest.mark.integration
 
@@ -127,13 +127,13 @@ def fail(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Capture
     """Runs a command with a client file, and returns its error."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(b"1\n")))
     for name, text in FILES.items():
         Path(name).write_text(text)
 
     def run_failing(command: str, properties: str) -> str:
         Path("client").write_text(properties)
-        assert run([*command.split(), "--command-config=client"]) == 1
+        with standard_input(b"1\n"):
+            assert run([*command.split(), "--command-config=client"]) == 1
         return capsys.readouterr().err
 
     return run_failing

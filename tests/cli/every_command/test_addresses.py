@@ -3,7 +3,6 @@
 The commands come from the catalogue and their arguments from `steps.py`, so a new command is covered at once.
 """
 
-import io
 import re
 import select
 import socket
@@ -28,6 +27,7 @@ from ottla.testing import broker, schema_registry
 from tests.cli.every_command import steps
 from tests.support.nodes.start_command import environment
 from tests.support.oracle.ports import free_ports
+from tests.support.standard_input import standard_input
 from tests.support.waiting import wait_for_output
 
 pytestmark = pytest.mark.integration
@@ -141,13 +141,14 @@ def files(named: Site, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
-def ports(named: Site, other: Site, files: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> set[int]:
+def ports(
+    named: Site, other: Site, files: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[set[int]]:
     """The ports to which the test connects. A developer's own local cluster is never reached."""
     with Producer(bootstrap_servers=named["--bootstrap-server"]) as producer:
         producer.send("notes", b"\0\0\0\0\1\2")  # has a schema id, so that readers ask a registry
     monkeypatch.chdir(copytree(files, tmp_path / "files"))
     monkeypatch.setattr(sys, "path", [*sys.path])
-    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO()))
     watched = LOCAL_PORTS | {port_of(address) for address in (*named.values(), *other.values())}
     connected: set[int] = set()
     connect = socket.socket.connect
@@ -160,7 +161,8 @@ def ports(named: Site, other: Site, files: Path, tmp_path: Path, monkeypatch: py
         connect(connection, address)
 
     monkeypatch.setattr(socket.socket, "connect", record)
-    return connected
+    with standard_input(b""):
+        yield connected
 
 
 def naming(command: str, sites: Mapping[str, Site], monkeypatch: pytest.MonkeyPatch) -> list[str]:
