@@ -42,6 +42,8 @@ class CrashingDisk(MemoryDisk):
     def __init__(self, crash_at: int | None = None) -> None:
         super().__init__()
         self.crash_at, self.changes_made = crash_at, 0
+        self.killed_at_sync: int | None = None
+        """How many more file syncs succeed before the process is killed, leaving its writes unsynced."""
         self._durable: dict[str, bytes] = {}
         self._pending: dict[str, list[Change]] = {}
         self._unnamed: set[str] = set()
@@ -53,6 +55,10 @@ class CrashingDisk(MemoryDisk):
         self._apply(path, (position, data))
 
     def sync(self, path: str) -> None:
+        if self.killed_at_sync is not None:
+            self.killed_at_sync = self.killed_at_sync - 1 if self.killed_at_sync else None
+            if self.killed_at_sync is None:
+                raise Crash
         if path in self.files:
             self._durable[path], self._pending[path] = bytes(self.files[path]), []
 

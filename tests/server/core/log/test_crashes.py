@@ -9,6 +9,7 @@ and the indexes match rebuilt ones.
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import pairwise
 from random import Random
 from typing import Any
@@ -22,6 +23,7 @@ from ottla.server.core.log.compaction.cleanable import cleanable
 from ottla.server.core.log.compaction.cleaner import clean
 from ottla.server.core.log.compaction.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.runtime.quorum.metadata_log import MetadataLog
 from tests.server.core.log.a_log import (
     START_MS,
     a_batch,
@@ -33,6 +35,7 @@ from tests.server.core.log.a_log import (
     opened,
     put,
     put_copy,
+    put_each,
     put_marker,
 )
 from tests.server.core.log.crashing_disk import Change, Crash, CrashingDisk, Survivors
@@ -341,6 +344,73 @@ def test_a_power_cut_does_not_put_a_truncated_batch_below_the_checkpointed_high_
     disk.cut_power(none)
 
     assert [record.value for record in contents(opened(disk, high_watermark=2)[0])] == [b"common"]
+
+
+def test_a_power_cut_does_not_undo_a_truncation_of_the_metadata_log() -> None:
+    disk = CrashingDisk()
+    log = a_log(disk)
+    put_each(log, [b"common", b"stale"])
+    log.sync()
+
+    disk.run_steps(MetadataLog(disk, log.directory, log, at).truncate_to(1))
+    disk.cut_power(none)
+
+    assert [record.value for record in contents(opened(disk)[0])] == [b"common"]
+
+
+@pytest.mark.parametrize("syncs", range(3))
+@pytest.mark.parametrize("is_recovering", [False, True])
+def test_a_kill_before_a_truncation_is_synced_does_not_let_a_later_power_cut_undo_it(
+    syncs: int, is_recovering: bool
+) -> None:
+    disk = CrashingDisk()
+    log = a_log(disk)
+    put_copy(log, a_batch(b"common"), 0)
+    common_size = log.size
+    put_copy(log, a_batch(b"stale"), 1)
+    put_copy(log, a_batch(b"stale"), 2)
+    if is_recovering:
+        log.segments.active.file.write(common_size, bytes(20))
+    log.sync()
+
+    disk.killed_at_sync = syncs
+    with suppress(Crash):
+        opened(disk) if is_recovering else log.truncate_to(Offset(1), at())
+    disk.killed_at_sync = None
+    put_copy(opened(disk)[0], a_batch(b"fresh"), 1)
+    disk.cut_power(lambda changes: [change for change in changes if change[1] is not None])
+
+    assert [record.value for record in contents(opened(disk)[0])] == [b"common", b"fresh"]
+
+
+class SlowWorkers(CrashingDisk):
+    """Changes files only in `run_later`."""
+
+    def change_later(self, *args: Any) -> None:
+        self._later.append(partial(super().change_later, *args))
+
+
+def test_the_start_of_an_emptied_log_is_not_checkpointed_while_its_old_records_are_on_disk() -> None:
+    """A follower takes the records below its start for committed, and would keep their open transaction."""
+    for crash_at in range(1, 20):
+        disk = SlowWorkers()
+        log = a_log(disk)
+        put_each(log, [b"deleted"])
+        put(log, a_transactional_batch(b"diverged", producer=7))
+        log.advance_log_start(Offset(1))
+        log.close(at())  # writes a snapshot at the offset where the log will restart
+        log.use_workers()
+
+        disk.crash_at = disk.changes_made + crash_at
+        log.truncate_fully_and_start_at(Offset(2), at())
+        with suppress(Crash):
+            disk.run_later()
+        disk.revive()
+
+        again, _ = opened(disk, log_start=log.start_to_checkpoint)
+        assert len(again.producers()) == len(contents(again))
+        assert b"deleted" not in [record.value for record in contents(again)]
+    assert log.start_to_checkpoint == 2
 
 
 def table(ledger: Ledger, log: PartitionLog) -> dict[bytes, bytes]:

@@ -121,6 +121,8 @@ class PartitionLog(ReadableLog):
             changed=changed,
         )
 
+        self._start_on_disk: Offset | None = None
+        """The previous log start offset, while a full truncation is still removing files."""
         self.truncations = 0
         """The number of truncations so far. Compaction checks this counter between steps to detect that the
         log has changed."""
@@ -514,8 +516,14 @@ class PartitionLog(ReadableLog):
             self.segments.add(self._partition_dir.create_sole_segment(offset, self.config, now))
             self._truncated_to(offset)
             self.epochs.clear()
+        self._start_on_disk = min(self.start_to_checkpoint, offset)
+        self.changes.then(self._on_emptied)
         self.log_start_offset = offset
         assert self.log_end_offset == offset, "the log is empty"
+
+    def _on_emptied(self, error: OSError | None) -> None:
+        if error is None:
+            self._start_on_disk = None
 
     def restart_after(self, prefix: RemotePrefix, now: Now) -> None:
         """Remove all local records, and resume the log where the records in tiered storage end."""
@@ -680,6 +688,15 @@ class PartitionLog(ReadableLog):
     @property
     def recovery_point_to_checkpoint(self) -> int:
         return min(self.recovery_point, self.checkpoint_max)
+
+    @property
+    def start_to_checkpoint(self) -> Offset:
+        """The log start offset, except that a full truncation raises it only once the old files are gone.
+
+        After a crash, a follower takes the records below its start for committed. Those of a full truncation
+        may have diverged, and may open a transaction that no marker will ever end.
+        """
+        return self.log_start_offset if self._start_on_disk is None else self._start_on_disk
 
     @property
     def must_flush(self) -> bool:

@@ -27,7 +27,7 @@ being sent. A consumer that doesn't verify checksums would accept the zeros as d
 
 from collections.abc import Callable
 
-from ottla.host.ports import Disk
+from ottla.host.ports import Disk, File
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.server.core.log.files.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.files.segment_files import DELETED
@@ -155,11 +155,20 @@ def file_truncator(segment: Segment) -> Callable[[Disk], None]:
         if is_lent:
             _replace_by_prefix(disk, log_path, size)
         else:
-            file = disk.open(log_path)
-            file.truncate(size)
-            file.sync()
+            truncate_durably(disk.open(log_path), size)
 
     return shorten
+
+
+def truncate_durably(file: File, size: int) -> None:
+    """Shorten a log file, so that no power cut can bring its tail back.
+
+    One stray byte stays until the rest is gone for good. If the process is killed before that, recovery finds
+    the byte and repeats the truncation. Otherwise, it would have to sync every log in case one was truncated.
+    """
+    for length in (size + 1, size):
+        file.truncate(length)
+        file.sync()
 
 
 def _replace_by_prefix(disk: Disk, path: str, size: int) -> None:

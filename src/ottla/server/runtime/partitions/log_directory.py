@@ -437,7 +437,7 @@ class LogDirectory:
 
     def checkpoint_log_start(self, partition: TopicPartition, done: Callable[[], None]) -> None:
         """Checkpoint a log's start offset in the background, and call `done` if the write succeeds."""
-        self._files[LOG_STARTS].update(partition, self._logs[partition].log_start_offset, done)
+        self._files[LOG_STARTS].update(partition, self._logs[partition].start_to_checkpoint, done)
 
     def checkpoint_log_starts(self, done: Done) -> None:
         """Write the start offsets of all logs in the background, then call `done`."""
@@ -485,10 +485,10 @@ class LogDirectory:
     def _starts(self) -> dict[TopicPartition, int]:
         """Return the start offsets of tiered logs, and of logs that start inside their first segment."""
         return {
-            partition: int(log.log_start_offset)
+            partition: int(log.start_to_checkpoint)
             for partition, log in self._logs.items()
             if log.config.remote_storage_enable
-            or log.log_start_offset > (0 if log.changes.is_busy else log.segments.first.base_offset)
+            or log.start_to_checkpoint > (0 if log.changes.is_busy else log.segments.first.base_offset)
         }
 
     def fail(self, what: str, error: OSError) -> None:

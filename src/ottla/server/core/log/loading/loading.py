@@ -37,6 +37,7 @@ from ottla.server.core.log.segments.partition_directory import PartitionDirector
 from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.log.segments.segments import Segments
 from ottla.server.core.log.segments.transaction_index import IndexDamaged
+from ottla.server.core.log.truncation import truncate_durably
 from ottla.server.core.state_machine.now import Now
 
 _HEADERS_PER_STEP = 1000
@@ -357,8 +358,8 @@ class _LogLoader:
                 yield TruncatedSegment(segment.base_offset, lost, end)
                 # Remove the later segments first, so that a crash before the truncation doesn't leave a gap.
                 self._discard(later)
+                truncate_durably(segment.file, segment.size)
                 segment.become_inactive()
-                segment.file.sync()  # or the next power cut could bring back the batches after the damage
                 assert self._segments.active is segment, "the log ends where its first damage was"
                 return
 
