@@ -37,14 +37,14 @@ def unexpected(*arguments: object) -> None:
     raise AssertionError(arguments)
 
 
-def a_directory(disk: MemoryDisk) -> LogDirectory:
+def a_directory(disk: MemoryDisk, **config) -> LogDirectory:
     disk.make_dir("/data")
     return LogDirectory(
         disk,
         CountingEntropy(),
         "/data",
         Uuid(b"d" * 16),
-        lambda topic: LogConfig(segment_bytes=260),
+        lambda topic: LogConfig(segment_bytes=260, **config),
         unexpected,
     )
 

@@ -9,7 +9,6 @@ and the indexes match rebuilt ones.
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
 from itertools import pairwise
 from random import Random
 from typing import Any
@@ -381,36 +380,6 @@ def test_a_kill_before_a_truncation_is_synced_does_not_let_a_later_power_cut_und
     disk.cut_power(lambda changes: [change for change in changes if change[1] is not None])
 
     assert [record.value for record in contents(opened(disk)[0])] == [b"common", b"fresh"]
-
-
-class SlowWorkers(CrashingDisk):
-    """Changes files only in `run_later`."""
-
-    def change_later(self, *args: Any) -> None:
-        self._later.append(partial(super().change_later, *args))
-
-
-def test_the_start_of_an_emptied_log_is_not_checkpointed_while_its_old_records_are_on_disk() -> None:
-    """A follower takes the records below its start for committed, and would keep their open transaction."""
-    for crash_at in range(1, 20):
-        disk = SlowWorkers()
-        log = a_log(disk)
-        put_each(log, [b"deleted"])
-        put(log, a_transactional_batch(b"diverged", producer=7))
-        log.advance_log_start(Offset(1))
-        log.close(at())  # writes a snapshot at the offset where the log will restart
-        log.use_workers()
-
-        disk.crash_at = disk.changes_made + crash_at
-        log.truncate_fully_and_start_at(Offset(2), at())
-        with suppress(Crash):
-            disk.run_later()
-        disk.revive()
-
-        again, _ = opened(disk, log_start=log.start_to_checkpoint)
-        assert len(again.producers()) == len(contents(again))
-        assert b"deleted" not in [record.value for record in contents(again)]
-    assert log.start_to_checkpoint == 2
 
 
 def table(ledger: Ledger, log: PartitionLog) -> dict[bytes, bytes]:

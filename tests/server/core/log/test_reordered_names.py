@@ -4,6 +4,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import product
 
+import pytest
+
 from ottla.protocol.ids import Offset
 from ottla.server.core.log.compaction.cleanable import cleanable
 from ottla.server.core.log.compaction.cleaner import clean
@@ -149,3 +151,26 @@ def test_a_power_cut_after_epoch_repair_keeps_aborted_transactions() -> None:
     started(disk)
     disk.cut_power(lambda unsynced: unsynced[:1])
     assert first_segment(started(disk)) == whole
+
+
+def test_a_kill_before_the_copy_of_a_lent_segment_is_named_durably_leaves_that_to_recovery() -> None:
+    """Otherwise, a power cut could bring back the original in front of a newer segment."""
+
+    class KilledInRename(ReorderingDisk):
+        def rename(self, old: str, new: str, *, durable: bool = True) -> None:
+            super().rename(old, new, durable=False)
+            raise Crash
+
+    disk = KilledInRename(frozenset())
+    log = a_log(disk)
+    put(log, a_batch(b"common"))
+    put(log, a_batch(b"stale"))
+    log.sync()
+    log.segments.active.lent_end = log.size
+    with pytest.raises(Crash):
+        log.truncate_to(Offset(1), at())
+
+    opened(disk)
+    disk.outcomes.clear()
+    disk.sync_dir(FOLDER)
+    assert {opened(ReorderingDisk(files))[0].log_end_offset for files in disk.outcomes} == {1}

@@ -516,14 +516,8 @@ class PartitionLog(ReadableLog):
             self.segments.add(self._partition_dir.create_sole_segment(offset, self.config, now))
             self._truncated_to(offset)
             self.epochs.clear()
-        self._start_on_disk = min(self.start_to_checkpoint, offset)
-        self.changes.then(self._on_emptied)
-        self.log_start_offset = offset
+        self._start_emptied_at(offset)
         assert self.log_end_offset == offset, "the log is empty"
-
-    def _on_emptied(self, error: OSError | None) -> None:
-        if error is None:
-            self._start_on_disk = None
 
     def restart_after(self, prefix: RemotePrefix, now: Now) -> None:
         """Remove all local records, and resume the log where the records in tiered storage end."""
@@ -536,7 +530,18 @@ class PartitionLog(ReadableLog):
             # mishandle their abort markers.
             self.segments.add(self._partition_dir.create_sole_segment(prefix.end, self.config, now))
             self._truncated_to(prefix.end)
-        self.log_start_offset = prefix.start
+        self._start_emptied_at(prefix.start)
+
+    def _start_emptied_at(self, start: Offset) -> None:
+        """Move the log start, but hold it back from checkpoints until the old files are gone."""
+
+        def on_removed(error: OSError | None) -> None:
+            if error is None:
+                self._start_on_disk = None
+
+        self._start_on_disk = min(self.start_to_checkpoint, start)
+        self.log_start_offset = start
+        self.changes.then(on_removed)
 
     def prefix_before(self, segment_base: int, now: Now) -> RemotePrefix:
         """Describe the records before a local segment. Raises ColdRead, CorruptBatch or OSError."""

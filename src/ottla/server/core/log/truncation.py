@@ -153,9 +153,8 @@ def file_truncator(segment: Segment) -> Callable[[Disk], None]:
         if disk.exists(aborted_path):
             disk.open(aborted_path).truncate(aborted_size)
         if is_lent:
-            _replace_by_prefix(disk, log_path, size)
-        else:
-            truncate_durably(disk.open(log_path), size)
+            _replace_by_prefix(disk, log_path, size + 1)  # with the stray byte, until the rename is synced
+        truncate_durably(disk.open(log_path), size)
 
     return shorten
 

@@ -287,7 +287,14 @@ class _Copy:
             yield from self._restart(log)
 
         epoch = partition.replica.epoch
-        yield from append_copied(self._future, records, epoch, self._clock.now(), restart_at=self._restart_at)
+        yield from append_copied(
+            self._future,
+            records,
+            epoch,
+            self._clock.now(),
+            restart_at=self._restart_at,
+            advance_start=self._future.advance_log_start,
+        )
         self._future.on_high_watermark(partition.high_watermark)
         return len(records)
 

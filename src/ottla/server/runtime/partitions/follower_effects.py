@@ -80,7 +80,14 @@ def _append(
             yield PAUSE
             partition.require_role(replica)
 
-        yield from append_copied(log, part.records, replica.epoch, now, restart_at=restart)
+        yield from append_copied(
+            log,
+            part.records,
+            replica.epoch,
+            now,
+            restart_at=restart,
+            advance_start=partition.advance_log_start,
+        )
         if log.log_end_offset <= part.last_batch_offset:
             return  # the log stopped at a batch from a later epoch, so the next part would leave a gap
 
@@ -114,8 +121,9 @@ def append_copied(
     now: Now,
     *,
     restart_at: Callable[[Offset], DiskSteps[None]],
+    advance_start: Callable[[Offset], object],
 ) -> DiskSteps[None]:
-    """Append batches from another replica, using `restart_at` if the log has to be emptied.
+    """Append batches from another replica, using the callbacks if the log starts inside the first one.
 
     Raises any error in `UNSOUND`.
     """
@@ -125,11 +133,11 @@ def append_copied(
     except UnexpectedOffset as unexpected:
         # An empty log's start offset may fall in the middle of a batch. In that case, the log stores the
         # whole batch but keeps its start offset.
-        if log.log_end_offset != log.log_start_offset or unexpected.last_offset < log.log_end_offset:
+        if log.log_end_offset != log.local_start_offset or unexpected.last_offset < log.log_end_offset:
             raise
         first_offset = Offset(unexpected.first_offset)
 
-    start = log.log_start_offset
+    start = log.local_start_offset
     yield from restart_at(first_offset)
     log.append_as_follower(records, epoch, now)
-    log.advance_log_start(min(start, log.log_end_offset))
+    advance_start(min(start, log.log_end_offset))

@@ -447,6 +447,17 @@ class LogDirectory:
         """Write the recovery points in the background, then call `done`."""
         self._files[RECOVERY_POINTS].write_later(self._recovery_points(), done)
 
+    def prepare_truncation(self, partition: TopicPartition, offset: Offset) -> None:
+        """Lower a log's checkpoints to `offset`, ahead of the file changes of a truncation.
+
+        After a crash, a higher start would hide the records that replace the old ones, and a higher recovery
+        point would make the shorter log look like a loss.
+        """
+        # The recovery point stays below `offset`, because the next segment may start there.
+        for name, limit in ((LOG_STARTS, offset), (RECOVERY_POINTS, max(offset - 1, 0))):
+            if self._files[name].may_exceed(partition, limit):
+                self._logs[partition].changes.add(partial(self._files[name].lower, partition, limit))
+
     def lower_checkpoints(self, partition: TopicPartition) -> None:
         """Lower a log's checkpointed recovery point and cleaned offset after it has been truncated.
 

@@ -57,6 +57,10 @@ class OffsetFile:
         """Update one offset in the background, and call `done` once it has been written."""
         self.write_later({**self._requested, partition: offset}, lambda error: None if error else done())
 
+    def lower(self, partition: TopicPartition, limit: int, done: Done) -> None:
+        """Limit one offset in the background, then call `done`."""
+        self.write_later({**self._requested, partition: min(self._requested.get(partition, 0), limit)}, done)
+
     def write_now(self, offsets: Mapping[TopicPartition, int]) -> None:
         """Write `offsets` synchronously, for use during shutdown. Raises OSError."""
         self._requested = offsets

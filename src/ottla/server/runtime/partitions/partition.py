@@ -56,6 +56,9 @@ class Host(Protocol):
     def log_changed(self, partition: "Partition") -> None:
         """Report that the partition's log has been replaced or reconfigured."""
 
+    def before_truncation(self, partition: "Partition", offset: Offset) -> None:
+        """Announce that the log is about to be truncated to `offset`, or to restart there."""
+
     def on_log_truncated(self, partition: "Partition") -> None:
         """Report that the log was truncated."""
 
@@ -460,12 +463,15 @@ class Partition:
         yield from self._settled_as(replica)
 
         if fully:
+            self._host.before_truncation(self, offset)
             self.log.truncate_fully_and_start_at(offset, self._host.now())
             self._host.on_log_truncated(self)
         else:
             truncation = yield from self._prepare_truncation(offset)
             if (damage := truncation.producers.damage) is not None:
                 _log.error("Skipped a corrupt batch while truncating %s: %s", self.topic_partition, damage)
+            if truncation.offset < self.log.log_end_offset:
+                self._host.before_truncation(self, Offset(truncation.offset))
             if self.log.truncate(truncation, self._host.now()):
                 self._host.on_log_truncated(self)
 
@@ -489,12 +495,13 @@ class Partition:
         if not self.log.config.remote_storage_enable:
             raise LogGone
 
+        self._host.before_truncation(self, prefix.start)
         self.log.restart_after(prefix, self._host.now())
         replica.skip_to(prefix.end)
         self._host.on_log_truncated(self)
-        self._host.checkpoint_log_start(self, lambda: None)
 
         yield from self._settled_as(replica)
+        self._host.checkpoint_log_start(self, lambda: None)
 
     def _settled_as(self, replica: LeaderReplica | FollowerReplica) -> DiskSteps[None]:
         yield from self.wait_until_settled()

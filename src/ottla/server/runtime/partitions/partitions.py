@@ -356,6 +356,11 @@ class Partitions:
     def log_changed(self, partition: Partition) -> None:
         self.on_log_changed(partition)
 
+    def before_truncation(self, partition: Partition, offset: Offset) -> None:
+        directory = self._directories.directory_of(partition.topic_partition)
+        assert directory is not None, "only an existing log is truncated"
+        directory.prepare_truncation(partition.topic_partition, offset)
+
     def on_log_truncated(self, partition: Partition) -> None:
         directory = self._directories.directory_of(partition.topic_partition)
         assert directory is not None, "only an existing log is truncated"

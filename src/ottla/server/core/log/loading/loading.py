@@ -358,6 +358,7 @@ class _LogLoader:
                 yield TruncatedSegment(segment.base_offset, lost, end)
                 # Remove the later segments first, so that a crash before the truncation doesn't leave a gap.
                 self._discard(later)
+                self._partition_dir.disk.sync_dir(self._partition_dir.path)  # the file may be a new copy
                 truncate_durably(segment.file, segment.size)
                 segment.become_inactive()
                 assert self._segments.active is segment, "the log ends where its first damage was"
