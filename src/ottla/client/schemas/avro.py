@@ -22,6 +22,7 @@ from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.json_serdes import PydanticJson, check_class, has_pydantic_model
 from ottla.client.serdes.pydantic_dataclasses import reject_pydantic_dataclasses
 from ottla.client.serdes.round_trip import Tolerance, check_round_trip, from_msgspec, is_equal
+from ottla.client.serdes.serde import FORMAT_NAMES
 
 T = TypeVar("T")
 _FLOAT_PRECISION: Final = 2**-23
@@ -157,6 +158,9 @@ class Avro(RegisteredSerde[T]):
         except Exception:  # noqa: BLE001, S110  # a logical type conversion failed again
             pass
         return ""
+
+
+FORMAT_NAMES[Avro] = "Avro"
 
 
 def _parse_in_envelope(schema: Any, named: dict[str, Any]) -> Any:

@@ -11,7 +11,7 @@ from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.schemas.time_formats import mark_times
 from ottla.client.serdes.json_serdes import Json, PydanticJson, has_pydantic_model, model_serde
 from ottla.client.serdes.round_trip import Tolerance, check_round_trip
-from ottla.client.serdes.serde import RegistryError
+from ottla.client.serdes.serde import FORMAT_NAMES, RegistryError
 from ottla.schemas.errors import Code
 
 T = TypeVar("T")
@@ -99,6 +99,9 @@ class JsonSchema(RegisteredSerde[T]):
 
     def _decode(self, data: bytes, schema: ResolvedSchema) -> T:
         return self._json.deserialize(data)
+
+
+FORMAT_NAMES[JsonSchema] = "JsonSchema"
 
 
 def _schema_of(type_: type) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.schema_ids import split_id
-from ottla.client.serdes.serde import RegistryError
+from ottla.client.serdes.serde import FORMAT_NAMES, RegistryError
 
 M = TypeVar("M", bound=Message)
 _TOO_DEEP_SIZE_MIN: Final = 200
@@ -123,6 +123,9 @@ class Protobuf(RegisteredSerde[M]):
         file = own.file if schema == self.schema else _compiled(schema)
         if file is not None and self._name_at(file, read_indexes(data)[0]).rpartition(".")[2] != own.name:
             raise InvalidData(f"it is not a `{own.name}`. For a topic with several message types, use OneOf")
+
+
+FORMAT_NAMES[Protobuf] = "Protobuf"
 
 
 @lru_cache(_ACCEPTED_MAX)

@@ -332,7 +332,7 @@ def _non_null_serde(type_: Any) -> Serde[Any]:
     return PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)
 
 
-_FORMAT_NAMES: dict[type, str] = {
+FORMAT_NAMES: dict[type, str] = {
     Bytes: "bytes",
     Text: "text",
     UuidText: "UUID",
@@ -344,13 +344,13 @@ _FORMAT_NAMES: dict[type, str] = {
     DataclassUnionJson: "JSON",
     PydanticJson: "JSON",
 }
-"""Streams stores these names, so they must never change."""
+"""Streams stores these names, so they must never change. The serdes for the schema registry add theirs."""
 
 
 def format_name(serde: Serde[Any]) -> str:
     """Return the name of a serde's format. For a user-defined serde, this is its class name."""
     class_ = type(base_serde(serde))
-    return _FORMAT_NAMES.get(class_, class_.__name__)
+    return FORMAT_NAMES.get(class_, class_.__name__)
 
 
 def base_serde(serde: Serde[Any]) -> Serde[Any]:
