@@ -4,8 +4,9 @@ import re
 from typing import Final, NamedTuple
 
 PORT_MAX: Final = 65_535
-_HOST: Final = r"[0-9a-zA-Z\-%._:]*"
-_HOST_PORT: Final = rf"(?:[0-9a-zA-Z\-%._]*://)?\[?({_HOST})]?:([0-9]{{1,10}})"
+HOST: Final = r"[0-9a-zA-Z\-%._:]*"
+"""A pattern for a host name or an IP address, without brackets."""
+_HOST_PORT: Final = rf"(?:[0-9a-zA-Z\-%._]*://)?\[?({HOST})]?:([0-9]{{1,10}})"
 
 
 class HostPort(NamedTuple):
@@ -26,4 +27,4 @@ def parse_host_port(text: str) -> HostPort | None:
 
 def is_host(text: str) -> bool:
     """Return whether `text` contains only characters that are valid in host names and IP addresses."""
-    return re.fullmatch(_HOST, text) is not None
+    return re.fullmatch(HOST, text) is not None

@@ -5,12 +5,13 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from ottla.config.config_exception import ConfigException
+from ottla.config.host_port import HOST
 from ottla.config.quorum_addresses import quorum_voters
 from ottla.protocol.security_protocol import SecurityProtocol
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.pairs import parse_pairs
 
-_ENDPOINT: Final = r"(.*)://\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0-9]+)"
+_ENDPOINT: Final = rf"(.*)://\[?({HOST})\]?:(-?[0-9]+)"
 WILDCARD: Final = "0.0.0.0"
 PROTOCOL_MAP: Final = "listener.security.protocol.map"
 

@@ -11,12 +11,13 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import unregister_controller
 from ottla.client.core.admin.quorum import VoterEndpoint, add_voter, remove_voter
+from ottla.config.host_port import HOST
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.uuid import Uuid, format_uuid
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE, parse_meta_properties
 
-_LISTENER = re.compile(r"([^,:/]+)://\[?([0-9a-zA-Z\-%._:]*?)]?:([0-9]+)").findall
+_LISTENER = re.compile(rf"([^,:/]+)://\[?({HOST}?)]?:([0-9]+)").findall
 _QUESTION = "Is this a valid controller configuration file?"
 
 
