@@ -36,6 +36,7 @@ def partition_for_key(key: bytes, partitions: int) -> int:
 
 def key_hash(key: bytes) -> int:
     """Return a key's non-negative hash. The key's partition is this hash modulo the partition count."""
+    # A cache of recent keys gains nothing in compiled code, and would use memory outside `buffer.memory`.
     return murmur2(key) & _POSITIVE
 
 

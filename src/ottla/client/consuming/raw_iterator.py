@@ -1,4 +1,7 @@
-"""Iterates over undecoded records, for topics that have no key or value types."""
+"""Iterates over undecoded records, for topics that have no key or value types.
+
+This is a class because an asynchronous generator is slower.
+"""
 
 from collections.abc import Callable, Coroutine
 from typing import Any, final

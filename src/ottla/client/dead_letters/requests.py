@@ -44,7 +44,8 @@ class Replay(NamedTuple):
     async def read_state(self) -> bool:
         """Refresh `is_open`, and return whether that succeeded.
 
-        After a failure, the caller must not attempt the replay yet.
+        After a failure, the caller must not attempt the replay yet. This costs a round trip per attempt, but
+        without it a discarded record could still be replayed.
         """
         with suppress(KafkaError, TimeoutError):  # `follow_requests` reports the error
             async with asyncio.timeout(_READING_S):

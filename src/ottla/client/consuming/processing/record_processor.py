@@ -2,7 +2,8 @@
 
 Records finish out of order, but each ordering key must stay in order, and a crash must not skip a record. The
 `Backlog` decides which record may start. This module runs the attempt, and tells the source when the record
-is finished, which allows its offset to be committed.
+is finished, which allows its offset to be committed. Batches take the same path, because a faster one of
+their own would have to repeat the retries, timeouts and ordering.
 
 Invariants:
 

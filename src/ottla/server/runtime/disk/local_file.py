@@ -3,6 +3,9 @@
 To find out whether a range is in the page cache, a file probes it by reading a few bytes with `RWF_NOWAIT`.
 On file systems that don't support this flag, only the recently written end of a file and the blocks that were
 just loaded are assumed to be cached.
+
+Where the probe works, it also runs for recent records. Skipping it would make small fetches cheaper, but
+under memory pressure the event loop would wait for the disk.
 """
 
 import errno

@@ -1,6 +1,7 @@
 """Builds and runs the sink's SQL statements.
 
-Parameters are untyped, because a cast could truncate a value.
+Parameters are untyped, because a cast could truncate a value. `COPY` or a multi-row `INSERT` would need less
+CPU time, but they change how triggers, rules and casts behave.
 """
 
 from collections.abc import Sequence

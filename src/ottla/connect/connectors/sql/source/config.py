@@ -92,7 +92,7 @@ class SourceConfig(DatabaseConfig):
     table_poll_interval_ms: int = setting(default=60_000, at_least=0, importance="LOW")
     """How often the task looks for new tables."""
     batch_max_rows: int = setting(default=100, type="INT", at_least=1, importance="LOW")
-    """The maximum number of rows per fetch."""
+    """The maximum number of rows per fetch. Larger fetches need less CPU time per row, but more memory."""
     numeric_mapping: Literal["none", "precision_only", "best_fit", "best_fit_eager_double"] = "none"
     """How to map `NUMERIC` columns.
 
