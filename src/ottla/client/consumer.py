@@ -328,6 +328,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     ) -> None:
         """Call `handler` for each record or batch, until `stop` is called.
 
+        If the handler calls `sys.exit()`, processing stops without a retry, and SystemExit is raised here.
+
         While a record waits for a retry, it blocks only later records with the same key. With
         `stored_offsets`, it blocks its whole partition. The consumer stays in its group, however long the
         delays are.

@@ -37,6 +37,7 @@ class SimulatedTestDriver(Driver):
 
     `send` only queues records; they are processed when you next call another method. That call raises any
     error from a step, or TimeoutError if the application makes no progress. Either error ends the simulation.
+    An outage error is retried, so a step that keeps raising one causes TimeoutError.
 
     Example:
         ```

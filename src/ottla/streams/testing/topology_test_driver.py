@@ -177,6 +177,10 @@ def _possible_topics(app: "App") -> list[str] | None:
 class TopologyTestDriver(Driver):
     """A driver that needs no broker. `send` processes each record immediately and raises any step errors.
 
+    An outage error is raised instead of retried, even if the application has a dead-letter topic. The driver
+    doesn't know the topics' size limits, so it checks a result only against `max_request_size`, and only if
+    the application can skip records.
+
     Java: `TopologyTestDriver`.
 
     Example:
