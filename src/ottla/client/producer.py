@@ -289,6 +289,8 @@ class Producer(TransactionMethods):
     ) -> None:
         """Buffer a record for a background task to send. This waits only if the buffer is full.
 
+        The record is serialized before this returns, and each partition receives its records in order.
+
         Inside a `process` handler, the consumed record counts as handled only after this record is written.
 
         Java: `KafkaProducer.send`.

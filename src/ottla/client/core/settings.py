@@ -107,7 +107,8 @@ class ClientSettings:
     sasl_tokenauth: bool = False
     """Whether the user name and password are a delegation token's id and secret. Requires `SCRAM`."""
     sasl_oauth_token: str | Callable[[], str] | None = None
-    """The access token for `OAUTHBEARER`, or a function that is called for each connection to return one."""
+    """The access token for `OAUTHBEARER`, or a function that is called for each connection to return one.
+    If the function raises an error, the client retries the connection."""
     sasl_kerberos_service_name: str = "kafka"
     """The service name (the first component) of the brokers' Kerberos principals, for `GSSAPI`."""
     sasl_kerberos_principal: str | None = None

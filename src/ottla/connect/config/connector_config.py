@@ -42,7 +42,7 @@ class ConnectorConfig(Configurable):
     Outages (`Retry`) are retried indefinitely, and don't count towards this timeout.
     """
     errors_retry_delay_max_ms: int = 60_000
-    """The maximum back-off between retries."""
+    """The maximum back-off between retries. The back-off starts at 300 ms, and doubles with each retry."""
     errors_tolerance: Literal["none", "all"] = "none"
     """How to handle invalid records.
 

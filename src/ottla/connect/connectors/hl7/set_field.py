@@ -30,7 +30,8 @@ class SetHl7Field(Transformation):
     value: str | None = setting(default=None, importance="HIGH")
     """The new text, which may be empty. Delimiters and backslashes in it are escaped."""
     value_from: str | None = setting(default=None, check=parse_path)
-    """The path of a part to copy, with all its components. Use this instead of `value`."""
+    """The path of a part to copy, with all its components. Use this instead of `value`. A smaller target,
+    such as `PID-9.1`, receives only the first component."""
     keep_key: bool = False
     """Whether a source's record may keep a patient id as its key after that id is replaced in the message."""
 

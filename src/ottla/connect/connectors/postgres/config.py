@@ -126,8 +126,9 @@ class CaptureConfig(Configurable):
     publish_via_partition_root: bool = False
     """Whether a new publication treats a partitioned table as one table."""
     snapshot_mode: Literal["initial", "always", "no_data", "never"] = "initial"
-    """When to read the existing rows: `initial` reads them once, and `always` at every startup. The other
-    modes only read changes."""
+    """When to read the existing rows: `initial` reads them once, and `always` at every startup, unless
+    the task is resuming a snapshot or was restarted by `snapshot` or `dismiss`. The other modes only read
+    changes."""
     signal_data_collection: str = ""
     """The signal table, as `SCHEMA.TABLE`. Inserting a row requests a snapshot. The table needs the columns
     `id`, `type` and `data`."""
