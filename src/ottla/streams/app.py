@@ -420,6 +420,9 @@ class App:
 
         The position identifies the last processed record. Pass it to a later query as `after=position` to
         make sure that you never read an older value.
+
+        A standby replica knows its position only if the table is restored from its input topic. Other
+        standby replicas return an empty position, and queries with `after` skip them.
         """
         return await self._look_up(key_query(table, key, **options)._replace(as_of_ms=as_of_ms))
 

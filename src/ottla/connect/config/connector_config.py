@@ -77,7 +77,9 @@ class SourceConfig(ConnectorConfig):
     """If `required`, the configuration is rejected unless both the worker and the connector support
     exactly-once delivery."""
     transaction_boundary: Literal["poll", "interval", "connector"] = "poll"
-    """When a transaction ends: after each poll, after an interval, or when the connector decides."""
+    """When a transaction ends: after each poll, after an interval, or when the connector decides. If an
+    outage outlasts the producer's `transaction.timeout.ms`, the task fails and resumes from its last
+    commit."""
     transaction_boundary_interval_ms: int | None = setting(default=None, at_least=0)
     """The interval for `transaction.boundary=interval`. Default: `offset.flush.interval.ms`."""
     offsets_storage_topic: str | None = None

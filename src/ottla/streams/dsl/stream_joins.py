@@ -106,7 +106,8 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
             value: The type or serde of the results. Default: the annotated return type of `function`.
             late: What happens to records whose matches may have expired, as in `GroupedStream.windowed_by`.
                 In a stream-stream join, a `late` function is called once per stream. The step still joins a
-                late record with any matches that haven't expired.
+                late record with any matches that haven't expired. A left join with a table that has a
+                `history` still passes a late record on.
 
         Example:
             ```

@@ -40,7 +40,8 @@ class SourceConfig(DatabaseConfig):
     """The prefix to put before each table name to form its topic name. With `query`, this is the whole topic
     name."""
     table_whitelist: list[str] = setting(default=[])
-    """The tables to read, as `TABLE` or `SCHEMA.TABLE`. By default, all tables in the schema are read."""
+    """The tables to read, as `TABLE` or `SCHEMA.TABLE`. By default, all tables in the schema are read, and
+    dropping one doesn't stop the task."""
     table_blacklist: list[str] = setting(default=[])
     """The tables to exclude."""
     table_include_list: list[str] = setting(default=[], check=check_regexes)
