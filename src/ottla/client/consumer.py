@@ -247,6 +247,13 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         If the function raises a connection error, the consumer calls it again. Any other error stops the
         consumer. With `auto_offset_reset="latest"`, a partition without a stored offset starts at the group's
         offset.
+
+        If you recreate a topic, delete its stored offsets. The consumer raises `OffsetOutOfRange` if it sees
+        the topic change, or if a stored offset is beyond the end of its partition. It can't tell if the new
+        partition has already grown past that offset, and then skips the first records.
+
+        With a `group_id` and a `dead_letter_topic`, the consumer reads that topic after each assignment, so
+        that it doesn't handle a dead letter's record again unless you replay it.
         """
         return self._stored_offsets
 
@@ -338,7 +345,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             handler: A coroutine function, or a plain function, which runs in a thread.
             concurrency: How many calls run at once. Records with the same key keep their order.
             batch_size: Pass `handler` lists of up to this many records. If a call fails, each of its records
-                is retried in a single-record list. Only single-record calls count as attempts.
+                is retried in a single-record list. Only single-record calls count as attempts. A replayed
+                record also arrives alone.
             batch_wait_ms: How long to wait for a batch to fill, counting from its first record.
             retry_delays_ms: The delay before each retry when the handler raises an exception.
             outage_errors: Exception classes to treat as outages in addition to connection errors, or a

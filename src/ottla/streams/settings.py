@@ -107,7 +107,8 @@ class StreamsSettings(ClientSettings):
     """The record cache size per process (KIP-63). With 0, later steps see every table update.
 
     With a cache, later steps see only the last update to each key per commit, so a filter can miss an
-    intermediate value.
+    intermediate value. The process's tasks share this memory equally. Queries and joins always read the
+    current values. `TopologyTestDriver` commits after each record, so it doesn't show the cache's effect.
     """
     state_store: StateDatabase = "lmdb"
     """Where table state is stored. In-memory state is restored from the changelogs on every startup."""

@@ -71,6 +71,9 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
     def sum(self, name: str, of: Any = None, *, ttl: timedelta | None = None) -> dsl.Table[K, Any]:
         """Sum the values in each group, or the numbers that `of` returns for them. See `count`.
 
+        A sum of `Decimal` values is exact, but their `mean` is a float. A record with NaN fails, as it does
+        in `mean`, `min`, `max` and `summarize`.
+
         Example:
             ```
             doses = orders.group_by_key().sum("doses", lambda order: order.milligrams)

@@ -219,7 +219,10 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         Java: `KStream.to`.
 
         Args:
-            topic: A `Topic`, or a function that takes a record's key and value and returns its `Topic`.
+            topic: A `Topic`, or a function that takes a record's key and value and returns its `Topic`. If
+                the function chooses a topic that is invalid, forbidden or still missing after `max_block_ms`,
+                the record fails, and can be skipped. A chosen topic's schemas are registered with its first
+                record, instead of at startup.
             partitioner: Takes the key and value, and returns a number. The record's partition is this number
                 modulo the number of partitions. By default, the number is the hash of the key.
 

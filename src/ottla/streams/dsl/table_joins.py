@@ -49,6 +49,9 @@ class TableJoins(KeyAccess, Generic[K, V, *Key]):
 
         A change to either table updates the result.
 
+        As in Java, a join between windowed tables can use the value of a window that is still open in the
+        other table, even with `emit="close"`. A window's last result combines both final values.
+
         Java: `KTable.join`.
 
         Args:

@@ -103,7 +103,8 @@ class StoreView(Mapping[K, V]):
         """Iterate over keys and values from `first` to `last`, inclusive (KIP-805).
 
         Keys are sorted by their serialized bytes, or in reverse with `descending` (KIP-985). If `first` or
-        `last` is None, the range is open at that end.
+        `last` is None, the range is open at that end. As in Java, negative integers come after positive
+        ones, so a range can't span zero.
         """
         parts = self._find_parts()
         if not parts:

@@ -103,7 +103,8 @@ class ConsumerSettings(ClientSettings):
     """This client's rack or zone, as in `broker.rack`. It lets the brokers direct the client to a nearby
     replica."""
     allow_auto_create_topics: bool = True
-    """Create missing topics, if `auto.create.topics.enable` is set on the brokers."""
+    """Create missing topics, if `auto.create.topics.enable` is set on the brokers. Turn this off so that a
+    misspelt name isn't created. The consumer then logs a warning, and waits for the topic."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
