@@ -81,7 +81,8 @@ class SourceConfig(ConnectorConfig):
     outage outlasts the producer's `transaction.timeout.ms`, the task fails and resumes from its last
     commit."""
     transaction_boundary_interval_ms: int | None = setting(default=None, at_least=0)
-    """The interval for `transaction.boundary=interval`. Default: `offset.flush.interval.ms`."""
+    """The interval for `transaction.boundary=interval`. Default: `offset.flush.interval.ms`. A transaction
+    ends sooner if the source waits for a record with `send` or `on_durable`."""
     offsets_storage_topic: str | None = None
     """A separate topic to store this connector's offsets in. Default: the workers' offsets topic."""
 

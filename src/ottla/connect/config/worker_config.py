@@ -86,7 +86,8 @@ class WorkerConfig(ServiceConfig):
     override_policy: Literal["All", "None", "Principal", "Allowlist"] = setting(
         default="All", key="connector.client.config.override.policy"
     )
-    """Which client settings a connector may override, as with `producer.override.acks`."""
+    """Which client settings a connector may override, as with `producer.override.acks`. Under every
+    policy, an override can only refer to files in `allowed.paths`."""
     override_allowlist: list[str] = setting(default=[], key="connector.client.config.override.allowlist")
     """The client settings that connectors may override under the `Allowlist` policy, such as `linger.ms`."""
     connector_tasks_max: int = setting(default=100, type="INT", at_least=1)

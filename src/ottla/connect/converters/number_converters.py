@@ -45,7 +45,7 @@ class _NumberConverter(Converter):
 
 
 class ShortConverter(_NumberConverter):
-    """Encodes values as 16-bit integers."""
+    """Encodes values as 16-bit big-endian integers."""
 
     class_name = "org.apache.kafka.connect.converters.ShortConverter"
     _name = "short"
@@ -54,7 +54,7 @@ class ShortConverter(_NumberConverter):
 
 
 class IntegerConverter(_NumberConverter):
-    """Encodes values as 32-bit integers."""
+    """Encodes values as 32-bit big-endian integers."""
 
     class_name = "org.apache.kafka.connect.converters.IntegerConverter"
     _name = "integer"
@@ -63,7 +63,7 @@ class IntegerConverter(_NumberConverter):
 
 
 class LongConverter(_NumberConverter):
-    """Encodes values as 64-bit integers."""
+    """Encodes values as 64-bit big-endian integers."""
 
     class_name = "org.apache.kafka.connect.converters.LongConverter"
     _name = "long"
@@ -72,7 +72,7 @@ class LongConverter(_NumberConverter):
 
 
 class FloatConverter(_NumberConverter):
-    """Encodes values as 32-bit floating-point numbers."""
+    """Encodes values as 32-bit big-endian floating-point numbers."""
 
     class_name = "org.apache.kafka.connect.converters.FloatConverter"
     _name = "float"
@@ -81,7 +81,7 @@ class FloatConverter(_NumberConverter):
 
 
 class DoubleConverter(_NumberConverter):
-    """Encodes values as 64-bit floating-point numbers."""
+    """Encodes values as 64-bit big-endian floating-point numbers."""
 
     class_name = "org.apache.kafka.connect.converters.DoubleConverter"
     _name = "double"

@@ -72,7 +72,9 @@ class FolderSource(Source, PatientKey):
     """How to parse the files.
 
     `lines` reads each line as a string, and `json` parses each line as JSON. `csv` turns each row into a
-    struct of strings, and `hl7` turns each HL7 v2 message into a record.
+    struct of strings, and `hl7` turns each HL7 v2 message into a record. A JSON number that is too precise
+    for a `float` becomes a `Decimal`. NUL padding before a line is skipped, but any other NUL makes the line
+    invalid.
     """
     csv_delimiter: str | None = setting(default=None, check=_check_delimiter)
     """The character that separates the fields in a row, or `tab`.

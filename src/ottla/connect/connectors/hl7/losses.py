@@ -2,7 +2,7 @@
 
 Such a sender doesn't know what was stored, so the messages in a task's memory die with the task. An offset
 lists these senders until the task has drained. If the next task still finds that offset, it shows a warning
-for a day.
+for a day. It can't name a sender that was still waiting to connect because of `max.connections`.
 """
 
 import asyncio

@@ -45,6 +45,8 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
 
     A record value can be a message in JSON form, as text, or as bytes. Null values are skipped. Rejected
     messages go to a dead-letter queue, which is the topic `CONNECTOR.failed` by default.
+
+    A number in the JSON is sent with all its digits and no exponent: `1.50` as `1.50`, and `1e3` as `1000`.
     """
 
     class_name = "ottla.connect.MllpSink"
@@ -65,7 +67,8 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
 
     With `matching`, the acknowledgement must carry the message's MSH-10 in MSA-2. `any` accepts the first
     acknowledgement, for receivers that omit MSA-2, and `none` is for receivers that never respond. With `any`
-    and `none`, each message is sent on its own connection.
+    and `none`, each message is sent on its own connection. With `none`, the sink then waits up to a second
+    for the receiver to close it.
     """
     ack_timeout_ms: int = setting(default=30_000, at_least=1)
     """How long to wait for a connection, and for an acknowledgement."""

@@ -88,7 +88,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     """How long to remember stored messages. An identical message that arrives within this time is
     acknowledged and counted, but not written again.
 
-    Set it to 0 to disable deduplication.
+    A message that a transformation drops is not remembered. Set this to 0 to disable deduplication.
     """
     message_max_bytes: int = setting(default=1_048_576, at_least=1024, at_most=2**28)
     """The maximum size of a message. A message is also rejected if its record is too large for Kafka."""

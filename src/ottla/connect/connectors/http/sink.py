@@ -38,7 +38,11 @@ class RefusedForNow(RejectedByReceiver, RetriableDataError):
 
 
 class HttpSink(ReportingSink, ClientConfig):
-    """Sends record values to an HTTP server, one request at a time."""
+    """Sends record values to an HTTP server, one request at a time.
+
+    A request without a response blocks all of the task's records for `http.request.timeout.ms`. If one record
+    always hangs, the others get only about half of the task's time, so lower the timeout if they can't wait.
+    """
 
     class_name = "io.confluent.connect.http.HttpSinkConnector"
     plugin_version = __version__

@@ -118,7 +118,7 @@ class CaptureConfig(Configurable):
 
     `all_tables` creates the publication for all tables if it is missing, which requires a superuser.
     `filtered` adds the captured tables as it finds them (but never removes any), and requires a user who owns
-    those tables.
+    those tables and the publication.
 
     The default is `filtered` if you have listed tables or schemas, and `all_tables` otherwise. With the
     default, a publication that you created yourself is never altered.
@@ -130,8 +130,8 @@ class CaptureConfig(Configurable):
     the task is resuming a snapshot or was restarted by `snapshot` or `dismiss`. The other modes only read
     changes."""
     signal_data_collection: str = ""
-    """The signal table, as `SCHEMA.TABLE`. Inserting a row requests a snapshot. The table needs the columns
-    `id`, `type` and `data`."""
+    """The signal table, as `SCHEMA.TABLE`. Inserting a row requests a snapshot. The table needs the text
+    columns `id`, `type` and `data`."""
     schema_include_list: list[str] = setting(default=[], check=check_regexes)
     """Regular expressions for the schemas to capture. By default, all are captured except pg_repack's
     `repack` schema."""
