@@ -1,4 +1,7 @@
-"""Copies each remote segment from the cluster's store to the mirror once, and keeps it intact."""
+"""Copies each remote segment from the cluster's store to the mirror once, and keeps it intact.
+
+The mirror is listed every hour and read back continuously. Missing or damaged segments are copied again.
+"""
 
 import asyncio
 import logging

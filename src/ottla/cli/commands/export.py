@@ -30,7 +30,8 @@ from ottla.web.http_client import PeerUnreachable
 def command(target: TargetCluster, directory: str, user: str | None) -> None:
     """Write a cluster's topics, users, ACLs, quotas, schemas and connectors to a new directory.
 
-    The files don't contain passwords or other secrets.
+    The files don't contain passwords or other secrets. You can apply them unchanged to the same cluster,
+    which keeps its secrets.
     """
     root = Path(directory)
     if any(root.glob("[!.]*")):

@@ -26,6 +26,7 @@ def command(
 
     The command shows its plan and asks for confirmation. Clients keep working while partitions move. Ctrl+C
     cancels unfinished moves and keeps completed ones. Run the command again to resume, even if it was killed.
+    If a node fails during the moves, the command reports what it is waiting for, and continues when it can.
     """
     if replication_factor and not topics:
         raise click.UsageError("--replication-factor needs --topic.")

@@ -69,6 +69,12 @@ def restore_cluster(
     """Restore everything into the empty directories of a new cluster.
 
     With --config, run the command once on each node, with the same --at, --brokers and --label.
+
+    If the backup has a mirror, each broker must use it as its tiered storage. Any other store is rejected, or
+    only causes a warning with --skip-damage.
+
+    If the new brokers let offsets expire, as Apache Kafka's do after a week, set offsets.retention.minutes
+    above the restore point's age before you start them.
     """
     damages: set[str] = set()
 

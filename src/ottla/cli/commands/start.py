@@ -76,6 +76,9 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
 
     By default, the console, registry and metrics ports are only opened if --port is 9092. The console and the
     registry start when they receive their first request.
+
+    With --secure, each startup updates the addresses in client.properties and adds any missing settings, but
+    keeps your edits. To remove a setting, comment it out.
     """
     file = path if path and (path.lower().endswith(".properties") or os.path.isfile(path)) else None
     arguments = StartArguments(

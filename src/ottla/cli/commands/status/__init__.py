@@ -37,7 +37,10 @@ def show(target: TargetCluster, **view: Any) -> int:
 @cluster_options("GROUP", complete_groups)
 @view_options
 def group(target: TargetCluster, name: str, **view: Any) -> int:
-    """Explain why a group rebalanced or is stalled."""
+    """Explain why a group rebalanced or is stalled.
+
+    Ottla's coordinator remembers a group's last ten rebalances, until it restarts or the group moves.
+    """
     return show_report(target, partial(group_reports, name=name), view)
 
 
