@@ -47,23 +47,23 @@ class RecentAppends:
     recent for 30 to 60 seconds, and most appends only compare the time with `next_mark_ms`.
     """
 
-    __slots__ = ("_marks", "next_mark_ms")
+    __slots__ = ("_newer_start", "_newer_until_ms", "_older_start", "_older_until_ms", "next_mark_ms")
 
     def __init__(self) -> None:
-        self._marks: tuple[tuple[int, int], ...] = ()
-        """Pairs of a log end offset and the monotonic time until which later records are recent."""
-        self.next_mark_ms = -(2**63)
+        # The records from each start onwards are recent until the matching monotonic time.
+        self._older_start = self._newer_start = 0
+        self._older_until_ms = self._newer_until_ms = self.next_mark_ms = -(2**63)
 
     def mark(self, log_end: int, now_ms: int) -> None:
-        self._marks = (*self._marks[-1:], (log_end, now_ms + _TRUSTED_MS))
+        self._older_start, self._older_until_ms = self._newer_start, self._newer_until_ms
+        self._newer_start, self._newer_until_ms = log_end, now_ms + _TRUSTED_MS
         self.next_mark_ms = now_ms + _TRUSTED_MS // 2
 
     def include(self, offset: int, now_ms: int) -> bool:
         """Return whether all records from `offset` onwards are recent."""
-        for start, until_ms in self._marks:  # noqa: SIM110  # every fetch calls this, and `any` is slower
-            if start <= offset and now_ms < until_ms:
-                return True
-        return False
+        if self._newer_start <= offset and now_ms < self._newer_until_ms:
+            return True
+        return self._older_start <= offset and now_ms < self._older_until_ms
 
 
 class Verified(NamedTuple):
