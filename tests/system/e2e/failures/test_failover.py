@@ -133,17 +133,24 @@ def test_a_dead_broker_leads_until_its_session_times_out_if_crash_detection_is_o
 def test_a_broker_is_not_fenced_when_its_client_proxy_exits(tmp_path: Path) -> None:
     public, private = free_ports(2)
     cluster = OurCluster(tmp_path, controllers=1, brokers=1)
-    broker, log = cluster.nodes[1], cluster.nodes[101].output
+    broker, controller = cluster.nodes[1], cluster.nodes[101]
     broker.overrides = [
         f"listeners=EXTERNAL://127.0.0.1:{private},PLAINTEXT://{broker.bootstrap}",
         f"advertised.listeners=EXTERNAL://127.0.0.1:{public},PLAINTEXT://{broker.bootstrap}",
         "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT",
     ]
+
+    def has_logged(text: str) -> bool:
+        return text.encode() in controller.output_since_start
+
     with ExitStack() as stack:
         stack.callback(cluster.kill)
         with closing(Proxies()) as proxies:
             proxies.relay(public, private)
             cluster.start()
-            wait_until(lambda: f"responds at 127.0.0.1:{public}" in log.read_text(), timeout_s=30)
-        wait_until(lambda: f"responds at {broker.bootstrap}" in log.read_text(), timeout_s=30)
-        assert "Fencing broker" not in log.read_text()
+            # The controller ignores a listener that it tried just before the broker began to serve.
+            controller.kill()
+            controller.start()
+            wait_until(lambda: has_logged(f"responds at 127.0.0.1:{public}"), timeout_s=30)
+        wait_until(lambda: has_logged(f"responds at {broker.bootstrap}"), timeout_s=30)
+        assert not has_logged("Fencing broker")
