@@ -19,14 +19,18 @@ _KINDS = (*WORLDS, "diagnosis")
 _PYTHONS = ("python3.11", "python3.12", "python3.13", "python3.14")
 _RUN = """
 import logging, sys
-from tests.sim.availability.cases import CASES
-from tests.sim.diagnosis.judge import judge
 from tests.sim.scenarios.worlds import Run
 
 logging.disable()
 for run in sys.argv[1:]:
     world, seed = run.split()
-    print(judge(CASES[0], int(seed)) if world == "diagnosis" else Run(world, int(seed)).outcome().trace)
+    if world == "diagnosis":  # only these modules need pytest, which the other Pythons lack
+        from tests.sim.availability.cases import CASES
+        from tests.sim.diagnosis.judge import judge
+
+        print(judge(CASES[0], int(seed)))
+    else:
+        print(Run(world, int(seed)).outcome().trace)
 """
 
 
