@@ -48,7 +48,8 @@ _SETTINGS = {
     "broker.heartbeat.interval.ms": "500",
     "broker.session.timeout.ms": "2000",
 }
-_SETTLING_S = 1.5
+_SETTLING_S = 2.5
+"""A follower can need its backoff of 1 s, plus a waiting fetch of 0.5 s, to reach a new leader."""
 _ANY = 1
 
 
