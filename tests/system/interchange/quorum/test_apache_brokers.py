@@ -65,7 +65,7 @@ def test_kafka_tools_create_alter_reassign_elect_and_delete(
     cluster.start_stopped()
     wait_until(lambda: orders.isr, "the preferred leader to join the ISR", equals=[2, 3])
     if orders.leader != 3:
-        tool("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
+        tool("kafka-leader-election", "--election-type", "preferred", "--topic", "orders", "--partition", "0")
     wait_until(lambda: orders.leader, "the election of the preferred leader", equals=3, timeout_s=30)
     assert orders.consume(20) == sent
 
