@@ -1,17 +1,21 @@
 """Tests that run `make endurance` for six minutes, and tests for its leak detection rule."""
 
+import os
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
-from tests.system.endurance.scenario import run
-from tests.system.endurance.usage import Usage, is_flat, own_usage, quarters
+from tests.support.paths import ROOT
+from tests.system.endurance.usage import Usage, is_flat, own_usage
 
 
 @pytest.mark.slow
 def test_no_process_leaks_while_clients_topics_and_connectors_come_and_go(tmp_path: Path) -> None:
-    samples = run(360, 2, tmp_path)
-    assert not {name: quarters(series) for name, series in samples.items() if not is_flat(series)}
+    """The clients need a process of their own, because the heap of earlier tests varies by megabytes."""
+    command = [sys.executable, "-m", "tests.system.endurance", "--seconds=360", "--round=2"]
+    subprocess.run(command, cwd=ROOT, env=os.environ | {"TMPDIR": str(tmp_path)}, check=True)
 
 
 @pytest.mark.slow
