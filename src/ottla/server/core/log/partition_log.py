@@ -534,14 +534,13 @@ class PartitionLog(ReadableLog):
 
     def _start_emptied_at(self, start: Offset) -> None:
         """Move the log start, but hold it back from checkpoints until the old files are gone."""
-
-        def on_removed(error: OSError | None) -> None:
-            if error is None:
-                self._start_on_disk = None
-
         self._start_on_disk = min(self.start_to_checkpoint, start)
         self.log_start_offset = start
-        self.changes.then(on_removed)
+        self.changes.then(self._on_emptied)
+
+    def _on_emptied(self, error: OSError | None) -> None:
+        if error is None:
+            self._start_on_disk = None
 
     def prefix_before(self, segment_base: int, now: Now) -> RemotePrefix:
         """Describe the records before a local segment. Raises ColdRead, CorruptBatch or OSError."""
