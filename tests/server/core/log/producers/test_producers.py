@@ -51,6 +51,18 @@ def test_a_duplicate_returns_the_original_offsets_and_is_not_written() -> None:
     assert values(log) == [b"a", b"b", b"c"]
 
 
+def test_a_deleted_batch_is_a_duplicate_only_for_the_replicas_that_had_it() -> None:
+    """No request carries producer state, so a replica that restarts at its leader's log start has none."""
+    in_sync, emptied = a_log(), a_log()
+    for sequence in range(2):
+        put(in_sync, an_idempotent_batch(b"x", sequence=sequence))
+    in_sync.advance_log_start(Offset(2))
+    emptied.truncate_fully_and_start_at(Offset(2), at())
+
+    assert put(in_sync, an_idempotent_batch(b"x", sequence=1)).duplicate
+    assert not put(emptied, an_idempotent_batch(b"x", sequence=1)).duplicate
+
+
 def test_duplicates_of_the_last_five_batches_are_detected() -> None:
     log = a_log()
     for sequence in range(BATCHES_KEPT + 1):
