@@ -33,8 +33,10 @@ _CLIENTS: Final = ("Producer", "Consumer", "ShareConsumer", "Admin")
 _SETTINGS: Final = """\
 ## Settings
 
-Pass settings to a client as keyword arguments: `Producer(linger_ms=10)`. Names and defaults match
-Kafka's clients, with underscores instead of dots. Names that end with `_ms` are times in milliseconds.
+Pass settings to a client as keyword arguments: `Producer(linger_ms=10)`. Names match Kafka's
+clients, with underscores instead of dots, and so do
+[all but three defaults](migration.md#defaults-that-differ-from-java). Names that end with `_ms` are times in
+milliseconds.
 """
 _SETTINGS_CLASSES: Final = {
     "Common client settings": ClientSettings,

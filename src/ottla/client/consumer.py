@@ -524,7 +524,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
         Example:
             ```python
-            await consumer.commit({TopicPartition(record.topic, record.partition): record.offset + 1})
+            await consumer.commit()
             ```
         """
         self._cluster.check_open()

@@ -40,8 +40,8 @@ Properties = str | PathLike | Mapping[str, object]
 class ClientSettings:
     """The settings that every client accepts.
 
-    The names and defaults match Kafka's clients, with underscores in place of dots. Names that end in `_ms`
-    are durations in milliseconds.
+    The names match those of Kafka's clients, with underscores in place of dots. Names that end in `_ms` are
+    durations in milliseconds.
     """
 
     bootstrap_servers: str | Sequence[str] = "localhost:9092"
