@@ -3,6 +3,7 @@
 import re
 import subprocess
 import sys
+from pathlib import Path
 
 from tests.support.nodes.start_command import environment
 from tests.support.paths import ROOT
@@ -44,6 +45,16 @@ def test_applications_and_commands_use_unix_apis_only_through_the_host_package()
 
 def test_applications_can_be_imported_without_unix_only_modules() -> None:
     subprocess.run([sys.executable, "-c", IMPORT_WITHOUT_UNIX], env=environment(), check=True)
+
+
+def test_certificates_can_be_created_without_unix_only_modules(tmp_path: Path) -> None:
+    create = f"""
+del os.O_DIRECTORY
+from ottla.server.node.security.certificate_files import create_certificate
+create_certificate({str(tmp_path)!r}, "node", ["localhost"], 0)
+"""
+    subprocess.run([sys.executable, "-c", IMPORT_WITHOUT_UNIX + create], env=environment(), check=True)
+    assert "PRIVATE KEY" in (tmp_path / "node.pem").read_text()
 
 
 def test_every_file_name_is_valid_on_windows() -> None:

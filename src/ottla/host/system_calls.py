@@ -35,7 +35,7 @@ def full_sync(descriptor: int) -> None:
 
     On macOS, `fsync` alone leaves the data in the drive's cache.
     """
-    if (command := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
+    if not IS_WINDOWS and (command := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
         try:
             fcntl.fcntl(descriptor, command)
         except OSError as error:

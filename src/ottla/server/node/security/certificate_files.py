@@ -5,6 +5,7 @@ from collections.abc import Iterable
 
 from ottla.config.properties_file import escape
 from ottla.host.system_calls import full_sync
+from ottla.host.windows import IS_WINDOWS
 from ottla.server.runtime.disk.replacements import sync_dir
 
 AUTHORITY = "authority.pem"
@@ -67,7 +68,8 @@ def _write(path: str, content: bytes, mode: int) -> None:
         file.write(content)
         file.flush()
         full_sync(file.fileno())
-    sync_dir(os.path.dirname(os.path.abspath(path)))
+    if not IS_WINDOWS:  # where Python can't open a directory
+        sync_dir(os.path.dirname(os.path.abspath(path)))
 
 
 def _read(path: str) -> bytes:
