@@ -51,7 +51,7 @@ def test_a_duplicate_returns_the_original_offsets_and_is_not_written() -> None:
     assert values(log) == [b"a", b"b", b"c"]
 
 
-def test_a_deleted_batch_is_a_duplicate_only_for_the_replicas_that_had_it() -> None:
+def test_a_deleted_batch_is_recognized_unless_the_replica_has_emptied_its_log() -> None:
     """No request carries producer state, so a replica that restarts at its leader's log start has none."""
     in_sync, emptied = a_log(), a_log()
     for sequence in range(2):
