@@ -10,9 +10,15 @@ from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
+from ottla.protocol.wire.messages.list_offsets_request import (
+    ListOffsetsPartition,
+    ListOffsetsRequest,
+    ListOffsetsTopic,
+)
 from ottla.server.core.metadata.delta import ValueChange
 from ottla.server.core.security.authorizer import StandardAuthorizer
 from ottla.server.requests import permission_log
+from ottla.server.requests.apis.data.list_offsets import EARLIEST
 from tests.server.requests.node_in_process import Client
 from tests.sim.one_node import GROUP, OneNode, fetch_request, on_one_node, produce_request
 from tests.sim.scenarios.single_node import CONTROLLER_PORT, HOST
@@ -76,6 +82,21 @@ def test_an_idempotent_producer_needs_permission_to_write_to_some_topic() -> Non
         for permission in (_WRITE_ORDERS, (ResourceType.TOPIC, "*", Operation.WRITE)):
             allow_only(node, permission)
             assert await error() == ErrorCode.NONE
+
+    on_one_node(check)
+
+
+def test_only_brokers_get_the_producer_snapshot_at_the_earliest_offset() -> None:
+    async def check(node: OneNode) -> None:
+        async def error() -> int:
+            topic = ListOffsetsTopic(name="orders", partitions=[ListOffsetsPartition(timestamp=EARLIEST)])
+            request = ListOffsetsRequest(replica_id=2, topics=[topic], include_producers=True)
+            return int((await node.client.ask("list_offsets", 9, request)).topics[0].partitions[0].error_code)
+
+        allow_only(node, _WRITE_ORDERS)
+        assert await error() == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        allow_only(node, _WRITE_ORDERS, (ResourceType.CLUSTER, "kafka-cluster", Operation.CLUSTER_ACTION))
+        assert await error() == ErrorCode.NONE
 
     on_one_node(check)
 

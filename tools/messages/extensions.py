@@ -83,6 +83,13 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "tag": 10000,
             "ignorable": True,
         },
+        {
+            "name": "IncludeProducers",
+            "type": "bool",
+            "taggedVersions": "8+",
+            "tag": 10001,
+            "ignorable": True,
+        },
     ],
     "ListOffsetsPartitionResponse": [
         {
@@ -90,6 +97,13 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "type": "bool",
             "taggedVersions": "8+",
             "tag": 10000,
+            "ignorable": True,
+        },
+        {
+            "name": "Producers",
+            "type": "bytes",
+            "taggedVersions": "8+",
+            "tag": 10001,
             "ignorable": True,
         },
     ],

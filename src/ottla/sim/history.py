@@ -51,8 +51,6 @@ class History:
     deleted: dict[str, None] = field(default_factory=dict)
     """Topics whose deletion was acknowledged."""
     power_cuts: int = 0
-    lives: int = 0
-    """How many times the node was restarted."""
     operations: int = 0
 
     def of(self, partition: TopicPartition) -> PartitionHistory:

@@ -11,9 +11,9 @@ from tests.sim.scenarios.worlds import SLOW_STEPS
 
 
 def _a_follower_commits_its_log_before_emptying_it() -> Plant:
-    def too_early(self: FollowerReplica, leader_start: int) -> list[Effect]:
+    def too_early(self: FollowerReplica, leader_start: int, producers: bytes) -> list[Effect]:
         self._committed = Offset(leader_start)
-        return [TruncateFullyAndStartAt(self._committed)]
+        return [TruncateFullyAndStartAt(self._committed, producers)]
 
     return instead(FollowerReplica, "_truncate_fully", too_early)
 

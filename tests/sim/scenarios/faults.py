@@ -78,7 +78,6 @@ class NodeFaults:
 
     async def _start_again(self, forget_lost: Callable[[], None] = lambda: None) -> None:
         """Start and check the node. `forget_lost` removes from the history what the fault may have lost."""
-        self._history.lives += 1
         check_recovery(self._machine)
         self._world.network.refused_ports.add(PORT)
         await asyncio.sleep(self._random.expovariate(1))

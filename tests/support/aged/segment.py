@@ -1,13 +1,15 @@
 """Write a segment and its indexes directly, which is many times faster than appending through a log."""
 
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from struct import Struct
 
 from ottla.protocol.records.batch import ATTRIBUTES_AT, HEADER_SIZE, MAGIC, read_header
 from ottla.protocol.records.crc32c import crc32c
 from ottla.server.core.log.files import segment_files as files
+from ottla.server.core.log.producers.entry import BATCHES_KEPT
 from tests.support.aged.shapes import ABORT, Batch
 
 Timestamps = Callable[[float], int]
@@ -20,6 +22,7 @@ _OFFSET_ENTRY = Struct(">II")
 _TIME_ENTRY = Struct(">qI")
 _ABORTED_ENTRY = Struct(">hqqqq")
 _PRODUCER_ENTRY = Struct(">qhiqiqiq")
+_EARLIER_BATCH = Struct(">qiqiq")
 _SNAPSHOT_PREFIX = Struct(">hI")
 
 
@@ -34,7 +37,8 @@ def write_segment(
     """
     header_of = cache(read_header)
     offset_index, time_index, aborted = bytearray(), bytearray(), bytearray()
-    producers = {}
+    producers: dict[int, tuple[int, int, int]] = {}
+    recent: dict[int, deque[tuple[int, ...]]] = defaultdict(partial(deque, maxlen=BATCHES_KEPT))
     offset = base_offset
     position = indexed_position = 0
     largest = indexed_largest = (-1, 0)
@@ -66,16 +70,18 @@ def write_segment(
                 aborted += _ABORTED_ENTRY.pack(0, producer_id, offset - 1, offset, offset + 1)
 
             if sequence >= 0:
-                producers[producer_id] = producer_id, epoch, sequence + delta, last_offset, delta, time_ms, -1
-            elif producer_id >= 0:  # a marker bumps the epoch, which forgets the last batch
-                producers[producer_id] = producer_id, epoch, -1, -1, 0, time_ms, 0
+                producers[producer_id] = epoch, -1, time_ms
+                recent[producer_id].append((sequence + delta, last_offset, delta, time_ms))
+            elif producer_id >= 0:  # a marker bumps the epoch, which forgets the batches
+                producers[producer_id] = epoch, 0, time_ms
+                recent[producer_id].clear()
             offset = last_offset + 1
             position += ATTRIBUTES_AT + len(checked)
 
     if largest > indexed_largest:
         time_index += _TIME_ENTRY.pack(*largest)
     _write_indexes(directory, base_offset, offset_index, time_index, aborted)
-    (directory / files.file_name(offset, files.SNAPSHOT)).write_bytes(_snapshot(list(producers.values())))
+    (directory / files.file_name(offset, files.SNAPSHOT)).write_bytes(_snapshot(producers, recent))
     return offset
 
 
@@ -88,7 +94,13 @@ def _write_indexes(
         (directory / files.file_name(base_offset, files.TRANSACTION_INDEX)).write_bytes(aborted)
 
 
-def _snapshot(producers: list[tuple[int, ...]]) -> bytes:
+def _snapshot(producers: dict[int, tuple[int, int, int]], recent: dict[int, deque[tuple[int, ...]]]) -> bytes:
     """Encode a producer snapshot without open transactions."""
-    content = len(producers).to_bytes(4) + b"".join(_PRODUCER_ENTRY.pack(*each, -1) for each in producers)
+    entries, earlier_batches = bytearray(len(producers).to_bytes(4)), bytearray()
+    for producer_id, (epoch, coordinator_epoch, time_ms) in producers.items():
+        *earlier, last = recent[producer_id] or [(-1, -1, 0, time_ms)]
+        entries += _PRODUCER_ENTRY.pack(producer_id, epoch, *last, coordinator_epoch, -1)
+        earlier_batches += b"".join(_EARLIER_BATCH.pack(producer_id, *batch) for batch in earlier)
+
+    content = entries + earlier_batches
     return _SNAPSHOT_PREFIX.pack(1, crc32c(content)) + content

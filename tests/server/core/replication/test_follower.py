@@ -71,8 +71,8 @@ def test_a_follower_that_lacks_the_diverging_epoch_truncates_to_the_end_of_the_p
 @pytest.mark.parametrize(
     ("own_start", "leader_start", "effect"),
     [
-        (0, 2, TruncateFullyAndStartAt(Offset(2))),
-        (0, 3, TruncateFullyAndStartAt(Offset(3))),
+        (0, 2, Locate(OffsetSpec.EARLIEST)),
+        (0, 3, Locate(OffsetSpec.EARLIEST)),
         (0, 1, TruncateTo(Offset(2))),
         (2, 2, TruncateTo(Offset(2))),
     ],
@@ -90,8 +90,9 @@ def test_diverged_records_do_not_count_as_committed_while_the_log_waits_to_be_em
     log = a_log_of_epochs(0, 0, 0, 0)
     follower = a_follower(log, high_watermark=1)
 
-    effects = follower.step(LeaderResponse(4, log_start=9, diverging=(0, 2)), at())
-    assert (effects, follower.high_watermark) == ([TruncateFullyAndStartAt(Offset(9))], 1)
+    follower.step(LeaderResponse(4, log_start=9, diverging=(0, 2)), at())
+    effects = follower.step(Located(OffsetSpec.EARLIEST, 9), at())
+    assert (effects, follower.high_watermark) == ([TruncateFullyAndStartAt(Offset(9), b"")], 1)
 
     log.truncate_fully_and_start_at(Offset(9), at())
     assert follower.high_watermark == 9
@@ -99,8 +100,20 @@ def test_diverged_records_do_not_count_as_committed_while_the_log_waits_to_be_em
 
 def test_uncommitted_records_that_the_leader_deleted_before_comparing_them_are_discarded() -> None:
     follower = a_follower(a_log_of_epochs(0, 0, 0), high_watermark=1)
-    effects = follower.step(LeaderResponse(3, records=b"more", high_watermark=4, log_start=3), at())
-    assert (effects, follower.high_watermark) == ([TruncateFullyAndStartAt(Offset(3))], 1)
+    response = LeaderResponse(3, records=b"more", high_watermark=4, log_start=3)
+    assert follower.step(response, at()) == [Locate(OffsetSpec.EARLIEST)]
+
+    effects = follower.step(Located(OffsetSpec.EARLIEST, 3, producers=b"snapshot"), at())
+    assert (effects, follower.high_watermark) == ([TruncateFullyAndStartAt(Offset(3), b"snapshot")], 1)
+
+
+def test_a_diverged_log_is_not_emptied_until_the_leader_has_sent_its_producers() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0, 0))
+    diverged = LeaderResponse(4, log_start=3, diverging=(0, 2))
+    follower.step(diverged, at())
+
+    assert follower.step(Located(OffsetSpec.EARLIEST, -1, ErrorCode.NETWORK_EXCEPTION), at()) == []
+    assert follower.step(diverged, at(60_000)) == [Locate(OffsetSpec.EARLIEST)]
 
 
 @pytest.mark.parametrize(("high_watermark", "has_fetched_before"), [(3, False), (1, True)])
@@ -128,7 +141,8 @@ def test_a_log_that_ends_before_the_leader_log_start_is_reset_to_that_offset() -
     follower = a_follower(a_log_of_epochs(0, 0, 0))
     follower.step(LeaderResponse(3, ErrorCode.OFFSET_OUT_OF_RANGE), at())
     assert follower.step(Located(OffsetSpec.LATEST, 90), at()) == [Locate(OffsetSpec.EARLIEST)]
-    assert follower.step(Located(OffsetSpec.EARLIEST, 50), at()) == [TruncateFullyAndStartAt(Offset(50))]
+    located = Located(OffsetSpec.EARLIEST, 50, producers=b"snapshot")
+    assert follower.step(located, at()) == [TruncateFullyAndStartAt(Offset(50), b"snapshot")]
 
 
 def test_a_partition_with_an_error_is_fetched_again_after_a_backoff() -> None:

@@ -168,8 +168,8 @@ class _Replica:
         self._compare("a copy", copy.entries, copy.offset)
 
     def _compare(self, what: str, entries: Iterable[ProducerEntry], offset: int) -> None:
-        # An emptied log can start in the middle of a batch. It then knows no producers.
-        prefix = self._prefix_at(offset) or Prefix(offset, {})
+        # An emptied log can start in the middle of a batch. It then knows the batches before that one.
+        prefix = next(filter(None, map(self._prefix_at, range(offset, -1, -1))))
         for difference in prefix.differences(entries, self._history.complete_from):
             raise Violation(
                 Invariant.PRODUCER_STATE, f"{what} of {self._name} at offset {offset} has {difference}"

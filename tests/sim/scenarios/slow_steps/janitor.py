@@ -1,7 +1,7 @@
 """A client that deletes the records that a stopped broker would need to catch up."""
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -10,7 +10,6 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.records import delete_records
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
-from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.cluster.log_start_checker import LogStartChecker
 from ottla.sim.cluster.members import Members
 
@@ -18,19 +17,14 @@ _PAUSE_S: Final = 0.3
 
 
 class Janitor:
-    """Deletes the committed records while a broker is down, so that it must empty its logs on its return."""
+    """Deletes all committed records while a broker is down, so that it must empty its logs on its return."""
 
     def __init__(
-        self,
-        members: Members,
-        partitions: Sequence[TopicPartition],
-        starts: LogStartChecker,
-        delivery: DeliveryChecker,
+        self, members: Members, partitions: Sequence[TopicPartition], starts: LogStartChecker
     ) -> None:
         self._members = members
         self._partitions = partitions
         self._starts = starts
-        self._delivery = delivery
         self.stopping = False
 
     async def run(self) -> None:
@@ -45,21 +39,7 @@ class Janitor:
         node_ids = {broker.host: broker.config.node_id for broker in self._members.brokers}
         for host, replica in self._starts.replicas(partition):
             if replica.leader is not None:
-                offset = min([replica.high_watermark, *self._unanswered_offsets(partition)])
-                self._starts.allow(partition, offset)
+                self._starts.allow(partition, replica.high_watermark)
                 with suppress(ApiError, CallTimedOut):
-                    await cluster.call(delete_records(node_ids[host], {partition: offset}))
+                    await cluster.call(delete_records(node_ids[host], {partition: replica.high_watermark}))
                 return
-
-    def _unanswered_offsets(self, partition: TopicPartition) -> Iterator[int]:
-        """Yield the offsets that a consumer has read, but whose producer may still send them again.
-
-        Idempotence ends with a record's deletion (docs/server/guarantees.md), so these records must stay.
-        """
-        answered = set()
-        for offset, value in sorted(self._delivery.read.get(partition, {}).items(), reverse=True):
-            producer = self._delivery.sent[value].producer
-            if value in self._delivery.acknowledged:
-                answered.add(producer)
-            elif producer not in answered:
-                yield offset

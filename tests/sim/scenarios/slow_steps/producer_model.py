@@ -85,6 +85,6 @@ def _knows_less(entry: ProducerEntry, expected: Producer, complete_from: int) ->
     written = [batch for batch in expected.batches if batch[0] >= complete_from]
     return (
         entry.epoch != expected.epoch
-        or known != written[-max(1, len(known)) :]  # a snapshot keeps only the last batch
+        or known != written
         or complete_from <= expected.transaction_start != entry.transaction_start
     )

@@ -129,7 +129,7 @@ class SlowStepsRun(TieredRun):
             self._transfer_producers("t0", ("a", "b")),
             self._transfer_producers("t1", ("c", "d")),
             Elector(members, _BUSY, world.random),
-            Janitor(members, partitions, self._starts, self._delivery),
+            Janitor(members, partitions, self._starts),
             DirectoryMover(members, _BUSY, world.random),
             self._store,
         ]

@@ -45,8 +45,6 @@ class _Batch:
     sequence: int
     power_cuts: int
     """Number of power losses so far when the previous batch was acknowledged."""
-    lives: int | None
-    """Number of node starts so far, or None if no other batch for the partition is in flight."""
     data: bytes
 
 
@@ -106,8 +104,7 @@ class IdempotentProducer:
         if dice < 0.8:
             return [[self._batch(partition) for partition in self._random.sample(self._partitions, 2)]]
         partition = self._random.choice(self._partitions)
-        lives = self._history.lives
-        return [[self._batch(partition, lives)] for _ in range(self._random.randint(2, 4))]
+        return [[self._batch(partition)] for _ in range(self._random.randint(2, 4))]
 
     async def _write(self, requests: list[list[_Batch]]) -> None:
         """Send until every batch is acknowledged, or until the node has lost this producer's state."""
@@ -155,13 +152,8 @@ class IdempotentProducer:
         return waiting, lost
 
     def _check_loss(self, batch: _Batch) -> None:
-        """Check that the node lost the producer's state by a power loss, and not otherwise.
-
-        If several batches were in flight, a restart can lose the state too: producer snapshots have only the
-        last batch.
-        """
-        one_of_several = batch.lives is not None and batch.lives != self._history.lives
-        if batch.sequence > 0 and batch.power_cuts == self._history.power_cuts and not one_of_several:
+        """Check that the node lost the producer's state by a power loss, and not otherwise."""
+        if batch.sequence > 0 and batch.power_cuts == self._history.power_cuts:
             raise Violation(
                 Invariant.IDEMPOTENCE,
                 f"{batch.partition} has lost the producer's batches before sequence {batch.sequence}",
@@ -174,7 +166,7 @@ class IdempotentProducer:
             record = Acknowledged(key, value, asyncio.get_running_loop().time())
             self._history.acknowledge(batch.partition, base_offset + index, record)
 
-    def _batch(self, partition: TopicPartition, lives: int | None = None) -> _Batch:
+    def _batch(self, partition: TopicPartition) -> _Batch:
         content = [self.content() for _ in range(self._random.randint(1, 5))]
         sequence, power_cuts = self._next.get(partition, (0, self._history.power_cuts))
         self._next[partition] = sequence + len(content), power_cuts
@@ -187,7 +179,7 @@ class IdempotentProducer:
             producer_epoch=0,
             base_sequence=sequence,
         )
-        return _Batch(partition, content, sequence, power_cuts, lives, bytes(data))
+        return _Batch(partition, content, sequence, power_cuts, bytes(data))
 
 
 def _request(batches: list[_Batch]) -> ProduceRequest:

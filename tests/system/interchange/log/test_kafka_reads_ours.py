@@ -104,6 +104,7 @@ def test_dump_log_reads_indexes_snapshots_and_aborted_transactions(tmp_path: Pat
         f"lastStableOffset: {a.last_stable_offset}"
         for a in log.segments.aborted_transactions(0, log.log_end_offset)
     ]
+    assert any(len(entry.batches) > 1 for entry in log.producers()), "Kafka must skip the earlier batches"
     output = kafka.ask("dump", folder / f"{log.log_end_offset:020d}.snapshot")
     assert sorted(line.split()[1] for line in output if line.startswith("producerId")) == [
         "41",

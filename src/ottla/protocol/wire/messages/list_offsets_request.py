@@ -23,7 +23,14 @@ _IQ: Final = Struct(">iq")
 
 
 class ListOffsetsRequest(Message):
-    FIELDS: ClassVar = ("replica_id", "isolation_level", "topics", "timeout_ms", "include_history_check")
+    FIELDS: ClassVar = (
+        "replica_id",
+        "isolation_level",
+        "topics",
+        "timeout_ms",
+        "include_history_check",
+        "include_producers",
+    )
     __slots__ = FIELDS
 
     KEY: ClassVar = 2
@@ -34,6 +41,7 @@ class ListOffsetsRequest(Message):
     topics: list[ListOffsetsTopic]
     timeout_ms: int  # 10+
     include_history_check: bool  # 8+
+    include_producers: bool  # 8+
 
     def __init__(
         self,
@@ -43,12 +51,14 @@ class ListOffsetsRequest(Message):
         topics: list[ListOffsetsTopic] | Unset = UNSET,
         timeout_ms: int = 0,
         include_history_check: bool = False,
+        include_producers: bool = False,
     ) -> None:
         self.replica_id = replica_id
         self.isolation_level = isolation_level
         self.topics = [] if topics is UNSET else topics
         self.timeout_ms = timeout_ms
         self.include_history_check = include_history_check
+        self.include_producers = include_producers
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -74,6 +84,7 @@ class ListOffsetsRequest(Message):
         else:
             it.timeout_ms = 0
         it.include_history_check = False
+        it.include_producers = False
         if version >= 8:
             tags = source.unsigned_varint()
             if tags:
@@ -81,6 +92,8 @@ class ListOffsetsRequest(Message):
                     tag, end = source.next_tag()
                     if tag == 10000:
                         it.include_history_check = source.boolean()
+                    elif tag == 10001:
+                        it.include_producers = source.boolean()
                     else:
                         source.at = end
                     source.end_tag(end)
@@ -113,6 +126,10 @@ class ListOffsetsRequest(Message):
                 field = bytearray()
                 field += pack_bool(self.include_history_check)
                 tags.append((10000, field))
+            if self.include_producers:
+                field = bytearray()
+                field += pack_bool(self.include_producers)
+                tags.append((10001, field))
             if tags:
                 put_tags(out, tags)
             else:

@@ -12,6 +12,7 @@ from ottla.protocol.wire.primitives import (
     pack_bool,
     pack_int32,
     put_compact_array,
+    put_compact_bytes,
     put_compact_string,
     put_string,
     put_tags,
@@ -135,6 +136,7 @@ class ListOffsetsPartitionResponse(Message):
         "offset",
         "leader_epoch",
         "has_unreadable_history",
+        "producers",
     )
     __slots__ = FIELDS
 
@@ -144,6 +146,7 @@ class ListOffsetsPartitionResponse(Message):
     offset: int
     leader_epoch: int  # 4+
     has_unreadable_history: bool  # 8+
+    producers: bytes  # 8+
 
     def __init__(
         self,
@@ -154,6 +157,7 @@ class ListOffsetsPartitionResponse(Message):
         offset: int = -1,
         leader_epoch: int = -1,
         has_unreadable_history: bool = False,
+        producers: bytes = b"",
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
@@ -161,6 +165,7 @@ class ListOffsetsPartitionResponse(Message):
         self.offset = offset
         self.leader_epoch = leader_epoch
         self.has_unreadable_history = has_unreadable_history
+        self.producers = producers
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -196,6 +201,7 @@ class ListOffsetsPartitionResponse(Message):
             it.leader_epoch = -1
             it.partition_index, it.error_code, it.timestamp, it.offset = source.unpack(_IHQQ)
         it.has_unreadable_history = False
+        it.producers = b""
         if version >= 8:
             tags = source.unsigned_varint()
             if tags:
@@ -203,6 +209,8 @@ class ListOffsetsPartitionResponse(Message):
                     tag, end = source.next_tag()
                     if tag == 10000:
                         it.has_unreadable_history = source.boolean()
+                    elif tag == 10001:
+                        it.producers = source.compact_byte_string()
                     else:
                         source.at = end
                     source.end_tag(end)
@@ -244,6 +252,10 @@ class ListOffsetsPartitionResponse(Message):
                 field = bytearray()
                 field += pack_bool(self.has_unreadable_history)
                 tags.append((10000, field))
+            if self.producers != b"":
+                field = bytearray()
+                put_compact_bytes(field, self.producers)
+                tags.append((10001, field))
             if tags:
                 put_tags(out, tags)
             else:

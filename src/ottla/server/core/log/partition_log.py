@@ -507,12 +507,12 @@ class PartitionLog(ReadableLog):
         self._producers.roll_back_to(producers)
         return True
 
-    def truncate_fully_and_start_at(self, offset: Offset, now: Now) -> None:
-        """Remove all records, leaving an empty log that starts at `offset`."""
+    def truncate_fully_and_start_at(self, offset: Offset, now: Now, producers: bytes = b"") -> None:
+        """Remove all records, leaving an empty log at `offset`. `producers` comes from `snapshot_before`."""
         with self.changes.truncation():
             self._discard(list(self.segments)[::-1], now)
             # Remove the snapshots first, or recovery could take one at `offset` for the new segment's.
-            self._producers.restart_at(offset)
+            self._producers.restart_at(offset, producers)
             self.segments.add(self._partition_dir.create_sole_segment(offset, self.config, now))
             self._truncated_to(offset)
             self.epochs.clear()
@@ -525,7 +525,7 @@ class PartitionLog(ReadableLog):
         with self.changes.truncation():
             self._discard(list(self.segments)[::-1], now)
             self.epochs.reset(prefix.epochs, prefix.start)
-            self._producers.restart_from(prefix.end, prefix.producer_snapshot)
+            self._producers.restart_at(prefix.end, prefix.producer_snapshot)
             # Create the segment last, because a log that didn't know about the open transactions would
             # mishandle their abort markers.
             self.segments.add(self._partition_dir.create_sole_segment(prefix.end, self.config, now))
@@ -740,7 +740,7 @@ class PartitionLog(ReadableLog):
         self._flusher.on_failure = report
 
     def adopt_producers(self, original: ReadableLog) -> None:
-        """Copy `original`'s producer state, since a loaded log knows only each producer's last batch."""
+        """Copy `original`'s producer state, which also covers batches that were compacted away."""
         self._state.adopt(original.producers())
 
     def forget_producers(self, now: Now) -> None:

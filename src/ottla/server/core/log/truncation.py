@@ -104,7 +104,7 @@ class Truncation:
         current = self._current.state
         entries = dict(self.producers.state.producers)
         for entry in current.producers.values():
-            if batches := tuple(batch for batch in entry.batches if batch.last_offset < offset):
+            if batches := entry.batches_before(offset):
                 replayed = entries.get(entry.producer_id)
                 start = NO_OFFSET if replayed is None else replayed.transaction_start
                 entries[entry.producer_id] = entry._replace(batches=batches, transaction_start=start)

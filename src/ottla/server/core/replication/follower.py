@@ -12,6 +12,8 @@ Invariants:
   further ahead. It never covers diverged records either, even while they are waiting to be removed.
 - If the logs diverge at or before the leader's log start offset, the follower discards all of its records. It
   does the same if they may have diverged there, and the leader can no longer tell.
+- A follower empties its log only once it has the leader's record of the producers' deleted batches. It could
+  otherwise be elected, and store a retry of such a batch again.
 
 For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader, so the follower truncates to
 100. If the leader has already deleted everything below 100, the follower instead empties its log and restarts
@@ -89,6 +91,8 @@ class Located(NamedTuple):
     spec: OffsetSpec
     offset: int
     error: ErrorCode = ErrorCode.NONE
+    producers: bytes = b""
+    """For EARLIEST, the producer snapshot at `offset`. Apache Kafka doesn't send one."""
 
 
 class AppendFailed(NamedTuple):
@@ -108,9 +112,10 @@ class TruncateTo(NamedTuple):
 
 
 class TruncateFullyAndStartAt(NamedTuple):
-    """Effect: remove all records, leaving an empty log that starts at `offset`."""
+    """Effect: remove all records, leaving an empty log that starts at `offset` with these producers."""
 
     offset: Offset
+    producers: bytes
 
 
 class AdvanceLogStart(NamedTuple):
@@ -142,6 +147,7 @@ class FollowerReplica:
         "_is_locating",
         "_is_stopped",
         "_log",
+        "_must_empty",
         "_not_before_ms",
         "epoch",
         "is_truncating",
@@ -169,6 +175,8 @@ class FollowerReplica:
         self._has_matched = False
         """Whether this leader has accepted a fetch, which shows that this log is a prefix of the leader's."""
         self._is_locating = False
+        self._must_empty = False
+        """Whether the log is to be emptied, wherever the leader's log turns out to start."""
         self._is_stopped = False
         self.is_truncating = False
         """Set by the runtime during a background truncation, which suspends fetching."""
@@ -207,8 +215,8 @@ class FollowerReplica:
         match event:
             case LeaderResponse():
                 return self._handle_response(event, now)
-            case Located(spec, offset, error):
-                return self._handle_located(spec, offset, error, now)
+            case Located():
+                return self._handle_located(event, now)
             case AppendFailed():
                 return self._back_off(now)
             case _:
@@ -225,7 +233,7 @@ class FollowerReplica:
                     return self._truncate_to_common_offset(*response.diverging, response.log_start)
                 if not self._has_matched and self.high_watermark < response.offset == response.log_start:
                     # The leader has deleted all of our uncommitted records, so it couldn't compare them.
-                    return self._truncate_fully(response.log_start)
+                    return self._locate(OffsetSpec.EARLIEST, must_empty=True)
                 self._has_matched = True
                 return self._append(response)
             case ErrorCode.OFFSET_OUT_OF_RANGE:
@@ -263,7 +271,7 @@ class FollowerReplica:
             end = leader_end
 
         if end <= leader_start and self._log.log_start_offset != leader_start:
-            return self._truncate_fully(leader_start)
+            return self._locate(OffsetSpec.EARLIEST, must_empty=True)
         return self._truncate(end)
 
     def _truncate(self, offset: int) -> list[Effect]:
@@ -272,21 +280,23 @@ class FollowerReplica:
         assert self._committed <= self._log.log_end_offset, "the high watermark is at most the log end"
         return [TruncateTo(cut)]
 
-    def _truncate_fully(self, leader_start: int) -> list[Effect]:
+    def _truncate_fully(self, leader_start: int, producers: bytes) -> list[Effect]:
         # The log may only be emptied several steps later, and until then it can contain diverged records.
         start = Offset(leader_start)
         self._committed = min(self._committed, start)
-        return [TruncateFullyAndStartAt(start)]
+        return [TruncateFullyAndStartAt(start, producers)]
 
-    def _locate(self, spec: OffsetSpec) -> list[Effect]:
+    def _locate(self, spec: OffsetSpec, *, must_empty: bool = False) -> list[Effect]:
         assert not self._is_locating, "the leader is asked for one offset at a time"
         self._is_locating = True
+        self._must_empty = must_empty
         return [Locate(spec)]
 
-    def _handle_located(self, spec: OffsetSpec, offset: int, error: ErrorCode, now: Now) -> list[Effect]:
+    def _handle_located(self, located: Located, now: Now) -> list[Effect]:
         assert self._is_locating, "the leader's offsets are used only if they were requested"
         self._is_locating = False
 
+        spec, offset, error, producers = located
         if error is not ErrorCode.NONE:
             return self._back_off(now)
         if spec is OffsetSpec.EARLIEST_LOCAL:
@@ -295,7 +305,7 @@ class FollowerReplica:
         own_end = self._log.log_end_offset
         if spec is OffsetSpec.LATEST:
             return self._truncate(offset) if offset < own_end else self._locate(OffsetSpec.EARLIEST)
-        return self._truncate_fully(offset) if offset > own_end else []
+        return self._truncate_fully(offset, producers) if self._must_empty or offset > own_end else []
 
     def _back_off(self, now: Now) -> list[Effect]:
         assert not self._is_locating, "a follower backs off only after its request has ended"

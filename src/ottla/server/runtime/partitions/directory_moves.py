@@ -24,6 +24,7 @@ from ottla.protocol.disk_reserve import writable_bytes
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait, read_when_cached, wait_for
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producers.snapshots import snapshot_before
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.throttle import Throttle
 from ottla.server.runtime.loop.clock import Clock
@@ -328,11 +329,12 @@ class _Copy:
                 yield from log.changes.finished()
 
         if (prefix := (yield from read_when_cached(log.cache_only, remote_prefix))) is None:
-            yield from self._restart_at(log.log_start_offset)
+            start = log.log_start_offset
+            yield from self._restart_at(start, snapshot_before(log.producers(), start))
         else:
             self._future.restart_after(prefix, self._clock.now())
             yield from self._future.changes.finished()
 
-    def _restart_at(self, offset: Offset) -> DiskSteps[None]:
-        self._future.truncate_fully_and_start_at(offset, self._clock.now())
+    def _restart_at(self, offset: Offset, producers: bytes) -> DiskSteps[None]:
+        self._future.truncate_fully_and_start_at(offset, self._clock.now(), producers)
         yield from self._future.changes.finished()

@@ -2,7 +2,6 @@
 
 import logging
 from collections.abc import Callable, Iterable
-from functools import partial
 from typing import Final
 
 from ottla.protocol.ids import LeaderEpoch, Offset
@@ -11,6 +10,7 @@ from ottla.server.core.log.batches.assigned_offsets import OffsetsOutOfOrder, Un
 from ottla.server.core.log.files.disk_waits import PAUSE, DiskSteps
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producers.snapshots import snapshot_before
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.replication.follower import (
@@ -71,7 +71,6 @@ def _append(
 ) -> DiskSteps[None]:
     """Append in chunks that each fit in a segment. Raises LogGone if the role changes meanwhile."""
     log = partition.log
-    restart = partial(partition.truncate_to, fully=True)
 
     for part in steps.split(records, log.config.segment_bytes):
         if part.must_pause_first:
@@ -85,7 +84,7 @@ def _append(
             part.records,
             replica.epoch,
             now,
-            restart_at=restart,
+            restart_at=partition.restart_at,
             advance_start=partition.advance_log_start,
         )
         if log.log_end_offset <= part.last_batch_offset:
@@ -99,14 +98,14 @@ def _remove_records(partition: Partition, effect: Effect) -> DiskSteps[None]:
             if offset < log.log_end_offset:
                 _log.info("Truncating partition %s to local offset %d", partition.topic_partition, offset)
             yield from partition.truncate_to(offset)
-        case TruncateFullyAndStartAt(offset):
+        case TruncateFullyAndStartAt(offset, producers):
             _log.warning(
                 "Reset fetch offset for partition %s from %d to current leader's start offset %d",
                 partition.topic_partition,
                 log.log_end_offset,
                 offset,
             )
-            yield from partition.truncate_to(offset, fully=True)
+            yield from partition.restart_at(offset, producers)
         case AdvanceLogStart(offset):
             if (start := min(offset, partition.high_watermark)) > log.log_start_offset:
                 partition.advance_log_start(start)
@@ -120,7 +119,7 @@ def append_copied(
     epoch: LeaderEpoch,
     now: Now,
     *,
-    restart_at: Callable[[Offset], DiskSteps[None]],
+    restart_at: Callable[[Offset, bytes], DiskSteps[None]],
     advance_start: Callable[[Offset], object],
 ) -> DiskSteps[None]:
     """Append batches from another replica, using the callbacks if the log starts inside the first one.
@@ -138,6 +137,6 @@ def append_copied(
         first_offset = Offset(unexpected.first_offset)
 
     start = log.local_start_offset
-    yield from restart_at(first_offset)
+    yield from restart_at(first_offset, snapshot_before(log.producers(), first_offset))
     log.append_as_follower(records, epoch, now)
     advance_start(min(start, log.log_end_offset))

@@ -453,27 +453,32 @@ class Partition:
             with suppress(OSError):  # the log reports any failure itself
                 yield from self.log.changes.finished()
 
-    def truncate_to(self, offset: Offset, *, fully: bool = False) -> DiskSteps[None]:
+    def truncate_to(self, offset: Offset) -> DiskSteps[None]:
         """Remove all records from `offset` onwards, and wait until the change is on disk.
 
-        If `fully` is true, empty the log and restart it at `offset` instead. Raises CorruptBatch, OSError, or
-        LogGone if the partition's role changes meanwhile.
+        Raises CorruptBatch, OSError, or LogGone if the partition's role changes meanwhile.
         """
         replica = self.replica
         yield from self._settled_as(replica)
 
-        if fully:
-            self._host.before_truncation(self, offset)
-            self.log.truncate_fully_and_start_at(offset, self._host.now())
+        truncation = yield from self._prepare_truncation(offset)
+        if (damage := truncation.producers.damage) is not None:
+            _log.error("Skipped a corrupt batch while truncating %s: %s", self.topic_partition, damage)
+        if truncation.offset < self.log.log_end_offset:
+            self._host.before_truncation(self, Offset(truncation.offset))
+        if self.log.truncate(truncation, self._host.now()):
             self._host.on_log_truncated(self)
-        else:
-            truncation = yield from self._prepare_truncation(offset)
-            if (damage := truncation.producers.damage) is not None:
-                _log.error("Skipped a corrupt batch while truncating %s: %s", self.topic_partition, damage)
-            if truncation.offset < self.log.log_end_offset:
-                self._host.before_truncation(self, Offset(truncation.offset))
-            if self.log.truncate(truncation, self._host.now()):
-                self._host.on_log_truncated(self)
+
+        yield from self._settled_as(replica)
+
+    def restart_at(self, offset: Offset, producers: bytes) -> DiskSteps[None]:
+        """Like `truncate_to`, but empty the log, and restart it at `offset` with this producer snapshot."""
+        replica = self.replica
+        yield from self._settled_as(replica)
+
+        self._host.before_truncation(self, offset)
+        self.log.truncate_fully_and_start_at(offset, self._host.now(), producers)
+        self._host.on_log_truncated(self)
 
         yield from self._settled_as(replica)
 

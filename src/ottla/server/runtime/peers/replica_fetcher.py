@@ -251,13 +251,14 @@ class ReplicaFetcher:
         request = ListOffsetsRequest(
             replica_id=self._broker,
             topics=[ListOffsetsTopic(name=partition.topic_partition.topic, partitions=[requested])],
+            include_producers=locate.spec is OffsetSpec.EARLIEST,
         )
 
         try:
             response = (await self._ask(request)).topics[0].partitions[0]
         except (Disconnected, UnsupportedVersion):
             return Located(locate.spec, -1, ErrorCode.NETWORK_EXCEPTION)
-        return Located(locate.spec, response.offset, ErrorCode(response.error_code))
+        return Located(locate.spec, response.offset, ErrorCode(response.error_code), response.producers)
 
     async def _ask(self, request: Message) -> Any:
         """Send a request to the leader, reconnecting first if necessary. Raises Disconnected."""

@@ -14,6 +14,7 @@ from ottla.protocol.records.control import build_end_transaction
 from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producers.entry import BATCHES_KEPT, ProducerEntry
+from ottla.server.core.log.producers.snapshots import snapshot_before
 from ottla.server.core.log.producers.state import ProducerState
 from tests.server.core.log.a_log import (
     NAME,
@@ -51,16 +52,30 @@ def test_a_duplicate_returns_the_original_offsets_and_is_not_written() -> None:
     assert values(log) == [b"a", b"b", b"c"]
 
 
-def test_a_deleted_batch_is_recognized_unless_the_replica_has_emptied_its_log() -> None:
-    """No request carries producer state, so a replica that restarts at its leader's log start has none."""
-    in_sync, emptied = a_log(), a_log()
-    for sequence in range(2):
-        put(in_sync, an_idempotent_batch(b"x", sequence=sequence))
-    in_sync.advance_log_start(Offset(2))
-    emptied.truncate_fully_and_start_at(Offset(2), at())
+@pytest.mark.parametrize("ms", [0, -3 * DAY_MS], ids=["new records", "old records"])
+@pytest.mark.parametrize("is_clean", [True, False], ids=["a shutdown", "a crash"])
+def test_an_emptied_log_recognizes_the_batches_that_its_leader_has_deleted(ms: int, is_clean: bool) -> None:
+    leader, emptied = a_log(), a_log(disk := MemoryDisk())
+    for sequence in range(3):
+        put(leader, an_idempotent_batch(b"x", sequence=sequence, ms=ms))
 
-    assert put(in_sync, an_idempotent_batch(b"x", sequence=1)).duplicate
-    assert not put(emptied, an_idempotent_batch(b"x", sequence=1)).duplicate
+    emptied.truncate_fully_and_start_at(Offset(2), at(), snapshot_before(leader.producers(), 2))
+    emptied.segments.active.file.set_modified(at().wall_ms)
+    emptied, _ = opened(disk, clean=is_clean, log_start=2, now=at(1_000))
+
+    retries = [put(emptied, an_idempotent_batch(b"x", sequence=sequence, ms=ms)) for sequence in range(3)]
+    assert [(retry.first_offset, retry.duplicate) for retry in retries] == [(0, True), (1, True), (2, False)]
+
+
+def test_an_emptied_log_does_not_wait_for_a_transaction_whose_records_were_deleted() -> None:
+    leader, emptied = a_log(), a_log()
+    put(leader, a_transactional_batch(b"x", producer=1, sequence=0))
+
+    emptied.truncate_fully_and_start_at(Offset(1), at(), snapshot_before(leader.producers(), 1))
+    put(emptied, an_idempotent_batch(b"y", sequence=0, producer=2))
+
+    assert emptied.last_stable_offset(Offset(2)) == 2
+    assert put(emptied, a_transactional_batch(b"x", producer=1, sequence=0)).duplicate
 
 
 def test_duplicates_of_the_last_five_batches_are_detected() -> None:

@@ -32,6 +32,15 @@ def test_a_snapshot_contains_the_last_batch_from_each_producer(count: int) -> No
 
 
 @COUNTS
+def test_a_snapshot_contains_the_last_five_batches_from_each_producer(count: int) -> None:
+    log = a_log(disk := MemoryDisk())
+    for sequence in range(7):
+        write(log, range(sequence // 2, count), sequence, ms=sequence)
+    log.close(at())
+    assert opened(disk, clean=True, recovery_point=log.log_end_offset)[0].producers() == log.producers()
+
+
+@COUNTS
 def test_a_snapshot_omits_expired_producers(count: int) -> None:
     log = a_log(disk := MemoryDisk())
     write(log, range(count))

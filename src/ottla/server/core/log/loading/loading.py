@@ -165,11 +165,7 @@ class _LogLoader:
         self._producers = ProducerLog(
             ProducerState(partition, high_watermark), self._snapshots, expiration_ms
         )
-        """The producer state for the part of the log that has been read so far.
-
-        Recovery keeps each producer's last five batches, whereas a snapshot stores only the last one. As a
-        result, more duplicates can be detected after a crash than after a clean shutdown.
-        """
+        """The producer state for the part of the log that has been read so far."""
 
     def run(self) -> LoadingSteps:
         self._snapshots.find(self._names)

@@ -19,8 +19,8 @@ watermark is 1,490, so the leader adds a copy at 1,500. If an election then trun
 replay starts at 1,000.
 
 Keeping only the newest copy wouldn't work, because a leader that has lost its followers keeps copying states
-that are all about to be truncated. Frequent snapshot files wouldn't work either: they store only one of a
-producer's last five batches, so the log would no longer recognize retries of the other four.
+that are all about to be truncated. Frequent snapshot files would work, but each has to encode and write all
+producers, whereas a copy shares their entries.
 """
 
 from collections.abc import Mapping

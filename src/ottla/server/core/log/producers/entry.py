@@ -63,6 +63,9 @@ class ProducerEntry(NamedTuple):
                     return batch
         return None
 
+    def batches_before(self, offset: int) -> tuple[BatchMetadata, ...]:
+        return tuple(batch for batch in self.batches if batch.last_offset < offset)
+
     def with_batch(self, epoch: int, batch: BatchMetadata, transaction_start: int) -> "ProducerEntry":
         """Return a copy of this entry with `batch` added, dropping any batches from older epochs."""
         before = self.batches[1 - BATCHES_KEPT :] if epoch == self.epoch else ()

@@ -93,24 +93,17 @@ class ProducerLog:
             content.update({entry.producer_id: entry for entry in copy.entries})
             self.snapshots.write(copy.offset, content)
 
-    def restart_at(self, offset: int) -> None:
-        """Discard all state, because the log is restarting at `offset`."""
+    def restart_at(self, offset: int, snapshot: bytes) -> None:
+        """Replace all state with another replica's snapshot at `offset`, which must be valid or b""."""
         self.state.clear()
         self.copies.clear()
         self.snapshots.remove_all()
         self.snapshot_offset = 0
         self.end_offset = offset
-        assert self.state.first_unstable_offset is None, "an empty log has no open transaction"
-
-    def restart_from(self, offset: int, snapshot: bytes) -> None:
-        """Replace all state with another replica's snapshot at `offset`.
-
-        The caller must already have validated the snapshot.
-        """
-        self.restart_at(offset)
-        self.state.load(decode(snapshot))
-        self.snapshots.adopt(offset, snapshot)
-        self.snapshot_offset = offset
+        if snapshot:
+            self.state.load(decode(snapshot))
+            self.snapshots.adopt(offset, snapshot)
+            self.snapshot_offset = offset
 
     def forget_all(self) -> None:
         """Forget all producers, and write an empty snapshot at the log end. Older snapshots are kept."""
@@ -144,7 +137,6 @@ class ProducerLog:
         self._remove_snapshots_after(self.end_offset)
         self.snapshot_offset = self.snapshots.latest or 0
         self.take_snapshot()
-        self.take_copy()  # the snapshot holds only one of each producer's last five batches
 
     def _remove_snapshots_after(self, end: int) -> None:
         for offset in [offset for offset in self.snapshots.offsets if offset > end]:
@@ -206,7 +198,7 @@ class ProducerLog:
                 self.snapshots.remove(offset)
                 continue
 
-            active = _ActiveProducers(now_ms - self.expiration_ms, segments)
+            active = _ActiveProducers(now_ms - self.expiration_ms, segments, begin)
             yield from self._load(offset, entries, active.includes)
             self.snapshot_offset = offset
             return
@@ -221,16 +213,18 @@ class _ActiveProducers:
     """Recognizes the producers that are in a transaction or may have written after `limit_ms`.
 
     A snapshot only stores record timestamps, which can be much older than the append itself. The segment's
-    modification time is never older than the append, so we check that time too.
+    modification time is never older than the append, so we check that time too. If the segment has been
+    deleted, the first one stands in for it.
     """
 
-    def __init__(self, limit_ms: int, segments: Segments) -> None:
+    def __init__(self, limit_ms: int, segments: Segments, first_offset: int) -> None:
         self._limit_ms = limit_ms
         self._segments = segments
+        self._first_offset = first_offset
         self._modified_ms: dict[Segment, int] = {}
 
     def includes(self, entry: ProducerEntry) -> bool:
-        offset = entry.last_data_offset
+        offset = max(entry.last_data_offset, self._first_offset) if entry.batches else NO_OFFSET
         return (
             entry.transaction_start != NO_OFFSET
             or entry.last_timestamp > self._limit_ms

@@ -2,10 +2,16 @@
 
 A snapshot is written on every roll and on a clean shutdown, so that loading the log only has to read a few
 batches. If a snapshot is corrupt, the previous one is used instead.
+
+Kafka's format holds only each producer's last batch, although a client can have five in flight. The retry of
+an earlier one would be refused as out of order, and Java's producer would then write it again in a new epoch.
+We therefore add the earlier batches after Kafka's entries. Kafka includes those bytes in the checksum, and
+otherwise ignores them.
 """
 
 from bisect import insort
 from collections.abc import Iterable, Iterator, Mapping
+from itertools import chain
 from struct import Struct
 
 from ottla.host.ports import File
@@ -21,6 +27,8 @@ _ENTRIES_AT = _PREFIX.size + 4  # entries follow the entry count
 _ENTRY = Struct(">qhiqiqiq")
 """The on-disk layout of a `ProducerEntry`. Writing an entry through the generated class takes five times as
 long."""
+_EARLIER_BATCH = Struct(">qiqiq")
+"""A producer id and a `BatchMetadata`. These are in the order of the entries, and then oldest first."""
 _UNENCODED_MAX = 500
 _NO_BATCH = BatchMetadata(NO_SEQUENCE, NO_OFFSET, 0, NO_TIMESTAMP)
 
@@ -106,10 +114,12 @@ class SnapshotContent:
     Encoding 200,000 producers at once when a segment rolls would block the node for a fifth of a second.
     """
 
-    __slots__ = ("_changed", "_encoded")
+    __slots__ = ("_changed", "_earlier_batches", "_encoded")
 
     def __init__(self) -> None:
         self._encoded: dict[int, bytes] = {}
+        self._earlier_batches: dict[int, bytes] = {}
+        """Has the same keys as `_encoded`, in the same order."""
         self._changed: dict[int, ProducerEntry] = {}
         """Entries that haven't been encoded yet. Encoding is deferred so that a busy producer's entry is
         encoded only once for many batches."""
@@ -122,14 +132,15 @@ class SnapshotContent:
 
     def remove(self, producer_id: int) -> None:
         self._encoded.pop(producer_id, None)
+        self._earlier_batches.pop(producer_id, None)
         self._changed.pop(producer_id, None)
 
     def encode(self) -> bytearray:
         """Return the snapshot file's contents."""
         self._encode_changed()
         data = bytearray(_PREFIX.size) + len(self._encoded).to_bytes(4, "big")
-        for entry in self._encoded.values():
-            data += entry
+        for encoded in chain(self._encoded.values(), self._earlier_batches.values()):
+            data += encoded
         _PREFIX.pack_into(data, 0, _VERSION, crc32c(memoryview(data)[_PREFIX.size :]))
         return data
 
@@ -139,7 +150,29 @@ class SnapshotContent:
             self._encoded[producer_id] = _ENTRY.pack(
                 producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, start
             )
+            self._earlier_batches[producer_id] = b"".join(
+                [_EARLIER_BATCH.pack(producer_id, *batch) for batch in batches[:-1]]
+            )
         self._changed.clear()
+
+
+def snapshot_before(producers: Iterable[ProducerEntry], start: int) -> bytes:
+    """Return the snapshot for an empty log that starts at `start`, or b"" if it needs none.
+
+    Such a log must recognize retries of the batches before `start`, although it never receives them.
+    `producers` may come from any later offset: a producer that has since written five more batches can't
+    retry those before. Open transactions are left out, because their markers may have been deleted too.
+    """
+    kept = {
+        entry.producer_id: ProducerEntry(
+            entry.producer_id, entry.epoch, last_timestamp=batches[-1].timestamp, batches=batches
+        )
+        for entry in producers
+        if (batches := entry.batches_before(start))
+    }
+    content = SnapshotContent()
+    content.update(kept)
+    return bytes(content.encode()) if kept else b""
 
 
 def decode(data: bytes) -> list[ProducerEntry]:
@@ -160,18 +193,21 @@ def _entries_in(data: bytes) -> Iterator[ProducerEntry]:
         )
 
     end = _ENTRIES_AT + _ENTRY.size * int.from_bytes(data[_PREFIX.size : _ENTRIES_AT], "big")
-    if len(data) < end:
+    if len(data) < end or (len(data) - end) % _EARLIER_BATCH.size:
         raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
-    return map(_producer, _ENTRY.iter_unpack(memoryview(data)[_ENTRIES_AT:end]))
+    view = memoryview(data)
+    return _producers(_ENTRY.iter_unpack(view[_ENTRIES_AT:end]), _EARLIER_BATCH.iter_unpack(view[end:]))
 
 
-def _producer(fields: tuple[int, ...]) -> ProducerEntry:
-    producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction_start = fields
-    return ProducerEntry(
-        producer_id=producer_id,
-        epoch=epoch,
-        coordinator_epoch=coordinator_epoch,
-        last_timestamp=timestamp,
-        transaction_start=transaction_start,
-        batches=(BatchMetadata(sequence, offset, delta, timestamp),) if offset >= 0 else (),
-    )
+def _producers(
+    entries: Iterator[tuple[int, ...]], earlier_batches: Iterator[tuple[int, ...]]
+) -> Iterator[ProducerEntry]:
+    earlier = next(earlier_batches, None)
+    for producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, start in entries:
+        batches = []
+        while earlier is not None and earlier[0] == producer_id:
+            batches.append(BatchMetadata(*earlier[1:]))
+            earlier = next(earlier_batches, None)
+        if offset >= 0:
+            batches.append(BatchMetadata(sequence, offset, delta, timestamp))
+        yield ProducerEntry(producer_id, epoch, coordinator_epoch, timestamp, start, tuple(batches))
