@@ -95,7 +95,7 @@ def test_only_brokers_get_the_producer_snapshot_at_the_earliest_offset() -> None
 
         allow_only(node, _WRITE_ORDERS)
         assert await error() == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        allow_only(node, _WRITE_ORDERS, (ResourceType.CLUSTER, "kafka-cluster", Operation.CLUSTER_ACTION))
+        allow_only(node, (ResourceType.CLUSTER, "kafka-cluster", Operation.CLUSTER_ACTION))
         assert await error() == ErrorCode.NONE
 
     on_one_node(check)

@@ -4,8 +4,11 @@ import asyncio
 
 import pytest
 
+from ottla.client.core.admin.configs import ConfigResource, ConfigResourceType, alter_configs
 from ottla.client.core.admin.records import delete_records
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
 from ottla.protocol.wire.messages.produce_request import (
     PartitionProduceData,
     ProduceRequest,
@@ -13,8 +16,9 @@ from ottla.protocol.wire.messages.produce_request import (
 )
 from ottla.server.core.log.producers.entry import BATCHES_KEPT
 from ottla.sim.machine import SimMachine
-from tests.server.core.log.a_log import an_idempotent_batch
+from tests.server.core.log.a_log import START_MS, values
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
+from tests.support.waiting import wait_until_async
 
 pytestmark = pytest.mark.integration
 
@@ -27,7 +31,10 @@ async def _send_all(cluster: SmallCluster) -> list[tuple[int, int]]:
     """Send the same five batches of two records, and return their errors and offsets."""
     results = []
     for sequence in range(0, _END, 2):
-        batch = an_idempotent_batch(b"a", b"b", sequence=sequence, producer=7_000)
+        records = [Record(delta, START_MS, b"key", b"value") for delta in range(2)]
+        batch = build_batch(
+            records, leader_epoch=-1, producer_id=7_000, producer_epoch=0, base_sequence=sequence
+        )
         data = PartitionProduceData(index=ORDERS.partition, records=bytes(batch))
         topic = TopicProduceData(name=ORDERS.topic, partition_data=[data])
         request = ProduceRequest(acks=1, timeout_ms=5_000, topic_data=[topic])
@@ -87,21 +94,62 @@ def test_a_replica_that_missed_deleted_batches_recognizes_their_retries(
     in_a_cluster(check)
 
 
+async def _diverge_before_deleted_batches(cluster: SmallCluster, count: int) -> SimMachine:
+    """Return a dead broker with `count` records of its own, where the others had the five batches."""
+    former, *others = cluster.brokers
+    routes = [(former.host, other.host) for other in others]
+    cluster.world.network.cut(routes)
+    await cluster.produce(count, acks=1)
+    former.kill()
+    cluster.world.network.restore(routes)
+    await asyncio.sleep(15)
+
+    assert await _send_all(cluster) == _STORED
+    await _delete_before(cluster, _END)
+    return former
+
+
 @pytest.mark.parametrize("diverged", [12, _END], ids=["past the leader's log start", "exactly up to it"])
 def test_a_replica_that_diverged_before_deleted_batches_recognizes_their_retries(diverged: int) -> None:
     async def check(cluster: SmallCluster) -> None:
-        former, *others = cluster.brokers
-        routes = [(former.host, other.host) for other in others]
-        cluster.world.network.cut(routes)
-        await cluster.produce(diverged, acks=1)
-        former.kill()
-        cluster.world.network.restore(routes)
-        await asyncio.sleep(15)
-
-        assert await _send_all(cluster) == _STORED
-        await _delete_before(cluster, _END)
+        former = await _diverge_before_deleted_batches(cluster, diverged)
         await former.start()
 
         await _assert_that_retries_are_recognized_by(former, cluster)
+
+    in_a_cluster(check)
+
+
+def test_a_replica_that_diverged_up_to_the_log_start_joins_the_isr_only_after_emptying_its_log() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        former = await _diverge_before_deleted_batches(cluster, _END)
+        leader = replica_at(cluster.brokers[0]).leader
+        assert leader is not None
+        routes = [(former.host, cluster.brokers[0].host)]
+        cluster.world.network.cut(routes)  # until the broker is unfenced, and so may join
+        await former.start()
+        await asyncio.sleep(5)
+        cluster.world.network.restore(routes)
+
+        await wait_until_async(lambda: former.config.node_id in leader.isr, interval_s=0.01)
+        assert replica_at(former).log.log_start_offset == _END
+
+    in_a_cluster(check)
+
+
+def test_a_replica_that_catches_up_after_compaction_recognizes_retries() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        topic = ConfigResource(ConfigResourceType.TOPIC, ORDERS.topic)
+        await cluster.client.call(alter_configs(topic, {"cleanup.policy": "compact"}, []))
+        leader, follower, _ = cluster.brokers
+        await follower.stop()
+        assert await _send_all(cluster) == _STORED
+
+        log = replica_at(leader).log
+        log.roll(leader.clock.now())
+        await wait_until_async(lambda: len(values(log)) == 1, timeout_s=60)
+        await follower.start()
+
+        await _assert_that_retries_are_recognized_by(follower, cluster)
 
     in_a_cluster(check)

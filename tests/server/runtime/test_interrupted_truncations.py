@@ -80,7 +80,7 @@ def truncate_to_1(follower):
 
 
 def restart_at_2(follower):
-    return follower.partition.restart_at(Offset(2), b"")
+    return follower.partition.restart_at(Offset(2), ())
 
 
 def restart_after_2_to_5(follower):

@@ -116,6 +116,14 @@ def test_a_diverged_log_is_not_emptied_until_the_leader_has_sent_its_producers()
     assert follower.step(diverged, at(60_000)) == [Locate(OffsetSpec.EARLIEST)]
 
 
+def test_a_diverged_log_is_emptied_without_producers_if_a_kafka_leader_denies_the_request() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0, 0))
+    follower.step(LeaderResponse(4, log_start=3, diverging=(0, 2)), at())
+
+    denied = Located(OffsetSpec.EARLIEST, -1, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    assert follower.step(denied, at()) == [TruncateFullyAndStartAt(Offset(3), b"")]
+
+
 @pytest.mark.parametrize(("high_watermark", "has_fetched_before"), [(3, False), (1, True)])
 def test_records_that_the_leader_has_deleted_are_kept_if_they_were_committed_or_compared(
     high_watermark: int, has_fetched_before: bool

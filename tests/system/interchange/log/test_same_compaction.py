@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from ottla.protocol.records.batch import batches
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.records import Record
@@ -14,7 +15,7 @@ from ottla.server.core.log.compaction.cleanable import cleanable
 from ottla.server.core.log.compaction.cleaner import clean
 from ottla.server.core.log.compaction.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
-from tests.server.core.log.a_log import START_MS, at, put, put_marker, run
+from tests.server.core.log.a_log import START_MS, at, put, put_marker, read_all, run
 from tests.system.interchange.log.kafka_log import KafkaLog, describe, load_log, read
 from tests.system.interchange.log.sample_log import write_sample_log
 
@@ -45,9 +46,21 @@ def compact_both(folder: Path, kafka: KafkaLog, since: int, ms: int) -> tuple[Pa
     found = cleanable(log, since, log.log_end_offset, at(ms))
     result, _ = run(clean(found, OffsetMap(), at(ms)))
     assert response == f"cleaned {result.end_offset}"
-    assert read(log) == kafka.ask("read")
+    only_ours = _batches_kept_for_retries(log, result.end_offset)
+    assert [line for line in read(log) if not line.startswith(only_ours)] == kafka.ask("read")
     assert _without_segments(describe(log)) == _without_segments(kafka.ask("describe"))
     return log, result.end_offset
+
+
+def _batches_kept_for_retries(log: PartitionLog, cleaned_end: int) -> tuple[str, ...]:
+    """Return how the lines of the empty batches before each idempotent producer's last one begin."""
+    earlier = {batch.last_offset for producer in log.producers() for batch in producer.batches[:-1]}
+    earlier.discard(cleaned_end - 1)  # Kafka keeps the round's final batch too
+    return tuple(
+        f"batch {header.base_offset} "
+        for _, header in batches(read_all(log))
+        if header.last_offset in earlier and not header.record_count and not header.is_transactional
+    )
 
 
 def _without_segments(lines: list[str]) -> list[str]:

@@ -33,7 +33,7 @@ from ottla.server.core.log.files.segment_files import CLEANED
 from ottla.server.core.log.flusher import Flusher
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.leader_epochs import LeaderEpochs
-from ottla.server.core.log.producers.entry import BatchMetadata
+from ottla.server.core.log.producers.entry import BatchMetadata, ProducerEntry
 from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
 from ottla.server.core.log.producers.snapshots import ProducerSnapshots
 from ottla.server.core.log.producers.state import PendingProducerUpdates, ProducerState
@@ -507,8 +507,18 @@ class PartitionLog(ReadableLog):
         self._producers.roll_back_to(producers)
         return True
 
-    def truncate_fully_and_start_at(self, offset: Offset, now: Now, producers: bytes = b"") -> None:
-        """Remove all records, leaving an empty log at `offset`. `producers` comes from `snapshot_before`."""
+    def prepare_restart(
+        self, offset: Offset, producers: Iterable[ProducerEntry]
+    ) -> DiskSteps[ProducerState | None]:
+        """Return what this log must know about another replica's `producers` to restart at `offset`."""
+        earlier = self._producers.scratch()
+        yield from read_ahead(earlier.load_deleted(producers, offset))
+        return earlier.state if earlier.state.producers else None
+
+    def truncate_fully_and_start_at(
+        self, offset: Offset, now: Now, producers: ProducerState | None = None
+    ) -> None:
+        """Remove all records, leaving an empty log at `offset`. `producers` comes from `prepare_restart`."""
         with self.changes.truncation():
             self._discard(list(self.segments)[::-1], now)
             # Remove the snapshots first, or recovery could take one at `offset` for the new segment's.
@@ -525,7 +535,7 @@ class PartitionLog(ReadableLog):
         with self.changes.truncation():
             self._discard(list(self.segments)[::-1], now)
             self.epochs.reset(prefix.epochs, prefix.start)
-            self._producers.restart_at(prefix.end, prefix.producer_snapshot)
+            self._producers.restart_from(prefix.end, prefix.producer_snapshot)
             # Create the segment last, because a log that didn't know about the open transactions would
             # mishandle their abort markers.
             self.segments.add(self._partition_dir.create_sole_segment(prefix.end, self.config, now))
@@ -740,7 +750,7 @@ class PartitionLog(ReadableLog):
         self._flusher.on_failure = report
 
     def adopt_producers(self, original: ReadableLog) -> None:
-        """Copy `original`'s producer state, which also covers batches that were compacted away."""
+        """Copy `original`'s producer state, which also has the epochs from deleted markers."""
         self._state.adopt(original.producers())
 
     def forget_producers(self, now: Now) -> None:

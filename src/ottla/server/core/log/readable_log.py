@@ -214,6 +214,10 @@ class ReadableLog(ABC):
         """Return the active producers."""
         return list(self._state.producers.values())
 
+    def producer_snapshot(self) -> bytes:
+        """Return the active producers in the format of a snapshot."""
+        return bytes(self._state.snapshot.encode())
+
     def _out_of_range(self, offset: int) -> OffsetOutOfRange:
         bound = (
             f"starting from offset: {self.log_start_offset}"

@@ -92,7 +92,7 @@ class Located(NamedTuple):
     offset: int
     error: ErrorCode = ErrorCode.NONE
     producers: bytes = b""
-    """For EARLIEST, the producer snapshot at `offset`. Apache Kafka doesn't send one."""
+    """For EARLIEST, a snapshot of the leader's producers. Apache Kafka doesn't send one."""
 
 
 class AppendFailed(NamedTuple):
@@ -112,7 +112,7 @@ class TruncateTo(NamedTuple):
 
 
 class TruncateFullyAndStartAt(NamedTuple):
-    """Effect: remove all records, leaving an empty log that starts at `offset` with these producers."""
+    """Effect: restart with an empty log at `offset`, which remembers the producers' earlier batches."""
 
     offset: Offset
     producers: bytes
@@ -143,11 +143,11 @@ class FollowerReplica:
     __slots__ = (
         "_backoff_ms",
         "_committed",
+        "_diverged_before",
         "_has_matched",
         "_is_locating",
         "_is_stopped",
         "_log",
-        "_must_empty",
         "_not_before_ms",
         "epoch",
         "is_truncating",
@@ -175,8 +175,8 @@ class FollowerReplica:
         self._has_matched = False
         """Whether this leader has accepted a fetch, which shows that this log is a prefix of the leader's."""
         self._is_locating = False
-        self._must_empty = False
-        """Whether the log is to be emptied, wherever the leader's log turns out to start."""
+        self._diverged_before: int | None = None
+        """The leader's log start, while we ask for its producers because this log diverged before it."""
         self._is_stopped = False
         self.is_truncating = False
         """Set by the runtime during a background truncation, which suspends fetching."""
@@ -233,7 +233,7 @@ class FollowerReplica:
                     return self._truncate_to_common_offset(*response.diverging, response.log_start)
                 if not self._has_matched and self.high_watermark < response.offset == response.log_start:
                     # The leader has deleted all of our uncommitted records, so it couldn't compare them.
-                    return self._locate(OffsetSpec.EARLIEST, must_empty=True)
+                    return self._locate(OffsetSpec.EARLIEST, diverged_before=response.log_start)
                 self._has_matched = True
                 return self._append(response)
             case ErrorCode.OFFSET_OUT_OF_RANGE:
@@ -271,7 +271,7 @@ class FollowerReplica:
             end = leader_end
 
         if end <= leader_start and self._log.log_start_offset != leader_start:
-            return self._locate(OffsetSpec.EARLIEST, must_empty=True)
+            return self._locate(OffsetSpec.EARLIEST, diverged_before=leader_start)
         return self._truncate(end)
 
     def _truncate(self, offset: int) -> list[Effect]:
@@ -286,10 +286,10 @@ class FollowerReplica:
         self._committed = min(self._committed, start)
         return [TruncateFullyAndStartAt(start, producers)]
 
-    def _locate(self, spec: OffsetSpec, *, must_empty: bool = False) -> list[Effect]:
+    def _locate(self, spec: OffsetSpec, *, diverged_before: int | None = None) -> list[Effect]:
         assert not self._is_locating, "the leader is asked for one offset at a time"
         self._is_locating = True
-        self._must_empty = must_empty
+        self._diverged_before = diverged_before
         return [Locate(spec)]
 
     def _handle_located(self, located: Located, now: Now) -> list[Effect]:
@@ -297,6 +297,9 @@ class FollowerReplica:
         self._is_locating = False
 
         spec, offset, error, producers = located
+        if error is ErrorCode.TOPIC_AUTHORIZATION_FAILED and self._diverged_before is not None:
+            # Apache Kafka can deny this request to a broker that may fetch. It has no producers to send.
+            return self._truncate_fully(self._diverged_before, b"")
         if error is not ErrorCode.NONE:
             return self._back_off(now)
         if spec is OffsetSpec.EARLIEST_LOCAL:
@@ -305,7 +308,8 @@ class FollowerReplica:
         own_end = self._log.log_end_offset
         if spec is OffsetSpec.LATEST:
             return self._truncate(offset) if offset < own_end else self._locate(OffsetSpec.EARLIEST)
-        return self._truncate_fully(offset, producers) if self._must_empty or offset > own_end else []
+        must_empty = self._diverged_before is not None or offset > own_end
+        return self._truncate_fully(offset, producers) if must_empty else []
 
     def _back_off(self, now: Now) -> list[Effect]:
         assert not self._is_locating, "a follower backs off only after its request has ended"

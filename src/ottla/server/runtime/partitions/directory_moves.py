@@ -15,7 +15,7 @@ logs is always a prefix of the other, and startup keeps the longer log.
 import asyncio
 import errno
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
@@ -24,7 +24,7 @@ from ottla.protocol.disk_reserve import writable_bytes
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait, read_when_cached, wait_for
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producers.snapshots import snapshot_before
+from ottla.server.core.log.producers.entry import ProducerEntry
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.throttle import Throttle
 from ottla.server.runtime.loop.clock import Clock
@@ -329,12 +329,12 @@ class _Copy:
                 yield from log.changes.finished()
 
         if (prefix := (yield from read_when_cached(log.cache_only, remote_prefix))) is None:
-            start = log.log_start_offset
-            yield from self._restart_at(start, snapshot_before(log.producers(), start))
+            yield from self._restart_at(log.log_start_offset, log.producers())
         else:
             self._future.restart_after(prefix, self._clock.now())
             yield from self._future.changes.finished()
 
-    def _restart_at(self, offset: Offset, producers: bytes) -> DiskSteps[None]:
-        self._future.truncate_fully_and_start_at(offset, self._clock.now(), producers)
+    def _restart_at(self, offset: Offset, producers: Iterable[ProducerEntry]) -> DiskSteps[None]:
+        earlier = yield from self._future.prepare_restart(offset, producers)
+        self._future.truncate_fully_and_start_at(offset, self._clock.now(), earlier)
         yield from self._future.changes.finished()

@@ -353,5 +353,9 @@ def _record_progress(
     """Tell the leader that the follower has all records below its fetch offset."""
     log = partition.log
     offset = requested.fetch_offset
+    if requested.log_start_offset < offset == log.log_start_offset:
+        # We have deleted the follower's records, so we can't tell whether they have diverged. It must not
+        # join the ISR until it has dropped them too.
+        return
     if log.log_start_offset <= offset <= log.log_end_offset:
         partition.step(Fetched(*follower, offset, requested.log_start_offset), now)

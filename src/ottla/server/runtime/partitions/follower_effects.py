@@ -10,7 +10,8 @@ from ottla.server.core.log.batches.assigned_offsets import OffsetsOutOfOrder, Un
 from ottla.server.core.log.files.disk_waits import PAUSE, DiskSteps
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producers.snapshots import snapshot_before
+from ottla.server.core.log.producers.entry import ProducerEntry
+from ottla.server.core.log.producers.snapshots import SnapshotDamaged, entries_in
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.replication.follower import (
@@ -28,7 +29,7 @@ from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.partitions.partition import Partition
 
 _log = logging.getLogger("kafka.server.ReplicaFetcherThread")
-UNSOUND: Final = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
+UNSOUND: Final = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, SnapshotDamaged, UnexpectedOffset)
 """Errors raised for batches that can't be replicated. They don't affect other logs."""
 
 
@@ -105,7 +106,7 @@ def _remove_records(partition: Partition, effect: Effect) -> DiskSteps[None]:
                 log.log_end_offset,
                 offset,
             )
-            yield from partition.restart_at(offset, producers)
+            yield from partition.restart_at(offset, entries_in(producers) if producers else ())
         case AdvanceLogStart(offset):
             if (start := min(offset, partition.high_watermark)) > log.log_start_offset:
                 partition.advance_log_start(start)
@@ -119,7 +120,7 @@ def append_copied(
     epoch: LeaderEpoch,
     now: Now,
     *,
-    restart_at: Callable[[Offset, bytes], DiskSteps[None]],
+    restart_at: Callable[[Offset, Iterable[ProducerEntry]], DiskSteps[None]],
     advance_start: Callable[[Offset], object],
 ) -> DiskSteps[None]:
     """Append batches from another replica, using the callbacks if the log starts inside the first one.
@@ -137,6 +138,6 @@ def append_copied(
         first_offset = Offset(unexpected.first_offset)
 
     start = log.local_start_offset
-    yield from restart_at(first_offset, snapshot_before(log.producers(), first_offset))
+    yield from restart_at(first_offset, log.producers())
     log.append_as_follower(records, epoch, now)
     advance_start(min(start, log.log_end_offset))

@@ -1,7 +1,7 @@
 """A partition on this broker, with its log, its replica state and the requests waiting on it."""
 
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Final, Protocol
@@ -16,6 +16,7 @@ from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.files.disk_waits import DiskSteps, DiskWait, wait_for
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import Appended, Origin, PartitionLog
+from ottla.server.core.log.producers.entry import ProducerEntry
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.log.step_sizes import StepSizes
 from ottla.server.core.log.truncation import Truncation
@@ -471,13 +472,14 @@ class Partition:
 
         yield from self._settled_as(replica)
 
-    def restart_at(self, offset: Offset, producers: bytes) -> DiskSteps[None]:
-        """Like `truncate_to`, but empty the log, and restart it at `offset` with this producer snapshot."""
+    def restart_at(self, offset: Offset, producers: Iterable[ProducerEntry]) -> DiskSteps[None]:
+        """Like `truncate_to`, but empty the log, and remember the `producers`' batches before `offset`."""
         replica = self.replica
+        earlier = yield from self.log.prepare_restart(offset, producers)
         yield from self._settled_as(replica)
 
         self._host.before_truncation(self, offset)
-        self.log.truncate_fully_and_start_at(offset, self._host.now(), producers)
+        self.log.truncate_fully_and_start_at(offset, self._host.now(), earlier)
         self._host.on_log_truncated(self)
 
         yield from self._settled_as(replica)

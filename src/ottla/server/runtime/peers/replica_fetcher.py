@@ -19,7 +19,14 @@ from ottla.server.core.log.files.disk_waits import DiskSteps
 from ottla.server.core.metadata.brokers import Endpoint
 from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.replication.fetch_session_handler import FetchSessionHandler, Key, PartitionEffects
-from ottla.server.core.replication.follower import FollowerReplica, Locate, Located, OffsetSpec, TruncateTo
+from ottla.server.core.replication.follower import (
+    FollowerReplica,
+    Locate,
+    Located,
+    OffsetSpec,
+    TruncateFullyAndStartAt,
+    TruncateTo,
+)
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.disk_steps import complete_all
 from ottla.server.runtime.loop.fair_share import FairShare
@@ -152,7 +159,7 @@ class ReplicaFetcher:
         truncations: list[PartitionEffects] = []
         others: list[DiskSteps[None]] = []
         for change in decided:
-            if change.effects and isinstance(change.effects[0], TruncateTo):
+            if change.effects and isinstance(change.effects[0], (TruncateTo, TruncateFullyAndStartAt)):
                 truncations.append(change)
             else:
                 others.append(self._carry_out(change, steps))

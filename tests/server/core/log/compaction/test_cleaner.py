@@ -197,14 +197,17 @@ def test_the_empty_last_batch_in_a_round_is_retained_after_other_batches() -> No
     assert [(h.last_offset, h.record_count) for h in headers(log)] == [(0, 1), (1, 0)]
 
 
-def test_the_last_batch_from_an_active_producer_is_retained_even_if_empty() -> None:
+def test_the_last_five_batches_from_an_active_producer_are_retained_even_if_empty() -> None:
     log = a_log(**COMPACT)
-    put_pairs(log, (b"a", b"1"), producer_id=5, producer_epoch=1, base_sequence=0)
-    put_pairs(log, (b"a", b"2"), producer_id=5, producer_epoch=1, base_sequence=1)
-    put_pairs(log, (b"a", b"3"))
+    for sequence in range(6):
+        put_pairs(log, (b"a", b"1"), producer_id=5, producer_epoch=1, base_sequence=sequence)
+    put_pairs(log, (b"a", b"2"))
     compact(rolled(log))
-    assert kept(log) == [(2, b"a", b"3")]
-    assert [(h.last_offset, h.record_count, h.last_sequence) for h in headers(log)] == [(1, 0, 1), (2, 1, -1)]
+    assert kept(log) == [(6, b"a", b"2")]
+    assert [(h.last_offset, h.record_count, h.last_sequence) for h in headers(log)] == [
+        *((offset, 0, offset) for offset in range(1, 6)),
+        (6, 1, -1),
+    ]
 
 
 def test_records_without_a_key_are_removed_and_counted() -> None:

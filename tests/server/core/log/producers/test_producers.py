@@ -13,8 +13,7 @@ from ottla.protocol.records.batch_builder import empty_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.server.core.log.batches.origin import Origin
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producers.entry import BATCHES_KEPT, ProducerEntry
-from ottla.server.core.log.producers.snapshots import snapshot_before
+from ottla.server.core.log.producers.entry import BATCHES_KEPT, BatchMetadata, ProducerEntry
 from ottla.server.core.log.producers.state import ProducerState
 from tests.server.core.log.a_log import (
     NAME,
@@ -29,6 +28,7 @@ from tests.server.core.log.a_log import (
     put_copy,
     put_marker,
     refused,
+    run,
     values,
 )
 from tests.server.core.log.memory_disk import MemoryDisk
@@ -52,26 +52,38 @@ def test_a_duplicate_returns_the_original_offsets_and_is_not_written() -> None:
     assert values(log) == [b"a", b"b", b"c"]
 
 
-@pytest.mark.parametrize("ms", [0, -3 * DAY_MS], ids=["new records", "old records"])
-@pytest.mark.parametrize("is_clean", [True, False], ids=["a shutdown", "a crash"])
-def test_an_emptied_log_recognizes_the_batches_that_its_leader_has_deleted(ms: int, is_clean: bool) -> None:
-    leader, emptied = a_log(), a_log(disk := MemoryDisk())
-    for sequence in range(3):
-        put(leader, an_idempotent_batch(b"x", sequence=sequence, ms=ms))
+def _emptied_at(start: int, leader: PartitionLog, disk: MemoryDisk) -> PartitionLog:
+    log = a_log(disk)
+    earlier = run(log.prepare_restart(Offset(start), leader.producers()))[0]
+    log.truncate_fully_and_start_at(Offset(start), at(), earlier)
+    return log
 
-    emptied.truncate_fully_and_start_at(Offset(2), at(), snapshot_before(leader.producers(), 2))
-    emptied.segments.active.file.set_modified(at().wall_ms)
+
+@pytest.mark.parametrize("is_clean", [True, False], ids=["a shutdown", "a crash"])
+def test_an_emptied_log_recognizes_the_batches_that_its_leader_has_deleted(is_clean: bool) -> None:
+    leader, disk = a_log(), MemoryDisk()
+    for sequence in range(3):
+        put(leader, an_idempotent_batch(b"x", sequence=sequence))
+
+    _emptied_at(2, leader, disk)
     emptied, _ = opened(disk, clean=is_clean, log_start=2, now=at(1_000))
 
-    retries = [put(emptied, an_idempotent_batch(b"x", sequence=sequence, ms=ms)) for sequence in range(3)]
+    retries = [put(emptied, an_idempotent_batch(b"x", sequence=sequence)) for sequence in range(3)]
     assert [(retry.first_offset, retry.duplicate) for retry in retries] == [(0, True), (1, True), (2, False)]
 
 
+def test_an_emptied_log_takes_over_many_producers_in_steps() -> None:
+    producers = [
+        ProducerEntry(each, 0, batches=(BatchMetadata(0, each, 0, START_MS),)) for each in range(5_000)
+    ]
+    assert len(list(a_log().prepare_restart(Offset(5_000), producers))) == 5
+
+
 def test_an_emptied_log_does_not_wait_for_a_transaction_whose_records_were_deleted() -> None:
-    leader, emptied = a_log(), a_log()
+    leader = a_log()
     put(leader, a_transactional_batch(b"x", producer=1, sequence=0))
 
-    emptied.truncate_fully_and_start_at(Offset(1), at(), snapshot_before(leader.producers(), 1))
+    emptied = _emptied_at(1, leader, MemoryDisk())
     put(emptied, an_idempotent_batch(b"y", sequence=0, producer=2))
 
     assert emptied.last_stable_offset(Offset(2)) == 2

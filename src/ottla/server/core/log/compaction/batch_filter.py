@@ -9,7 +9,8 @@ Invariants:
   first round that saw it. A marker's horizon is only set once its transaction's batches are gone.
 - Neither tombstones nor markers expire while a replica is out of sync.
 - An active producer's last batch keeps its header, which holds the sequence number, even if all its records
-  are removed.
+  are removed. So do the four before it, so that a replica that copies them later recognizes their retries.
+  Those of a transaction needn't, because it has ended before it is compacted.
 
 For example, key A has a value at offset 10 and a tombstone at 20. The first round removes the value and sets
 the horizon. A consumer that has already read the value must read the tombstone before the horizon to learn
@@ -37,7 +38,7 @@ from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log.compaction.cleaned_transactions import CleanedTransactions
 from ottla.server.core.log.compaction.offset_map import OffsetMap
 from ottla.server.core.log.config import FOREVER
-from ottla.server.core.log.producers.entry import NO_OFFSET, ProducerEntry
+from ottla.server.core.log.producers.entry import ProducerEntry
 
 _DEFAULT_LEVEL_BYTES_PER_STEP = 32
 """How many bytes of records can be recompressed in one step, at the codec's default level."""
@@ -62,8 +63,8 @@ class BatchFilter:
 
     A record is retained unless there is a later record with the same key. A tombstone is retained until its
     batch's delete horizon, which is set by the first round that reads the batch (KIP-534). An active
-    producer's last batch is always retained, even if it is left empty, to preserve the producer's last
-    sequence number. The round's final batch is also retained, to preserve its last offset.
+    producer's last batches are always retained, even if they are left empty, to preserve their
+    sequence numbers. The round's final batch is also retained, to preserve its last offset.
 
     Tombstones and markers are kept past their horizon while any replica is out of sync, because that replica
     may still hold the deleted or aborted records and would otherwise keep them forever.
@@ -161,11 +162,12 @@ class BatchFilter:
 
         if producer is None:
             return _BatchRetention.DELETE
-        if producer.last_data_offset != NO_OFFSET:
-            is_last = header.last_offset == producer.last_data_offset
+        if producer.batches:
+            recent = producer.batches[-1:] if header.is_transactional else producer.batches
+            is_recent = any(batch.last_offset == header.last_offset for batch in recent)
         else:
-            is_last = header.is_control and header.producer_epoch == producer.epoch
-        return _BatchRetention.RETAIN_EMPTY if is_last else _BatchRetention.DELETE
+            is_recent = header.is_control and header.producer_epoch == producer.epoch
+        return _BatchRetention.RETAIN_EMPTY if is_recent else _BatchRetention.DELETE
 
     def _retained_records(self, data: bytes, header: BatchHeader) -> list[RecordSpan]:
         """Return the records to keep."""

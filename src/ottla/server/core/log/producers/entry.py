@@ -66,6 +66,15 @@ class ProducerEntry(NamedTuple):
     def batches_before(self, offset: int) -> tuple[BatchMetadata, ...]:
         return tuple(batch for batch in self.batches if batch.last_offset < offset)
 
+    def deleted_part(self, start: int) -> "ProducerEntry":
+        """Return what a log that starts at `start` can't learn from its batches, but needs for retries.
+
+        An open transaction is left out, because its marker may have been deleted too.
+        """
+        batches = self.batches_before(start)
+        timestamp = batches[-1].timestamp if batches else NO_TIMESTAMP
+        return ProducerEntry(self.producer_id, self.epoch, last_timestamp=timestamp, batches=batches)
+
     def with_batch(self, epoch: int, batch: BatchMetadata, transaction_start: int) -> "ProducerEntry":
         """Return a copy of this entry with `batch` added, dropping any batches from older epochs."""
         before = self.batches[1 - BATCHES_KEPT :] if epoch == self.epoch else ()

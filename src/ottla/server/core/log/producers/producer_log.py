@@ -3,6 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
+from operator import methodcaller
 from typing import Final
 
 from ottla.server.core.log.files.read_ahead import FileRange, ReadSteps
@@ -93,17 +94,32 @@ class ProducerLog:
             content.update({entry.producer_id: entry for entry in copy.entries})
             self.snapshots.write(copy.offset, content)
 
-    def restart_at(self, offset: int, snapshot: bytes) -> None:
-        """Replace all state with another replica's snapshot at `offset`, which must be valid or b""."""
+    def load_deleted(self, entries: Iterable[ProducerEntry], start: int) -> ReadSteps:
+        """Fill the empty state with the batches before `start`, from another replica's entries.
+
+        The entries may come from any later offset, because a producer that has since written five more
+        batches can't retry those before.
+        """
+        deleted = map(methodcaller("deleted_part", start), entries)  # lazy, also when compiled
+        return self._load(start, deleted, lambda entry: bool(entry.batches))
+
+    def restart_at(self, offset: int, earlier: ProducerState | None) -> None:
+        """Replace all state with `earlier`, if any, because the log is restarting at `offset`."""
         self.state.clear()
         self.copies.clear()
         self.snapshots.remove_all()
         self.snapshot_offset = 0
         self.end_offset = offset
-        if snapshot:
-            self.state.load(decode(snapshot))
-            self.snapshots.adopt(offset, snapshot)
+        if earlier is not None:
+            self.state.roll_back_to(earlier)
+            self.snapshots.adopt(offset, bytes(self.state.snapshot.encode()))
             self.snapshot_offset = offset
+
+    def restart_from(self, offset: int, snapshot: bytes) -> None:
+        """Replace all state with another replica's snapshot at `offset`, which must have been validated."""
+        earlier = self.scratch().state
+        earlier.load(decode(snapshot))
+        self.restart_at(offset, earlier)
 
     def forget_all(self) -> None:
         """Forget all producers, and write an empty snapshot at the log end. Older snapshots are kept."""
@@ -198,7 +214,7 @@ class ProducerLog:
                 self.snapshots.remove(offset)
                 continue
 
-            active = _ActiveProducers(now_ms - self.expiration_ms, segments, begin)
+            active = _ActiveProducers(now_ms - self.expiration_ms, segments)
             yield from self._load(offset, entries, active.includes)
             self.snapshot_offset = offset
             return
@@ -213,18 +229,16 @@ class _ActiveProducers:
     """Recognizes the producers that are in a transaction or may have written after `limit_ms`.
 
     A snapshot only stores record timestamps, which can be much older than the append itself. The segment's
-    modification time is never older than the append, so we check that time too. If the segment has been
-    deleted, the first one stands in for it.
+    modification time is never older than the append, so we check that time too.
     """
 
-    def __init__(self, limit_ms: int, segments: Segments, first_offset: int) -> None:
+    def __init__(self, limit_ms: int, segments: Segments) -> None:
         self._limit_ms = limit_ms
         self._segments = segments
-        self._first_offset = first_offset
         self._modified_ms: dict[Segment, int] = {}
 
     def includes(self, entry: ProducerEntry) -> bool:
-        offset = max(entry.last_data_offset, self._first_offset) if entry.batches else NO_OFFSET
+        offset = entry.last_data_offset
         return (
             entry.transaction_start != NO_OFFSET
             or entry.last_timestamp > self._limit_ms

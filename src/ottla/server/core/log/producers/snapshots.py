@@ -87,7 +87,7 @@ class ProducerSnapshots:
     def read(self, offset: int) -> Iterator[ProducerEntry]:
         """Validate a snapshot, and return an iterator that decodes its entries. Raises SnapshotDamaged."""
         try:
-            return _entries_in(self._partition_dir.disk.read_all(self._partition_dir.file(offset, SNAPSHOT)))
+            return entries_in(self._partition_dir.disk.read_all(self._partition_dir.file(offset, SNAPSHOT)))
         except FileNotFoundError:
             raise SnapshotDamaged(f"there is no snapshot at offset {offset}") from None
 
@@ -156,31 +156,13 @@ class SnapshotContent:
         self._changed.clear()
 
 
-def snapshot_before(producers: Iterable[ProducerEntry], start: int) -> bytes:
-    """Return the snapshot for an empty log that starts at `start`, or b"" if it needs none.
-
-    Such a log must recognize retries of the batches before `start`, although it never receives them.
-    `producers` may come from any later offset: a producer that has since written five more batches can't
-    retry those before. Open transactions are left out, because their markers may have been deleted too.
-    """
-    kept = {
-        entry.producer_id: ProducerEntry(
-            entry.producer_id, entry.epoch, last_timestamp=batches[-1].timestamp, batches=batches
-        )
-        for entry in producers
-        if (batches := entry.batches_before(start))
-    }
-    content = SnapshotContent()
-    content.update(kept)
-    return bytes(content.encode()) if kept else b""
-
-
 def decode(data: bytes) -> list[ProducerEntry]:
     """Parse a snapshot. Raises SnapshotDamaged."""
-    return list(_entries_in(data))
+    return list(entries_in(data))
 
 
-def _entries_in(data: bytes) -> Iterator[ProducerEntry]:
+def entries_in(data: bytes) -> Iterator[ProducerEntry]:
+    """Like `decode`, but parse each entry only when it is needed."""
     if len(data) < _PREFIX.size:
         raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
     version, checksum = _PREFIX.unpack_from(data)

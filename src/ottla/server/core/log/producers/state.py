@@ -186,7 +186,7 @@ class ProducerState:
         """Adopt the entries from another log with the same records, leaving open transactions alone."""
         for entry in entries:
             own = self.producers.get(entry.producer_id) or ProducerEntry(entry.producer_id)
-            if own.transaction_start == entry.transaction_start:
+            if own != entry and own.transaction_start == entry.transaction_start:
                 self._update({entry.producer_id: entry})
 
     def clear(self) -> None:

@@ -11,8 +11,8 @@ if the partition is listed twice; UNSUPPORTED_VERSION if a special timestamp is 
 version; OFFSET_NOT_AVAILABLE until a new leader knows the high watermark; CORRUPT_MESSAGE if the log is
 corrupt; REQUEST_TIMED_OUT if tiered storage is too slow.
 
-Permission: DESCRIBE on the topic. A follower that asks for the producer snapshot at the earliest offset,
-which is Ottla's own field, also needs CLUSTER_ACTION on the cluster.
+Permission: DESCRIBE on the topic. A follower can also ask for the producers, in a field of Ottla's own, and
+then needs CLUSTER_ACTION on the cluster instead.
 """
 
 import logging
@@ -22,7 +22,7 @@ from typing import NamedTuple
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
+from ottla.protocol.records.work import WithJobs, WorkBudget
 from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsPartition,
     ListOffsetsRequest,
@@ -34,8 +34,6 @@ from ottla.protocol.wire.messages.list_offsets_response import (
     ListOffsetsTopicResponse,
 )
 from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
-from ottla.server.core.log.producers.entry import BATCHES_KEPT
-from ottla.server.core.log.producers.snapshots import snapshot_before
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
@@ -95,12 +93,8 @@ def _partitions(
     limits: _Limits,
 ) -> WithJobs[list[ListOffsetsPartitionResponse]]:
     """Return the results for one topic. `named` counts how often each partition was requested."""
-    if not context.authorize_topic(Operation.DESCRIBE, topic.name):
-        return [
-            _error_result(partition, ErrorCode.TOPIC_AUTHORIZATION_FAILED) for partition in topic.partitions
-        ]
-    if request.include_producers and not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
-        return [_error_result(each, ErrorCode.CLUSTER_AUTHORIZATION_FAILED) for each in topic.partitions]
+    if denial := _denial(topic.name, request, context):
+        return [_error_result(partition, denial) for partition in topic.partitions]
 
     results = []
     for requested in {partition.partition_index: partition for partition in topic.partitions}.values():
@@ -109,6 +103,15 @@ def _partitions(
         else:
             results.append((yield from _find_offset(topic.name, requested, context, request, limits)))
     return results
+
+
+def _denial(topic: str, request: ListOffsetsRequest, context: RequestContext) -> ErrorCode | None:
+    if request.include_producers:
+        is_broker = context.authorize(Operation.CLUSTER_ACTION, CLUSTER)
+        return None if is_broker else ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    return (
+        None if context.authorize_topic(Operation.DESCRIBE, topic) else ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    )
 
 
 def _find_offset(
@@ -151,10 +154,6 @@ def _find_offset(
         )
         return _error_result(requested, ErrorCode.CORRUPT_MESSAGE)
 
-    producers = b""
-    if request.include_producers and requested.timestamp == EARLIEST:
-        producers = yield from _producers_before(found.offset, partition, limits.allowance)
-
     if was_leader and partition.leader is None:  # leadership was lost during a long lookup
         return _error_result(requested, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     if (requested.timestamp == LATEST or found.offset < 0) and _end_is_unknown(partition, request):
@@ -169,18 +168,8 @@ def _find_offset(
         offset=found.offset,
         leader_epoch=found.leader_epoch if context.version >= _EPOCHS_FROM else -1,
         has_unreadable_history=request.include_history_check and _has_unreadable_history(partition, context),
-        producers=producers,
+        producers=partition.log.producer_snapshot() if request.include_producers else b"",
     )
-
-
-def _producers_before(start: int, partition: Partition, allowance: WorkBudget) -> WithJobs[bytes]:
-    producers = partition.log.producers()
-
-    def encode(budget: WorkBudget) -> bytes:
-        budget.spend(len(producers) * BATCHES_KEPT)
-        return snapshot_before(producers, start)
-
-    return run_or_offload(allowance, encode)
 
 
 def _has_unreadable_history(partition: Partition, context: RequestContext) -> bool:
