@@ -28,6 +28,7 @@ _SHORTEST_FORMS = {
 _NEED_A_PEER = ("make nightly",)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", [command for command in _COMMANDS if not command.startswith(_NEED_A_PEER)]
 )

@@ -13,11 +13,9 @@ from tests.sim.scenarios.worlds import (
     CONNECT,
     DISKS,
     DOWNTIMES,
-    GROWTH,
     NODE,
     PIPELINE,
     PROGRAM,
-    RECOVERY,
     REQUESTS,
     SECURITY,
     SERVICE,
@@ -25,7 +23,6 @@ from tests.sim.scenarios.worlds import (
     SLOW_STEPS,
     STREAMS,
     SURROUNDINGS,
-    TIERED_DISKS,
     TIERS,
     TRANSACTIONS,
     WORLDS,
@@ -41,17 +38,15 @@ _SHORT_FORM = [
     *((NODE, seed) for seed in (1, 2, 3)),
     *(
         (world, 1)
-        for world in (CLUSTER, DISKS, GROWTH, TRANSACTIONS, SECURITY, SHARES, STREAMS, SURROUNDINGS, CONNECT)
+        for world in (CLUSTER, DISKS, TRANSACTIONS, SECURITY, SHARES, STREAMS, SURROUNDINGS, CONNECT)
     ),
     (BACKUP, 2),
-    *((DOWNTIMES, seed) for seed in range(1, 1 + 8)),  # each ends with another episode
-    (RECOVERY, 1),
+    *((DOWNTIMES, seed) for seed in (1, 2, 3)),
     (SLOW_STEPS, 4),
     (TIERS, 1),
-    (TIERED_DISKS, 2),
     *((REQUESTS, seed) for seed in range(1, 1 + len(KINDS))),
     *((PROGRAM, seed) for seed in (16, 47, 13, 4, 25)),  # one of each kind
-    *((SERVICE, seed) for seed in range(1, 1 + 2 * len(KINDS))),  # two of each kind
+    *((SERVICE, seed) for seed in range(1, 1 + len(KINDS))),  # one of each kind
     *((PIPELINE, seed) for seed in (3, 6, 12, 14, 17, 18)),  # a share group, Streams, a sink, and `latest`
 ]
 _SEED_COUNTS = dict.fromkeys(WORLDS, 2) | {NODE: 15, CLUSTER: 8, PROGRAM: 10, SERVICE: 4 * len(KINDS)}
@@ -78,6 +73,7 @@ def test_all_invariants_hold_in_simulations(world: str, seed: int) -> None:
     _simulate(Run(world, seed))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("world", "seed"), _FAILED_BEFORE)
 def test_a_previously_failing_seed_passes(world: str, seed: int) -> None:
     _simulate(Run(world, seed))

@@ -58,6 +58,7 @@ def test_both_forms_do_exactly_the_same(world: str, seeds: list[int]) -> None:
         assert extra_garbage(wide, interpreted) == {}, replay
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("module", "function", "replacement", "differences"),
     [

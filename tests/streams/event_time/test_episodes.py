@@ -156,6 +156,7 @@ class Episodes:
         return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", blocks(12, quick=4))
 def test_healthy_keys_are_counted_once_and_promptly(seed: int) -> None:
     with_a_node(lambda node: Episodes(seed, node).run(), SHORT_EXPIRY, seed)

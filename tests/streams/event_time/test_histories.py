@@ -27,6 +27,7 @@ def test_results_match_processing_in_timestamp_order(seed: int) -> None:
     run(History(seed))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", blocks(5 * len(IDLE_TOPOLOGIES), quick=len(IDLE_TOPOLOGIES)))
 def test_a_result_held_until_the_idle_timeout_is_not_late_for_the_next_window(seed: int) -> None:
     run(History(seed, IDLE_TOPOLOGIES))

@@ -52,6 +52,7 @@ def test_a_killed_application_counts_each_record_once(
     asyncio.run(work())
 
 
+@pytest.mark.slow
 def test_a_frozen_process_commits_nothing_that_others_have_processed(bootstrap: str, tmp_path: Path) -> None:
     """The first process continues when it has lost its tasks, the second when the other one has run them."""
 

@@ -36,7 +36,8 @@ def state(admin: Admin) -> list[object]:
     ]
 
 
-@pytest.mark.parametrize("is_static", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("is_static", [False, True])
 def test_apache_kafka_resumes_from_its_backup(is_static: bool, tmp_path: Path) -> None:
     with (
         apache_kafka(tmp_path / "old", static_voter=is_static) as old,

@@ -58,7 +58,8 @@ def variables(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     return {"OTTLA_RESTORE_URL": url, "OTTLA_RESTORE_AT": time, **_KEY}
 
 
-@pytest.mark.parametrize("quorum", ["static", pytest.param("dynamic", marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("quorum", ["static", "dynamic"])
 def test_a_node_restores_only_on_first_startup(
     tmp_path: Path, variables: dict[str, str], quorum: str
 ) -> None:

@@ -9,6 +9,7 @@ from ottla.testing import broker
 from tests.system.backup.commands import ottla
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("period", ["30d", "forever"])
 def test_a_second_full_copy_needs_a_choice_but_is_made_anyway(tmp_path: Path, period: str) -> None:
     url = tmp_path / "backup"

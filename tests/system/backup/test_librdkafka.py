@@ -31,7 +31,8 @@ def commit_without_pause(bootstrap: str, name: str, acknowledged: list[bytes], s
             return
 
 
-@pytest.mark.parametrize(("producers", "points"), [(3, 2), pytest.param(12, 8, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize(("producers", "points"), [(3, 2), (12, 8)])
 def test_a_restore_point_contains_only_whole_transactions_with_no_gaps(
     producers: int, points: int, tmp_path: Path
 ) -> None:

@@ -121,6 +121,7 @@ def test_the_registry_exits_with_a_message_and_no_traceback(node: OttlaNode) -> 
     assert "was restored from a backup" in output.splitlines()[-1]
 
 
+@pytest.mark.slow
 def test_one_command_resumes_sinks_without_skipping_or_overwriting_records(tmp_path: Path) -> None:
     common = {
         "topics": "vitals",

@@ -20,7 +20,8 @@ def state_of(worker: WorkerProcess, name: str) -> str | None:
     return body["connector"]["state"] if status == 200 else None
 
 
-@pytest.mark.parametrize("support", ["enabled", pytest.param("disabled", marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("support", ["enabled", "disabled"])
 def test_distributed_ottla_and_java_workers_can_take_over_from_each_other(
     support: str, tmp_path: Path, kafka: Kafka
 ) -> None:

@@ -51,6 +51,7 @@ def test_a_rejected_certificate_is_logged_but_a_port_check_is_not(
     assert caplog.text.count("TLS handshake") == 2
 
 
+@pytest.mark.slow
 def test_the_worker_exports_the_expiry_time_and_follows_a_renewal(
     source: type[Source], tmp_path: Path, kafka: Kafka
 ) -> None:

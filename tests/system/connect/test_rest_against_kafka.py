@@ -10,6 +10,7 @@ import pytest
 from tests.system.connect.rest_recording import DIFFERENCES, load, record, save
 
 
+@pytest.mark.slow
 def test_our_responses_match_kafka_except_for_the_listed_differences(tmp_path: Path) -> None:
     ours, kafka = record(tmp_path, is_apache=False), load()
     for difference in DIFFERENCES:

@@ -167,6 +167,7 @@ def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]
         yield running
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", SOURCES)
 def test_each_logical_type_arrives_in_a_column_of_that_type(
     deployment: Deployment, database: Database, source: str

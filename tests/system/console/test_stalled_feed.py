@@ -20,6 +20,7 @@ from tests.system.monitoring.prometheus import watching
 pytestmark = [pytest.mark.needs("chromium"), pytest.mark.needs("prometheus")]
 
 
+@pytest.mark.slow
 def test_an_operator_unblocks_a_feed_from_the_console(page: Page, tmp_path: Path) -> None:
     messages = [admission(number) for number in range(3)]
     rejected = {messages[1]}

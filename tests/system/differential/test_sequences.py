@@ -47,6 +47,7 @@ def check_results(directory: Path, programs: Sequence[Program], apache: Collecti
             )
 
 
+@pytest.mark.slow
 def test_short_programs_produce_the_predicted_results(tmp_path: Path) -> None:
     programs = [aborts_and_commits_in_turns("turns"), random_program(1, 120), random_program(2, 120)]
     check_results(tmp_path, programs)

@@ -42,6 +42,7 @@ def test_the_example_uses_only_the_public_api() -> None:
     }
 
 
+@pytest.mark.slow
 def test_the_hospital_survives_the_kill_everything_button_and_stops_on_ctrl_c(tmp_path: Path) -> None:
     with running_hospital(tmp_path) as hospital:
         wait_until(lambda: hospital.state()["check"]["state"], equals="green", timeout_s=200, interval_s=0.5)

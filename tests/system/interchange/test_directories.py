@@ -110,6 +110,7 @@ def compact_groups(ours: OttlaNode, tool: Tool) -> None:
     wait_until(both_are_clean, "compacted logs")
 
 
+@pytest.mark.slow
 def test_a_directory_from_a_killed_kafka_node_moves_to_ottla_and_back(
     kafka: ApacheKafka, tool: Tool, tmp_path: Path
 ) -> None:

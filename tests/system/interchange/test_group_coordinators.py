@@ -65,6 +65,7 @@ def cluster(tmp_path: Path) -> Iterator[OurCluster]:
         yield cluster
 
 
+@pytest.mark.slow
 def test_groups_move_from_ottla_to_apache_kafka_and_back(cluster: OurCluster) -> None:
     move_groups(cluster, OURS, APACHE)
     cluster.start_stopped()

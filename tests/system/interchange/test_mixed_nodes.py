@@ -63,6 +63,7 @@ def tool(node: ApacheKafka, name: str, *arguments: str, stdin: str = "") -> str:
     return done.stdout
 
 
+@pytest.mark.slow
 @each_release
 def test_a_kafka_broker_works_with_an_ottla_controller(broker: ApacheKafka) -> None:
     tool(broker, "TopicCommand", "--create", "--topic", "t", "--partitions", "2")

@@ -86,6 +86,7 @@ def cluster(tmp_path: Path) -> Iterator[MixedCluster]:
         running.ottla.kill()
 
 
+@pytest.mark.slow
 def test_replicas_stay_in_sync_without_an_unauthenticated_listener(cluster: MixedCluster) -> None:
     cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1:2,2:1")
     cluster.run("kafka-console-producer", "--topic", "t", "--request-required-acks", "all", stdin="a\nb\n")

@@ -35,6 +35,7 @@ PROPERTIES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("coordinator", "leader"), [(OURS, APACHE), (APACHE, OURS)], ids=["ours", "apache"])
 def test_record_locks_survive_a_coordinator_failover(tmp_path: Path, coordinator: int, leader: int) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2, apache={APACHE}, properties=PROPERTIES) as cluster:

@@ -86,6 +86,7 @@ def new_trial(amazon: Amazon, directory: Path, behaviour: Behaviour) -> Trial:
     return Trial(amazon, directory, behaviour.topic, writing, reading)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("user", _USERS)
 @pytest.mark.parametrize("name", BEHAVIOURS)
 def test_the_records_survive_or_the_error_names_its_cause(name, user, amazon, tmp_path) -> None:

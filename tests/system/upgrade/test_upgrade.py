@@ -40,6 +40,7 @@ def shut_down(site: Site) -> None:
     site.cluster.nodes[1].stop()
 
 
+@pytest.mark.slow
 def test_everything_opens_after_a_clean_shutdown(tmp_path: Path) -> None:
     with upgrading(tmp_path) as site:
         shut_down(site)

@@ -108,6 +108,7 @@ def skip_recovery(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(FileQueue, "recover", lambda *_: [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "habit"),
     [

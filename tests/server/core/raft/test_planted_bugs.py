@@ -116,6 +116,7 @@ BUGS = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS, ids=str)
 def test_a_planted_bug_is_found(bug: PlantedBug) -> None:
     assert bug.is_found(run_three)

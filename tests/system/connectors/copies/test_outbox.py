@@ -224,6 +224,7 @@ async def judge(outbox: Outbox, stage: Stage, limit: Limit) -> None:
     await outbox.compare()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delivery", ["at_least_once", "exactly_once"])
 @pytest.mark.parametrize(("stage", "limit"), CASES)
 def test_each_event_arrives_in_order(

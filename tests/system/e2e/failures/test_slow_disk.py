@@ -77,6 +77,7 @@ def longest_pause_s(node: Served, work: Callable[[], None]) -> float:
     return max(pauses)
 
 
+@pytest.mark.slow
 def test_expiring_hundreds_of_segments_does_not_delay_producers(tmp_path: Path) -> None:
     with node_on_disk(tmp_path) as node:
         node.create("old", internal_segment_bytes="200")

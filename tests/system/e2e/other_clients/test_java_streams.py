@@ -126,6 +126,7 @@ def test_a_joining_process_warms_up_a_task_before_taking_it_over(node: OttlaNode
             expect_counts(node, dict.fromkeys(words.split(), b"2"))
 
 
+@pytest.mark.slow
 def test_an_application_moves_from_java_to_python_and_back_with_its_windows(
     node: OttlaNode, tmp_path: Path
 ) -> None:

@@ -53,6 +53,7 @@ def test_two_concurrent_commands_install_only_once(clone: Path) -> None:
     assert "Error" not in output
 
 
+@pytest.mark.slow
 def test_an_environment_built_with_another_python_is_replaced(clone: Path) -> None:
     make(clone)
     (clone / ".venv/bin/python").unlink()

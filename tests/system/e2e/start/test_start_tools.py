@@ -91,6 +91,7 @@ def test_a_node_started_without_a_properties_file_reports_no_properties() -> Non
     assert properties_of(RunningNode(12, "--port 0")) is None
 
 
+@pytest.mark.slow
 @pytest.mark.needs("kafka")
 @pytest.mark.parametrize(
     "arguments",

@@ -21,6 +21,7 @@ from tests.system.interchange.raft.metadata_files import log_batches
 pytestmark = pytest.mark.needs("kafka")
 
 
+@pytest.mark.slow
 def test_an_ottla_controller_joins_a_kafka_quorum_and_is_removed(tmp_path: Path) -> None:
     asyncio.run(asyncio.wait_for(_join(tmp_path), 120))
 

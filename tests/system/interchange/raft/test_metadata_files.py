@@ -31,6 +31,7 @@ def stopped_node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPa
     return node
 
 
+@pytest.mark.slow
 def test_kafka_log_batches_are_rebuilt_byte_for_byte(stopped_node: ApacheKafka) -> None:
     batches = log_batches(stopped_node.data)
     assert len(batches) > 3

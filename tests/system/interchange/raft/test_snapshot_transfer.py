@@ -24,6 +24,7 @@ from tests.system.interchange.raft.test_mixed_quorum import controller
 pytestmark = pytest.mark.needs("kafka")
 
 
+@pytest.mark.slow
 def test_an_ottla_observer_fetches_a_snapshot_from_kafka(tmp_path: Path) -> None:
     asyncio.run(asyncio.wait_for(_observe(tmp_path), 120))
 

@@ -19,13 +19,14 @@ def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[KafkaNodes]:
     nodes.kill()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "ending"),
     [
         ("apache", "killed"),
-        pytest.param("apache", "stopped", marks=pytest.mark.slow),
-        pytest.param("ottla", "killed", marks=pytest.mark.slow),
-        pytest.param("ottla", "stopped", marks=pytest.mark.slow),
+        ("apache", "stopped"),
+        ("ottla", "killed"),
+        ("ottla", "stopped"),
     ],
 )
 def test_transactions_continue_after_a_move_to_the_other_system_and_back(
