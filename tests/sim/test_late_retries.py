@@ -17,6 +17,7 @@ from ottla.protocol.wire.messages.produce_request import (
 from ottla.server.core.log.producers.entry import BATCHES_KEPT
 from ottla.sim.machine import SimMachine
 from tests.server.core.log.a_log import START_MS, values
+from tests.sim.one_node import fetch_request
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
 from tests.support.waiting import wait_until_async
 
@@ -133,6 +134,21 @@ def test_a_replica_that_diverged_up_to_the_log_start_joins_the_isr_only_after_em
 
         await wait_until_async(lambda: former.config.node_id in leader.isr, interval_s=0.01)
         assert replica_at(former).log.log_start_offset == _END
+
+    in_a_cluster(check)
+
+
+def test_a_leader_repeats_its_log_start_to_a_follower_that_still_has_the_deleted_records() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        former = await _diverge_before_deleted_batches(cluster, _END)
+        request = fetch_request(_END, replica_id=former.config.node_id, session_epoch=0)
+        request.topics[0].partitions[0].log_start_offset = 0
+
+        for _ in range(3):
+            response = await cluster.ask(cluster.brokers[0], request, _BY_NAME_VERSION)
+            assert [topic.partitions[0].log_start_offset for topic in response.responses] == [_END]
+            request.session_id, request.topics = response.session_id, []
+            request.session_epoch += 1
 
     in_a_cluster(check)
 

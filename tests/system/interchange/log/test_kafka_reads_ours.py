@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from ottla.cli.kafka.dump_log.producer_dump import dump_producers
 from ottla.protocol.ids import Offset
 from ottla.server.core.log.files.checkpoints import PARTITION_METADATA, partition_metadata
 from tests.server.core.log.a_log import START_MS, at
@@ -60,6 +61,20 @@ def test_kafka_reads_the_same_log_after_ottla_truncated_it(tmp_path: Path, kafka
     assert kafka.ask("read") == read(log)
 
 
+def test_both_tools_print_each_producers_last_batch_from_a_snapshot(
+    tmp_path: Path, kafka: KafkaLog, capsys: pytest.CaptureFixture[str]
+) -> None:
+    log = write_sample_log(folder := tmp_path / "orders-0")
+    log.close(at())
+    assert any(len(entry.batches) > 1 for entry in log.producers())
+    snapshot = folder / f"{log.log_end_offset:020d}.snapshot"
+
+    dump_producers(str(snapshot))
+
+    theirs = [line for line in kafka.ask("dump", snapshot) if line.startswith("producerId")]
+    assert capsys.readouterr().out.splitlines() == theirs
+
+
 def test_dump_log_finds_no_errors_in_any_file(tmp_path: Path, kafka: KafkaLog) -> None:
     folder = tmp_path / "orders-0"
     log = write_sample_log(folder)
@@ -104,7 +119,6 @@ def test_dump_log_reads_indexes_snapshots_and_aborted_transactions(tmp_path: Pat
         f"lastStableOffset: {a.last_stable_offset}"
         for a in log.segments.aborted_transactions(0, log.log_end_offset)
     ]
-    assert any(len(entry.batches) > 1 for entry in log.producers()), "Kafka must skip the earlier batches"
     output = kafka.ask("dump", folder / f"{log.log_end_offset:020d}.snapshot")
     assert sorted(line.split()[1] for line in output if line.startswith("producerId")) == [
         "41",

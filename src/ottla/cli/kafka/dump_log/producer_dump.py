@@ -28,7 +28,7 @@ def dump_producers(path: str) -> None:
             f"lastTimestamp: {entry.last_timestamp}"
         )
         if entry.batches:
-            batch = entry.batches[0]
+            batch = entry.batches[-1]
             line += (
                 f" firstSequence: {batch.first_sequence} lastSequence: {batch.last_sequence} "
                 f"lastOffset: {batch.last_offset} offsetDelta: {batch.offset_delta} "

@@ -12,7 +12,7 @@ Invariants:
   further ahead. It never covers diverged records either, even while they are waiting to be removed.
 - If the logs diverge at or before the leader's log start offset, the follower discards all of its records. It
   does the same if they may have diverged there, and the leader can no longer tell.
-- A follower empties its log only once it has the leader's record of the producers' deleted batches. It could
+- Before it restarts at the leader's log start, the follower asks for the producers' deleted batches. It could
   otherwise be elected, and store a retry of such a batch again.
 
 For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader, so the follower truncates to

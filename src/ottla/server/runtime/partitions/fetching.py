@@ -28,7 +28,12 @@ from ottla.server.core.replication.fetch_plan import (
     read_end,
     rejected_read_result,
 )
-from ottla.server.core.replication.fetch_sessions import FetchResult, FetchSession, RequestedPartition
+from ottla.server.core.replication.fetch_sessions import (
+    UNKNOWN,
+    FetchResult,
+    FetchSession,
+    RequestedPartition,
+)
 from ottla.server.core.replication.leader import Fetched
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.state_machine.now import Now
@@ -355,7 +360,8 @@ def _record_progress(
     offset = requested.fetch_offset
     if requested.log_start_offset < offset == log.log_start_offset:
         # We have deleted the follower's records, so we can't tell whether they have diverged. It must not
-        # join the ISR until it has dropped them too.
+        # join the ISR until it has dropped them too, so repeat our log start until then.
+        requested.sent_log_start = UNKNOWN
         return
     if log.log_start_offset <= offset <= log.log_end_offset:
         partition.step(Fetched(*follower, offset, requested.log_start_offset), now)
