@@ -7,7 +7,7 @@ from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.admin.topics import create_topic
-from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS
+from ottla.server.core.log.producers.state import PRODUCER_EXPIRATION_MS
 from ottla.server.core.metadata.configs import ALL_BROKERS
 from ottla.sim.checkers.whole_node import partitions_of
 from tests.backup.site import ADDRESS, VITALS, Site, on_site

@@ -5,7 +5,7 @@ promotion truncates each log where its restore point starts to differ, and saves
 next `open` puts the tails back, which lets a promotion be repeated with a different restore point.
 """
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 
@@ -29,6 +29,7 @@ from ottla.protocol.records.batch import read_any_header
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producers.state import PRODUCER_EXPIRATION_MS
 from ottla.server.runtime.partitions.closing import close_logs
 
 _RELEASE_INTERVAL_MS = 600_000
@@ -160,7 +161,7 @@ class StagedLogs:
         if abs(current.wall_ms - self._released_ms) >= _RELEASE_INTERVAL_MS:
             self._released_ms = current.wall_ms
             for log in self._open.values():
-                log.remove_expired_producers(current)
+                deque(log.remove_expired_producers(current, PRODUCER_EXPIRATION_MS), maxlen=0)
                 log.release_indexes()
 
     async def complete(self, cluster: NewCluster) -> None:

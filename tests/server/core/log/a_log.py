@@ -23,6 +23,7 @@ from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk
 NAME = TopicPartition("orders", 0)
 FOLDER = "/data/orders-0"
 START_MS = 1_700_000_000_000
+DAY_MS = 24 * 60 * 60 * 1000
 T = TypeVar("T")
 
 
@@ -35,6 +36,11 @@ def a_log(disk: Disk | None = None, now: Now | None = None, **config: Any) -> Pa
     return PartitionLog.create(
         disk or MemoryDisk(), FOLDER, NAME, LogConfig(**config), entropy=CountingEntropy(), now=now or at()
     )
+
+
+def check_expiry(log: PartitionLog, ms: int) -> None:
+    """Run the periodic check that removes producers after an idle day."""
+    list(log.remove_expired_producers(at(ms), DAY_MS))
 
 
 def run(steps: Generator[Any, None, T]) -> tuple[T, list[Any]]:

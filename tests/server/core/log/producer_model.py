@@ -8,8 +8,16 @@ from typing import Literal, NamedTuple
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch import set_base_offset, set_leader_epoch
 from ottla.protocol.records.control import build_end_transaction
-from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS
-from tests.server.core.log.a_log import START_MS, a_batch, a_log, an_idempotent_batch, at, opened
+from tests.server.core.log.a_log import (
+    DAY_MS,
+    START_MS,
+    a_batch,
+    a_log,
+    an_idempotent_batch,
+    at,
+    check_expiry,
+    opened,
+)
 from tests.server.core.log.memory_disk import MemoryDisk
 from tests.support.seeded import must
 
@@ -193,9 +201,9 @@ class History:
         self._restarted_end = len(self._batches)
 
     def _expire_producers(self) -> None:
-        self._log.remove_expired_producers(at(self._ms))
-        self._ms += PRODUCER_EXPIRATION_MS
-        self._log.remove_expired_producers(at(self._ms))
+        check_expiry(self._log, self._ms)
+        self._ms += DAY_MS
+        check_expiry(self._log, self._ms)
         self._expired_end = len(self._batches)
 
     def _check_producers(self, replay: _Replay) -> None:

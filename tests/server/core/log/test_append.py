@@ -27,6 +27,7 @@ from tests.server.core.log.a_log import (
     a_log,
     an_idempotent_batch,
     at,
+    check_expiry,
     code,
     contents,
     headers,
@@ -291,7 +292,7 @@ def test_a_retried_batch_without_a_max_timestamp_is_stored_once() -> None:
     log = a_log()
     for _ in range(2):
         put(log, without_largest_timestamp(an_idempotent_batch(b"a", sequence=0)))
-        log.remove_expired_producers(at())
+        check_expiry(log, 0)
     assert values(log) == [b"a"]
 
 

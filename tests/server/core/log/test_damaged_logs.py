@@ -53,4 +53,4 @@ def test_a_missing_snapshot_is_not_rebuilt_from_a_corrupt_segment() -> None:
     log, _ = opened(disk, clean=True, recovery_point=2)
     disk.files[log.segments.first.file.path][MAGIC_AT] = 10
     with pytest.raises(CorruptBatch):
-        log.prefix_before(1, at())
+        log.prefix_before(1)

@@ -8,14 +8,15 @@ from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
 from ottla.server.core.log.batches.assigned_offsets import UnexpectedOffset
-from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS
 from tests.server.core.log.a_log import (
+    DAY_MS,
     FOLDER,
     a_batch,
     a_log,
     a_transactional_batch,
     an_idempotent_batch,
     at,
+    check_expiry,
     contents,
     headers,
     newest_record,
@@ -218,10 +219,10 @@ def test_the_transaction_of_an_expired_producer_reopens_only_if_its_marker_is_tr
         log.roll(at())
     put_marker(log, producer=1, committed=True)
     assert log.last_stable_offset(Offset(2)) == 2
-    log.remove_expired_producers(at())
-    log.remove_expired_producers(at(PRODUCER_EXPIRATION_MS))
+    check_expiry(log, 0)
+    check_expiry(log, DAY_MS)
     put(log, a_batch(b"unreplicated"))
 
-    log.truncate_to(Offset(offset), at(PRODUCER_EXPIRATION_MS))
+    log.truncate_to(Offset(offset), at(DAY_MS))
 
     assert log.last_stable_offset(Offset(offset)) == stable

@@ -36,7 +36,7 @@ def fill(log: PartitionLog, count: int = _BATCHES) -> PartitionLog:
 
 def truncate(log: PartitionLog, offset: int) -> int:
     """Truncate the log as a broker does, and return the number of pauses."""
-    truncation, pauses = run(log.prepare_truncation(Offset(offset), at()))
+    truncation, pauses = run(log.prepare_truncation(Offset(offset)))
     log.truncate(truncation, at())
     return len(pauses)
 
@@ -63,7 +63,7 @@ def test_a_deep_truncation_pauses_every_few_hundred_batches() -> None:
 def test_the_log_does_not_change_while_a_truncation_is_prepared() -> None:
     log = fill(a_log())
 
-    for _ in log.prepare_truncation(Offset(_BATCHES // 2), at()):
+    for _ in log.prepare_truncation(Offset(_BATCHES // 2)):
         assert (log.log_end_offset, last_sequence(log)) == (_BATCHES, _BATCHES - 1)
 
 
@@ -238,7 +238,7 @@ def test_a_log_without_producers_is_truncated_after_a_single_pause() -> None:
     for _ in range(500):
         put(log, a_batch(b"x"))
 
-    truncation, pauses = run(log.prepare_truncation(Offset(499), at(), has_producers=False))
+    truncation, pauses = run(log.prepare_truncation(Offset(499), has_producers=False))
     log.truncate(truncation, at())
 
     assert (len(pauses), log.log_end_offset) == (1, 499)
@@ -249,9 +249,9 @@ def test_the_replay_starts_again_if_a_segment_is_deleted_in_between() -> None:
     log = fill(a_log(), 5)
     log.roll(at())
     fill(log, 500)
-    _, undisturbed = run(log.prepare_truncation(Offset(504), at()))
+    _, undisturbed = run(log.prepare_truncation(Offset(504)))
 
-    steps = log.prepare_truncation(Offset(504), at())
+    steps = log.prepare_truncation(Offset(504))
     next(steps)
     log.advance_log_start(Offset(5))
     assert log.delete_expired(at(), Offset(5))
@@ -318,7 +318,7 @@ def test_a_truncation_never_reads_from_a_cold_disk_on_the_event_loop(is_corrupt:
         log.segments.first.file.write(1_000, bytes(100))
 
     def steps() -> DiskSteps[None]:
-        log.truncate((yield from log.prepare_truncation(Offset(90), at())), at())
+        log.truncate((yield from log.prepare_truncation(Offset(90))), at())
 
     disk.evict()
     for wait in steps():
@@ -336,7 +336,7 @@ def test_a_shallow_truncation_loads_only_a_small_part_of_the_segment() -> None:
     fill(log, 2)
     disk.evict()
 
-    disk.run_steps(log.prepare_truncation(Offset(1_001), at()))
+    disk.run_steps(log.prepare_truncation(Offset(1_001)))
 
     assert disk.cached is not None
     assert len(disk.cached[log.segments.active.file.path]) < log.size / 4

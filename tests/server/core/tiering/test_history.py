@@ -202,7 +202,7 @@ def test_a_replica_that_resumes_after_the_tiered_segments_restores_open_transact
     put(leader, a_transactional_batch(b"x", producer=7))
     leader.roll(at())
     disk = MemoryDisk()
-    a_log(disk, remote_storage_enable=True).restart_after(leader.prefix_before(1, at()), at())
+    a_log(disk, remote_storage_enable=True).restart_after(leader.prefix_before(1), at())
     follower, _ = opened(disk, remote_storage_enable=True)
     assert (follower.log_start_offset, follower.log_end_offset, follower.first_unstable_offset) == (0, 1, 0)
 

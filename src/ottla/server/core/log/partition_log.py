@@ -5,7 +5,7 @@ reads a clock: callers pass in `now`, and the high watermark where it matters.
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ottla.host.ports import Disk, Entropy
@@ -34,7 +34,7 @@ from ottla.server.core.log.flusher import Flusher
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.producers.entry import BatchMetadata, ProducerEntry
-from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
+from ottla.server.core.log.producers.producer_log import ProducerLog
 from ottla.server.core.log.producers.snapshots import ProducerSnapshots
 from ottla.server.core.log.producers.state import PendingProducerUpdates, ProducerState
 from ottla.server.core.log.readable_log import ReadableLog
@@ -146,7 +146,6 @@ class PartitionLog(ReadableLog):
         *,
         entropy: Entropy,
         now: Now,
-        producer_expiration_ms: int = PRODUCER_EXPIRATION_MS,
     ) -> "PartitionLog":
         """Create an empty log in `directory`, which must be empty."""
         disk.make_dir(directory)
@@ -161,9 +160,7 @@ class PartitionLog(ReadableLog):
             config,
             segments=segments,
             epochs=LeaderEpochs(disk, f"{directory}/{EPOCHS_FILE}"),
-            producers=ProducerLog(
-                ProducerState(partition), ProducerSnapshots(partition_dir), producer_expiration_ms
-            ),
+            producers=ProducerLog(ProducerState(partition), ProducerSnapshots(partition_dir)),
             log_start_offset=0,
             log_end_offset=0,
             recovery_point=0,
@@ -437,12 +434,7 @@ class PartitionLog(ReadableLog):
                     segment.release_indexes()
 
     def prepare_truncation(
-        self,
-        offset: Offset,
-        now: Now,
-        *,
-        has_producers: bool = True,
-        step_sizes: StepSizes = DEFAULT_STEP_SIZES,
+        self, offset: Offset, *, has_producers: bool = True, step_sizes: StepSizes = DEFAULT_STEP_SIZES
     ) -> DiskSteps[Truncation]:
         """Do the slow part of a truncation in steps, without changing the log (`truncation.py`).
 
@@ -453,7 +445,7 @@ class PartitionLog(ReadableLog):
             truncation = Truncation(
                 self.segments, self._producers, offset, has_producers=has_producers, step_sizes=step_sizes
             )
-            for wait in read_ahead(truncation.steps(now.wall_ms)):
+            for wait in read_ahead(truncation.steps()):
                 yield wait
                 if truncation.is_stale:
                     break
@@ -475,7 +467,7 @@ class PartitionLog(ReadableLog):
         Raises OSError, or CorruptBatch if the remaining records are corrupt.
         """
         truncation = Truncation(self.segments, self._producers, offset, has_producers=True)
-        deque(truncation.steps(now.wall_ms), maxlen=0)
+        deque(truncation.steps(), maxlen=0)
 
         has_removed = self.truncate(truncation, now)
         if (damage := truncation.producers.damage) is not None:
@@ -552,10 +544,10 @@ class PartitionLog(ReadableLog):
         if error is None:
             self._start_on_disk = None
 
-    def prefix_before(self, segment_base: int, now: Now) -> RemotePrefix:
+    def prefix_before(self, segment_base: int) -> RemotePrefix:
         """Describe the records before a local segment. Raises ColdRead, CorruptBatch or OSError."""
         start = self.log_start_offset
-        snapshot = self._producers.snapshot_at(self.segments, segment_base, now.wall_ms)
+        snapshot = self._producers.snapshot_at(self.segments, segment_base)
         return RemotePrefix(start, Offset(segment_base), self.epochs.between(start, segment_base), snapshot)
 
     def advance_log_start(self, offset: Offset) -> bool:
@@ -762,13 +754,8 @@ class PartitionLog(ReadableLog):
         """Record an unknown producer's batch. Return the sequence number that it must start with."""
         return self._state.record_first_attempt(header, now.wall_ms)
 
-    def remove_expired_producers(self, now: Now) -> None:
-        self._state.remove_expired(now.wall_ms, self._producers.expiration_ms)
-
-    def set_producer_expiration(self, expiration_ms: int) -> None:
-        """Set the time after which inactive producers are removed (`producer.id.expiration.ms`)."""
-        assert expiration_ms > 0, "a producer does not expire at the time of its append"
-        self._producers.expiration_ms = expiration_ms
+    def remove_expired_producers(self, now: Now, expiration_ms: int) -> Iterator[None]:
+        return self._state.remove_expired(now.wall_ms, expiration_ms)
 
     def update_config(self, config: LogConfig) -> None:
         assert not self.is_deleted, "a deleted log is not used"

@@ -69,7 +69,7 @@ class Truncation:
         """Whether the segments have changed, in which case neither `steps` nor its result may be used."""
         return self._segments.version != self._version
 
-    def steps(self, now_ms: int) -> ReadSteps:
+    def steps(self) -> ReadSteps:
         """Replay the producers, and find the new end of the file.
 
         Raises OSError, or CorruptBatch if the offset's position can't be found because the data just before
@@ -89,7 +89,7 @@ class Truncation:
         elif copy is not None:
             yield from self.producers.replay_from_copy(copy, segment, offset)
         else:
-            yield from self.producers.replay(self._segments, log_start=offset, end=offset, now_ms=now_ms)
+            yield from self.producers.replay(self._segments, log_start=offset, end=offset)
 
         if self.producers.damage is not None:
             yield from self._repair_producers()

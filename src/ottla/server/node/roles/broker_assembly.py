@@ -600,16 +600,7 @@ def _upkeep(
         backoff_ms=values.number("log.cleaner.backoff.ms"),
         buffer_bytes=values.number("log.cleaner.dedupe.buffer.size"),
     )
-
-    def apply_config(values: BrokerValues) -> None:
-        cleaner.backoff_ms = values.number("log.cleaner.backoff.ms")
-        cleaner.buffer_bytes = values.number("log.cleaner.dedupe.buffer.size")
-        rate = "log.cleaner.io.max.bytes.per.second"  # parsing the default would slow down startup
-        cleaner.bytes_per_s = values.ratio(rate) if values.is_given(rate) else float("inf")
-        logs.set_producer_expiration(values.number("producer.id.expiration.ms"))
-
-    follow(apply_config)
-    return Upkeep(
+    upkeep = Upkeep(
         partitions,
         logs,
         cleaner if values.flag("log.cleaner.enable") else None,
@@ -618,3 +609,13 @@ def _upkeep(
         resources.deadlines,
         resources.tasks,
     )
+
+    def apply_config(values: BrokerValues) -> None:
+        cleaner.backoff_ms = values.number("log.cleaner.backoff.ms")
+        cleaner.buffer_bytes = values.number("log.cleaner.dedupe.buffer.size")
+        rate = "log.cleaner.io.max.bytes.per.second"  # parsing the default would slow down startup
+        cleaner.bytes_per_s = values.ratio(rate) if values.is_given(rate) else float("inf")
+        upkeep.producer_expiration_ms = values.number("producer.id.expiration.ms")
+
+    follow(apply_config)
+    return upkeep

@@ -322,7 +322,7 @@ class _Copy:
             has_prefix = log.log_start_offset < log.local_start_offset and not log.is_deleted
             if not has_prefix or log.changes.is_truncating:  # after a truncation, the caller restarts again
                 return None
-            return log.prefix_before(log.local_start_offset, self._clock.now())
+            return log.prefix_before(log.local_start_offset)
 
         if log.changes.is_truncating:  # the producer snapshot may not have been written yet
             with suppress(OSError):  # the log reports any failure itself

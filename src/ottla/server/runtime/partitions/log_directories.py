@@ -217,10 +217,6 @@ class LogDirectories:
     def all(self) -> Sequence[LogDirectory]:
         return self._directories
 
-    def set_producer_expiration(self, expiration_ms: int) -> None:
-        for directory in self._directories:
-            directory.set_producer_expiration(expiration_ms)
-
     def checkpoint_steps(self) -> Iterator[None]:
         for directory in self._directories:
             yield from directory.checkpoint_steps()

@@ -47,7 +47,6 @@ from ottla.server.core.log.loading.loading import (
     open_log,
 )
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.closing import close_logs
@@ -89,7 +88,6 @@ class LogDirectory:
         self._on_failure = on_failure
         self.path = path
         self.directory_id = directory_id
-        self._producer_expiration_ms = PRODUCER_EXPIRATION_MS
         self._config_of = config_of
 
         self._logs: dict[TopicPartition, PartitionLog] = {}
@@ -166,7 +164,6 @@ class LogDirectory:
                 log_start_offset=starts.get(partition, 0),
                 recovery_point=recovery_points.get(partition, 0),
                 high_watermark=high_watermarks.get(partition, 0),
-                producer_expiration_ms=self._producer_expiration_ms,
             )
             self._logs[partition] = yield from _log_steps(partition, loading)
 
@@ -278,7 +275,6 @@ class LogDirectory:
             self._config_of(partition.topic),
             entropy=self._entropy,
             now=now,
-            producer_expiration_ms=self._producer_expiration_ms,
         )
         log.use_workers()
         return log
@@ -406,12 +402,6 @@ class LogDirectory:
     def set_cleaned_offset(self, partition: TopicPartition, offset: int) -> None:
         self._cleaned_offsets[partition] = offset
         self._files[CLEANED_OFFSETS].write_later(dict(self._cleaned_offsets))
-
-    def set_producer_expiration(self, expiration_ms: int) -> None:
-        """Set the time after which inactive producers are removed (`producer.id.expiration.ms`)."""
-        self._producer_expiration_ms = expiration_ms
-        for log in self._logs.values():
-            log.set_producer_expiration(expiration_ms)
 
     def update_high_watermarks(self, offsets: Iterable[tuple[PartitionLog, int]]) -> None:
         """Set the high watermarks for the next checkpoint, ignoring logs in other directories."""

@@ -487,7 +487,7 @@ class Partition:
     def _prepare_truncation(self, offset: Offset) -> DiskSteps[Truncation]:
         """Prepare to truncate the log, checking after each step that the truncation is still wanted."""
         replica = self.replica
-        steps = self.log.prepare_truncation(offset, self._host.now(), step_sizes=self._host.step_sizes)
+        steps = self.log.prepare_truncation(offset, step_sizes=self._host.step_sizes)
         while True:
             try:
                 yield next(steps)

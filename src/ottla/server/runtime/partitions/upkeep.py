@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from typing import Any
 
+from ottla.server.core.log.producers.state import PRODUCER_EXPIRATION_MS
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.disk_steps import complete
@@ -60,6 +61,7 @@ class Upkeep:
         self._tasks = tasks
         self._running: dict[asyncio.Task[None], None] = {}
         self._is_over = False
+        self.producer_expiration_ms = PRODUCER_EXPIRATION_MS
 
     def start(self) -> None:
         """Write the first checkpoint and start all periodic work.
@@ -147,7 +149,8 @@ class Upkeep:
             partition.wake()  # fetch sessions must send the new log start offset
 
     async def _expire_producers(self, partition: Partition) -> None:
-        partition.log.remove_expired_producers(self._clock.now())
+        for _ in partition.log.remove_expired_producers(self._clock.now(), self.producer_expiration_ms):
+            await asyncio.sleep(0)
 
     async def _flush(self, partition: Partition) -> None:
         partition.log.flush_if_due(self._clock.now())

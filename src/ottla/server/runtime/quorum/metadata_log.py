@@ -93,7 +93,7 @@ class MetadataLog:
         self._log.sync_later(done)
 
     def truncate_to(self, offset: int) -> DiskSteps[None]:
-        truncation = yield from self._log.prepare_truncation(Offset(offset), self._now(), has_producers=False)
+        truncation = yield from self._log.prepare_truncation(Offset(offset), has_producers=False)
         self._log.truncate(truncation, self._now())
         yield from self._log.changes.finished()
 

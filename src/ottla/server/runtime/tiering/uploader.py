@@ -83,7 +83,7 @@ class Uploader:
     def _describe(self, log: PartitionLog, closed: ClosedSegment) -> tuple[RemoteSegmentMetadata, Indexes]:
         self._check(log, closed)
         segment, end_offset = closed
-        prefix = log.prefix_before(end_offset, self._tier.clock.now())
+        prefix = log.prefix_before(end_offset)
         indexes = Indexes(
             offset=_content(segment.index.file),
             timestamp=_content(segment.time_index.file),

@@ -336,15 +336,6 @@ def test_orphaned_snapshots_are_removed_except_the_latest_clean_shutdown_snapsho
     assert disk.exists(f"{FOLDER}/{end:020d}.snapshot")
 
 
-def test_expired_producers_are_not_loaded() -> None:
-    disk = MemoryDisk()
-    log = a_log(disk)
-    put(log, an_idempotent_batch(b"a", sequence=0))
-    log.close(at())
-    again, _ = opened(disk, clean=True, now=at(DAY_MS))
-    assert again.producers() == []
-
-
 def test_a_duplicate_is_detected_after_a_restart() -> None:
     disk = MemoryDisk()
     put(a_log(disk), an_idempotent_batch(b"a", b"b", sequence=0))

@@ -6,7 +6,7 @@ from ottla.protocol.records.batch import HEADER_SIZE, read_header
 from ottla.protocol.records.batch_builder import assemble
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.loading.recovery import SegmentOverflow, recover_segment
-from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
+from ottla.server.core.log.producers.producer_log import ProducerLog
 from ottla.server.core.log.producers.snapshots import ProducerSnapshots
 from ottla.server.core.log.producers.state import ProducerState
 from ottla.server.core.log.segments.partition_directory import PartitionDirectory
@@ -19,7 +19,7 @@ from tests.server.core.log.slow_disk import SlowDisk
 def recover(disk: SlowDisk, segment: Segment) -> int:
     """Recover a log's first segment, and return the number of pauses."""
     snapshots = ProducerSnapshots(PartitionDirectory(disk, FOLDER, CountingEntropy()))
-    producers = ProducerLog(ProducerState(NAME), snapshots, PRODUCER_EXPIRATION_MS)
+    producers = ProducerLog(ProducerState(NAME), snapshots)
     return len(list(recover_segment(segment, producers, LeaderEpochs(disk, f"{FOLDER}/epochs"))))
 
 

@@ -8,8 +8,17 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch import read_header
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS
-from tests.server.core.log.a_log import a_batch, a_log, an_idempotent_batch, at, code, put, values
+from tests.server.core.log.a_log import (
+    DAY_MS,
+    a_batch,
+    a_log,
+    an_idempotent_batch,
+    at,
+    check_expiry,
+    code,
+    put,
+    values,
+)
 
 
 def attempt(log: PartitionLog, sequence: int, epoch: int = 0, ms: int = 0) -> int:
@@ -57,9 +66,9 @@ def test_an_attempt_expires_like_a_producer_even_if_it_is_repeated() -> None:
     attempt(log, 0)
     attempt(log, 0, ms=1)
 
-    log.remove_expired_producers(at(PRODUCER_EXPIRATION_MS - 1))
+    check_expiry(log, DAY_MS - 1)
     assert attempt(log, 1) == 0
-    log.remove_expired_producers(at(PRODUCER_EXPIRATION_MS))
+    check_expiry(log, DAY_MS)
     assert attempt(log, 1) == 1
 
 

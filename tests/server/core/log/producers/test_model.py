@@ -24,11 +24,11 @@ def test_the_producer_state_equals_a_full_replay_after_every_event(block: int) -
 def the_replay_is_skipped_when_all_producers_have_expired(patch: pytest.MonkeyPatch) -> None:
     steps = Truncation.steps
 
-    def skipping_steps(self: Truncation, now_ms: int) -> ReadSteps:
+    def skipping_steps(self: Truncation) -> ReadSteps:
         with pytest.MonkeyPatch.context() as replay_patch:
             if not self._current.state.producers:
                 replay_patch.setattr(SegmentReplay, "steps", lambda *_: iter(()))
-            yield from steps(self, now_ms)
+            yield from steps(self)
 
     patch.setattr(Truncation, "steps", skipping_steps)
 

@@ -1,7 +1,5 @@
 """Idempotent producers: duplicates, gaps and fenced epochs are detected (KIP-98)."""
 
-import pickle
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -34,7 +32,6 @@ from tests.server.core.log.a_log import (
 from tests.server.core.log.memory_disk import MemoryDisk
 
 LAST = 0x7FFFFFFF
-DAY_MS = 24 * 60 * 60 * 1000
 
 
 def the_producer(log: PartitionLog, producer: int = 1) -> ProducerEntry:
@@ -170,38 +167,6 @@ def test_producers_are_independent() -> None:
     assert [entry.producer_id for entry in log.producers()] == [1, 2, 3]
 
 
-@pytest.mark.parametrize("timestamp_ms", [0, -3 * DAY_MS, 60_000])
-def test_an_inactive_producer_expires_after_one_day_of_broker_time(timestamp_ms: int) -> None:
-    log = a_log()
-    put(log, an_idempotent_batch(b"a", sequence=0, ms=timestamp_ms))
-    log.remove_expired_producers(at())
-    log.remove_expired_producers(at(DAY_MS - 1))
-    assert len(log.producers()) == 1
-    log.remove_expired_producers(at(DAY_MS))
-    assert log.producers() == []
-    put(log, an_idempotent_batch(b"b", sequence=9))
-
-
-def test_a_producer_with_an_open_transaction_does_not_expire() -> None:
-    log = a_log()
-    put(log, a_transactional_batch(b"a", producer=1))
-    log.remove_expired_producers(at())
-    log.remove_expired_producers(at(DAY_MS))
-    assert len(log.producers()) == 1
-
-
-@pytest.mark.parametrize(("downtime_ms", "is_known"), [(1_000, True), (DAY_MS, False)])
-def test_a_producer_with_old_timestamps_expires_by_segment_age_after_a_restart(
-    downtime_ms: int, is_known: bool
-) -> None:
-    log = a_log(disk := MemoryDisk())
-    put(log, an_idempotent_batch(b"a", sequence=0, ms=-3 * DAY_MS))
-    log.close(at())
-    log.segments.active.file.set_modified(at().wall_ms)
-    log, _ = opened(disk, clean=True, now=at(downtime_ms))
-    assert put(log, an_idempotent_batch(b"a", sequence=0, ms=-3 * DAY_MS)).duplicate == is_known
-
-
 @settings(deadline=None)
 @given(st.lists(st.tuples(st.integers(0, 3), st.booleans()), max_size=40))
 def test_producer_sequences_never_have_gaps_or_duplicates(
@@ -268,15 +233,3 @@ def test_entries_from_another_log_are_adopted_only_if_they_agree_about_the_open_
         2: ProducerEntry(2, transaction_start=6),
         3: no_transaction,
     }
-
-
-def test_producers_that_a_truncation_removed_leave_nothing_in_memory() -> None:
-    state = ProducerState(NAME)
-    empty_size = len(pickle.dumps(state))
-    state.load(map(ProducerEntry, range(100)))
-    state.remove_expired(0, DAY_MS)
-
-    state.roll_back_to(ProducerState(NAME))
-    state.remove_expired(0, DAY_MS)
-
-    assert len(pickle.dumps(state)) < 2 * empty_size

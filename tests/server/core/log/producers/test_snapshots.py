@@ -6,7 +6,7 @@ from ottla.protocol.ids import Offset
 from ottla.protocol.records.crc32c import crc32c
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producers.snapshots import SnapshotDamaged, decode
-from tests.server.core.log.a_log import FOLDER, a_batch, a_log, at, opened, put
+from tests.server.core.log.a_log import DAY_MS, FOLDER, a_batch, a_log, at, check_expiry, opened, put
 from tests.server.core.log.memory_disk import MemoryDisk
 
 COUNTS = pytest.mark.parametrize("count", [4, 1_200], ids=["few", "many"])
@@ -44,10 +44,9 @@ def test_a_snapshot_contains_the_last_five_batches_from_each_producer(count: int
 def test_a_snapshot_omits_expired_producers(count: int) -> None:
     log = a_log(disk := MemoryDisk())
     write(log, range(count))
-    log.remove_expired_producers(at())
+    check_expiry(log, 0)
     write(log, range(2), sequence=1, ms=1_000)
-    log.set_producer_expiration(500)
-    log.remove_expired_producers(at(1_000))
+    check_expiry(log, DAY_MS)
     assert snapshot_of(log, disk) == {0: 1, 1: 1}
 
 
@@ -87,7 +86,7 @@ def test_a_deleted_snapshot_is_rebuilt_when_a_follower_needs_it() -> None:
     disk.remove(f"{FOLDER}/{2:020}.snapshot")
 
     log, _ = opened(disk, clean=True, recovery_point=4)
-    entries = decode(log.prefix_before(2, at()).producer_snapshot)
+    entries = decode(log.prefix_before(2).producer_snapshot)
     assert {entry.producer_id: entry.last_sequence for entry in entries} == {0: 0, 1: 0}
 
 

@@ -30,7 +30,7 @@ from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
 from ottla.server.core.log.loading.leftovers import clear_leftovers
 from ottla.server.core.log.loading.recovery import recover_segment
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.producers.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
+from ottla.server.core.log.producers.producer_log import ProducerLog
 from ottla.server.core.log.producers.snapshots import ProducerSnapshots
 from ottla.server.core.log.producers.state import ProducerState
 from ottla.server.core.log.segments.partition_directory import PartitionDirectory
@@ -96,7 +96,6 @@ def open_log(
     recovery_point: int = 0,
     high_watermark: int = 0,
     has_gaps: bool = True,
-    producer_expiration_ms: int = PRODUCER_EXPIRATION_MS,
 ) -> LoadingSteps:
     """Open the log in `directory` and return it, yielding a LoadingStep or None after each short step.
 
@@ -121,7 +120,6 @@ def open_log(
         recovery_point=recovery_point,
         high_watermark=high_watermark,
         has_gaps=has_gaps,
-        expiration_ms=producer_expiration_ms,
     )
     return (yield from loader.run())
 
@@ -142,7 +140,6 @@ class _LogLoader:
         recovery_point: int,
         high_watermark: int,
         has_gaps: bool,
-        expiration_ms: int,
     ) -> None:
         self._partition_dir = partition_dir
         self._names = names
@@ -162,9 +159,7 @@ class _LogLoader:
         self._segments = Segments()
         self._epochs = LeaderEpochs(partition_dir.disk, f"{partition_dir.path}/{EPOCHS_FILE}")
         self._snapshots = ProducerSnapshots(partition_dir)
-        self._producers = ProducerLog(
-            ProducerState(partition, high_watermark), self._snapshots, expiration_ms
-        )
+        self._producers = ProducerLog(ProducerState(partition, high_watermark), self._snapshots)
         """The producer state for the part of the log that has been read so far."""
 
     def run(self) -> LoadingSteps:
@@ -269,11 +264,7 @@ class _LogLoader:
         existing = set(self._names)
         # This producer state is only used to rebuild indexes. Later snapshots are kept, because they cover
         # batches that compaction has since removed.
-        producers = ProducerLog(
-            ProducerState(self._partition, high_watermark=_OFFSET_MAX),
-            self._snapshots,
-            self._producers.expiration_ms,
-        )
+        producers = ProducerLog(ProducerState(self._partition, high_watermark=_OFFSET_MAX), self._snapshots)
 
         for name in self._names:
             base = offset_of(name)
@@ -321,7 +312,7 @@ class _LogLoader:
         disk.sync_dir(self._partition_dir.path)
 
         segment = self._partition_dir.open_segment(base, self._config, self._now)
-        for _ in producers.replay(self._segments, self._log_start, base, self._now.wall_ms):
+        for _ in producers.replay(self._segments, self._log_start, base):
             yield None
         if lost := (yield from recover_segment(segment, producers, self._epochs)):
             yield TruncatedSegment(base, lost, segment.next_offset())
@@ -367,9 +358,7 @@ class _LogLoader:
 
     def _recover_segment(self, segment: Segment) -> Generator[None, None, int]:
         """Rebuild the producer state as of the segment's start, then call `recover_segment`."""
-        yield from self._producers.rebuild(
-            self._segments, self._log_start, segment.base_offset, self._now.wall_ms
-        )
+        yield from self._producers.rebuild(self._segments, self._log_start, segment.base_offset)
         following = self._segments.higher(segment.base_offset)
         next_base = None if following is None else following.base_offset
         lost = yield from recover_segment(segment, self._producers, self._epochs, next_base)
@@ -388,7 +377,7 @@ class _LogLoader:
             start = end
             offsets = sorted({self._segments.active.base_offset, end})
         for offset in offsets:
-            yield from self._producers.rebuild(self._segments, start, offset, self._now.wall_ms)
+            yield from self._producers.rebuild(self._segments, start, offset)
 
     def _restart_empty(self, end: int) -> Generator[LoadingStep, None, None]:
         """Empty the log and restart it at the checkpointed start offset, which is beyond the log's `end`."""

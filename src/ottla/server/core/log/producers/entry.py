@@ -37,7 +37,8 @@ class ProducerEntry(NamedTuple):
     """A producer's epoch, last batches (oldest first) and open transaction.
 
     `transaction_start` is the open transaction's first offset, or NO_OFFSET if there is none.
-    `coordinator_epoch` comes from the most recent transaction marker.
+    `coordinator_epoch` comes from the most recent transaction marker. `idle_since_ms` is a time on the
+    broker's clock after which the producer has appended nothing, or NO_TIMESTAMP if none is known yet.
     """
 
     producer_id: int
@@ -46,6 +47,7 @@ class ProducerEntry(NamedTuple):
     last_timestamp: int = NO_TIMESTAMP
     transaction_start: int = NO_OFFSET
     batches: tuple[BatchMetadata, ...] = ()
+    idle_since_ms: int = NO_TIMESTAMP
 
     @property
     def last_sequence(self) -> int:
@@ -79,10 +81,12 @@ class ProducerEntry(NamedTuple):
         """Return a copy of this entry with `batch` added, dropping any batches from older epochs."""
         before = self.batches[1 - BATCHES_KEPT :] if epoch == self.epoch else ()
         batches = (*before, batch)
-        fields = self.producer_id, epoch, self.coordinator_epoch, batch.timestamp, transaction_start, batches
+        timestamp, start = batch.timestamp, transaction_start
+        fields = self.producer_id, epoch, self.coordinator_epoch, timestamp, start, batches, NO_TIMESTAMP
         return _new(ProducerEntry, fields)
 
     def with_marker(self, epoch: int, coordinator_epoch: int, timestamp: int) -> "ProducerEntry":
         """Return a copy of this entry with a transaction marker applied."""
         before = self.batches if epoch == self.epoch else ()
-        return _new(ProducerEntry, (self.producer_id, epoch, coordinator_epoch, timestamp, NO_OFFSET, before))
+        fields = self.producer_id, epoch, coordinator_epoch, timestamp, NO_OFFSET, before, NO_TIMESTAMP
+        return _new(ProducerEntry, fields)

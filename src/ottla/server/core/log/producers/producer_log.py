@@ -8,7 +8,7 @@ from typing import Final
 
 from ottla.server.core.log.files.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.producers.copies import ProducerCopies, ProducerCopy
-from ottla.server.core.log.producers.entry import NO_OFFSET, ProducerEntry
+from ottla.server.core.log.producers.entry import ProducerEntry
 from ottla.server.core.log.producers.replay import SegmentReplay
 from ottla.server.core.log.producers.snapshots import (
     ProducerSnapshots,
@@ -16,15 +16,12 @@ from ottla.server.core.log.producers.snapshots import (
     SnapshotDamaged,
     decode,
 )
-from ottla.server.core.log.producers.state import PendingProducerUpdates, ProducerState
+from ottla.server.core.log.producers.state import PRODUCERS_PER_STEP, PendingProducerUpdates, ProducerState
 from ottla.server.core.log.segments.segment import Segment
 from ottla.server.core.log.segments.segments import Segments
 from ottla.server.core.log.segments.transaction_index import AbortedTransaction
 from ottla.server.core.log.step_sizes import DEFAULT_STEP_SIZES, StepSizes
 
-PRODUCER_EXPIRATION_MS: Final = 24 * 60 * 60 * 1000
-"""Kafka's default for `producer.id.expiration.ms`."""
-_PRODUCERS_PER_STEP: Final = 1000
 _OFFSET_MAX: Final = 2**63 - 1
 
 
@@ -32,16 +29,11 @@ class ProducerLog:
     """A log's producer state. `state` reflects every batch below `end_offset`."""
 
     def __init__(
-        self,
-        state: ProducerState,
-        snapshots: ProducerSnapshots,
-        expiration_ms: int,
-        step_sizes: StepSizes = DEFAULT_STEP_SIZES,
+        self, state: ProducerState, snapshots: ProducerSnapshots, step_sizes: StepSizes = DEFAULT_STEP_SIZES
     ) -> None:
         self.state = state
         self.snapshots = snapshots
         self.copies = ProducerCopies()
-        self.expiration_ms = expiration_ms
         self._batches_per_step = step_sizes.replayed_batches
         self.end_offset = 0
         self.snapshot_offset = 0
@@ -51,7 +43,7 @@ class ProducerLog:
     def scratch(self, step_sizes: StepSizes = DEFAULT_STEP_SIZES) -> "ProducerLog":
         """Return an empty state for a separate replay. It doesn't track unreplicated transactions."""
         state = ProducerState(self.state.partition, high_watermark=_OFFSET_MAX)
-        return ProducerLog(state, self.snapshots, self.expiration_ms, step_sizes)
+        return ProducerLog(state, self.snapshots, step_sizes)
 
     def appended(self, staged: PendingProducerUpdates, segment: Segment) -> None:
         """Apply `staged` after a write to `segment`, and add aborted transactions to the segment's index."""
@@ -129,18 +121,18 @@ class ProducerLog:
         self.snapshots.adopt(self.end_offset, bytes(self.state.snapshot.encode()))
         self.snapshot_offset = self.end_offset
 
-    def snapshot_at(self, segments: Segments, offset: int, now_ms: int) -> bytes:
+    def snapshot_at(self, segments: Segments, offset: int) -> bytes:
         """Return the snapshot at the start of a segment. Raises ColdRead, CorruptBatch or OSError."""
         if offset not in self.snapshots.offsets:  # the file was deleted externally
             earlier = self.scratch()
-            deque(earlier.replay(segments, segments.first.base_offset, offset, now_ms), maxlen=0)
+            deque(earlier.replay(segments, segments.first.base_offset, offset), maxlen=0)
             self.snapshots.write(offset, earlier.state.snapshot)
         return self.snapshots.content(offset)
 
-    def rebuild(self, segments: Segments, log_start: int, end: int, now_ms: int) -> Iterator[None]:
+    def rebuild(self, segments: Segments, log_start: int, end: int) -> Iterator[None]:
         """Call `replay`, then replace any snapshots after `end` with a snapshot of the new state."""
         self._remove_snapshots_after(end)
-        for _ in self.replay(segments, log_start, end, now_ms):
+        for _ in self.replay(segments, log_start, end):
             yield
         self.take_snapshot()
 
@@ -158,13 +150,13 @@ class ProducerLog:
         for offset in [offset for offset in self.snapshots.offsets if offset > end]:
             self.snapshots.remove(offset)
 
-    def replay(self, segments: Segments, log_start: int, end: int, now_ms: int) -> ReadSteps:
+    def replay(self, segments: Segments, log_start: int, end: int) -> ReadSteps:
         """Rebuild the state as of offset `end` from a snapshot and the batches that follow it.
 
         Batches below `log_start` are replayed too, so that a restart doesn't change the state. Corruption is
         skipped if the whole segment is below `log_start`. Corruption anywhere else raises CorruptBatch.
         """
-        yield from self._load_snapshot(segments, end, now_ms)
+        yield from self._load_snapshot(segments, end)
 
         if end > self.end_offset:
             must_be_intact = segments.between(log_start, end) if end > log_start else []
@@ -191,12 +183,12 @@ class ProducerLog:
     ) -> ReadSteps:
         """Fill the empty state with the producers as of `offset`, optionally filtered by `keeps`."""
         remaining = iter(entries)
-        while part := list(islice(remaining, _PRODUCERS_PER_STEP)):
+        while part := list(islice(remaining, PRODUCERS_PER_STEP)):
             self.state.load(filter(keeps, part))
             yield None
         self.end_offset = offset
 
-    def _load_snapshot(self, segments: Segments, end: int, now_ms: int) -> ReadSteps:
+    def _load_snapshot(self, segments: Segments, end: int) -> ReadSteps:
         """Load the latest usable snapshot at or below `end`, unless the current state is as recent."""
         begin = segments.first.base_offset if len(segments) else end
         usable = [offset for offset in self.snapshots.offsets if begin <= offset <= end]
@@ -214,8 +206,7 @@ class ProducerLog:
                 self.snapshots.remove(offset)
                 continue
 
-            active = _ActiveProducers(now_ms - self.expiration_ms, segments)
-            yield from self._load(offset, entries, active.includes)
+            yield from self._load(offset, entries)
             self.snapshot_offset = offset
             return
 
@@ -223,29 +214,3 @@ class ProducerLog:
         # The corruption may have hidden markers, and a transaction left open would block consumers forever.
         self.state.clear()
         self.damage = str(damage)
-
-
-class _ActiveProducers:
-    """Recognizes the producers that are in a transaction or may have written after `limit_ms`.
-
-    A snapshot only stores record timestamps, which can be much older than the append itself. The segment's
-    modification time is never older than the append, so we check that time too.
-    """
-
-    def __init__(self, limit_ms: int, segments: Segments) -> None:
-        self._limit_ms = limit_ms
-        self._segments = segments
-        self._modified_ms: dict[Segment, int] = {}
-
-    def includes(self, entry: ProducerEntry) -> bool:
-        offset = entry.last_data_offset
-        return (
-            entry.transaction_start != NO_OFFSET
-            or entry.last_timestamp > self._limit_ms
-            or any(map(self._is_recent, self._segments.between(offset, offset + 1)))
-        )
-
-    def _is_recent(self, segment: Segment) -> bool:
-        if segment not in self._modified_ms:
-            self._modified_ms[segment] = segment.file.modified_ms() or self._limit_ms
-        return self._modified_ms[segment] > self._limit_ms

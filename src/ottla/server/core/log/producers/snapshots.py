@@ -7,6 +7,11 @@ Kafka's format holds only each producer's last batch, although a client can have
 an earlier one would be refused as out of order, and Java's producer would then write it again in a new epoch.
 We therefore add the earlier batches after Kafka's entries. Kafka includes those bytes in the checksum, and
 otherwise ignores them.
+
+Kafka also judges a producer's age by its records' timestamps, which a client can choose freely. We add the
+time since which each producer has been idle. A producer without that time counts as idle since the snapshot
+was written. Starting its day again at every load wouldn't work, because nothing would expire on a broker that
+restarts daily.
 """
 
 from bisect import insort
@@ -27,8 +32,9 @@ _ENTRIES_AT = _PREFIX.size + 4  # entries follow the entry count
 _ENTRY = Struct(">qhiqiqiq")
 """The on-disk layout of a `ProducerEntry`. Writing an entry through the generated class takes five times as
 long."""
-_EARLIER_BATCH = Struct(">qiqiq")
-"""A producer id and a `BatchMetadata`. These are in the order of the entries, and then oldest first."""
+_EXTRA = Struct(">qiqiq")
+"""A producer id and a `BatchMetadata`, in the order of the entries. A producer's earlier batches come oldest
+first. One with NO_OFFSET may follow, whose timestamp is `idle_since_ms`."""
 _UNENCODED_MAX = 500
 _NO_BATCH = BatchMetadata(NO_SEQUENCE, NO_OFFSET, 0, NO_TIMESTAMP)
 
@@ -86,8 +92,10 @@ class ProducerSnapshots:
 
     def read(self, offset: int) -> Iterator[ProducerEntry]:
         """Validate a snapshot, and return an iterator that decodes its entries. Raises SnapshotDamaged."""
+        disk = self._partition_dir.disk
+        path = self._partition_dir.file(offset, SNAPSHOT)
         try:
-            return entries_in(self._partition_dir.disk.read_all(self._partition_dir.file(offset, SNAPSHOT)))
+            return entries_in(disk.read_all(path), disk.file(path).modified_ms() or NO_TIMESTAMP)
         except FileNotFoundError:
             raise SnapshotDamaged(f"there is no snapshot at offset {offset}") from None
 
@@ -114,11 +122,11 @@ class SnapshotContent:
     Encoding 200,000 producers at once when a segment rolls would block the node for a fifth of a second.
     """
 
-    __slots__ = ("_changed", "_earlier_batches", "_encoded")
+    __slots__ = ("_changed", "_encoded", "_extras")
 
     def __init__(self) -> None:
         self._encoded: dict[int, bytes] = {}
-        self._earlier_batches: dict[int, bytes] = {}
+        self._extras: dict[int, bytes] = {}
         """Has the same keys as `_encoded`, in the same order."""
         self._changed: dict[int, ProducerEntry] = {}
         """Entries that haven't been encoded yet. Encoding is deferred so that a busy producer's entry is
@@ -132,27 +140,29 @@ class SnapshotContent:
 
     def remove(self, producer_id: int) -> None:
         self._encoded.pop(producer_id, None)
-        self._earlier_batches.pop(producer_id, None)
+        self._extras.pop(producer_id, None)
         self._changed.pop(producer_id, None)
 
     def encode(self) -> bytearray:
         """Return the snapshot file's contents."""
         self._encode_changed()
         data = bytearray(_PREFIX.size) + len(self._encoded).to_bytes(4, "big")
-        for encoded in chain(self._encoded.values(), self._earlier_batches.values()):
+        for encoded in chain(self._encoded.values(), self._extras.values()):
             data += encoded
         _PREFIX.pack_into(data, 0, _VERSION, crc32c(memoryview(data)[_PREFIX.size :]))
         return data
 
     def _encode_changed(self) -> None:
-        for producer_id, epoch, coordinator_epoch, timestamp, start, batches in self._changed.values():
+        for entry in self._changed.values():
+            producer_id, epoch, coordinator_epoch, timestamp, start, batches, idle_ms = entry
             sequence, offset, delta, _ = batches[-1] if batches else _NO_BATCH
             self._encoded[producer_id] = _ENTRY.pack(
                 producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, start
             )
-            self._earlier_batches[producer_id] = b"".join(
-                [_EARLIER_BATCH.pack(producer_id, *batch) for batch in batches[:-1]]
-            )
+            extras = [_EXTRA.pack(producer_id, *batch) for batch in batches[:-1]]
+            if idle_ms != NO_TIMESTAMP:
+                extras.append(_EXTRA.pack(producer_id, NO_SEQUENCE, NO_OFFSET, 0, idle_ms))
+            self._extras[producer_id] = b"".join(extras)
         self._changed.clear()
 
 
@@ -161,7 +171,7 @@ def decode(data: bytes) -> list[ProducerEntry]:
     return list(entries_in(data))
 
 
-def entries_in(data: bytes) -> Iterator[ProducerEntry]:
+def entries_in(data: bytes, written_ms: int = NO_TIMESTAMP) -> Iterator[ProducerEntry]:
     """Like `decode`, but parse each entry only when it is needed."""
     if len(data) < _PREFIX.size:
         raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
@@ -175,21 +185,23 @@ def entries_in(data: bytes) -> Iterator[ProducerEntry]:
         )
 
     end = _ENTRIES_AT + _ENTRY.size * int.from_bytes(data[_PREFIX.size : _ENTRIES_AT], "big")
-    if len(data) < end or (len(data) - end) % _EARLIER_BATCH.size:
+    if len(data) < end or (len(data) - end) % _EXTRA.size:
         raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
     view = memoryview(data)
-    return _producers(_ENTRY.iter_unpack(view[_ENTRIES_AT:end]), _EARLIER_BATCH.iter_unpack(view[end:]))
+    return _producers(_ENTRY.iter_unpack(view[_ENTRIES_AT:end]), _EXTRA.iter_unpack(view[end:]), written_ms)
 
 
 def _producers(
-    entries: Iterator[tuple[int, ...]], earlier_batches: Iterator[tuple[int, ...]]
+    entries: Iterator[tuple[int, ...]], extras: Iterator[tuple[int, ...]], written_ms: int
 ) -> Iterator[ProducerEntry]:
-    earlier = next(earlier_batches, None)
+    extra = next(extras, None)
     for producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, start in entries:
         batches = []
-        while earlier is not None and earlier[0] == producer_id:
-            batches.append(BatchMetadata(*earlier[1:]))
-            earlier = next(earlier_batches, None)
+        while extra is not None and extra[0] == producer_id:
+            batches.append(BatchMetadata(*extra[1:]))
+            extra = next(extras, None)
+
+        idle_ms = batches.pop().timestamp if batches and batches[-1].last_offset == NO_OFFSET else written_ms
         if offset >= 0:
             batches.append(BatchMetadata(sequence, offset, delta, timestamp))
-        yield ProducerEntry(producer_id, epoch, coordinator_epoch, timestamp, start, tuple(batches))
+        yield ProducerEntry(producer_id, epoch, coordinator_epoch, timestamp, start, tuple(batches), idle_ms)

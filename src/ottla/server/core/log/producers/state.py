@@ -9,7 +9,8 @@ Invariants:
   be acknowledged as a duplicate.
 - A transaction holds back consumers until the high watermark passes its marker, not just until the marker is
   written.
-- Producers expire by the broker's clock, and never during a transaction.
+- Producers expire by the broker's clock, and never during a transaction. Only the periodic check removes
+  them, so a retry that has waited out a long outage is still recognized.
 - A new producer's later batch can't overtake an earlier one that was rejected with a temporary error.
 
 For example, a new producer has sequences 0 and 1 in flight, as Java's client and librdkafka allow. Batch 0 is
@@ -20,12 +21,12 @@ Remembering only successful appends wouldn't work, because a log accepts any seq
 producer. Batch 1 would be written, and every retry of batch 0 would then fail as out of order.
 """
 
-from collections.abc import Iterable
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.records.batch import CONTROL_FLAG, TRANSACTIONAL_FLAG, BatchHeader
+from ottla.protocol.records.batch import CONTROL_FLAG, NO_TIMESTAMP, TRANSACTIONAL_FLAG, BatchHeader
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.control import end_transaction
 from ottla.protocol.transaction_version import TV_UNKNOWN
@@ -35,6 +36,10 @@ from ottla.server.core.log.producers.entry import NO_OFFSET, BatchMetadata, Prod
 from ottla.server.core.log.producers.rules import CompletedTransaction, after_marker, entry_after_batch
 from ottla.server.core.log.producers.snapshots import SnapshotContent
 from ottla.server.core.log.producers.unreplicated_transactions import UnreplicatedTransactions
+
+PRODUCER_EXPIRATION_MS: Final = 24 * 60 * 60 * 1000
+"""Kafka's default for `producer.id.expiration.ms`."""
+PRODUCERS_PER_STEP: Final = 1000
 
 
 class PendingProducerUpdates:
@@ -72,9 +77,6 @@ class ProducerState:
         """Maps each open transaction's first offset to its producer id, in ascending offset order."""
         self.unreplicated = UnreplicatedTransactions(high_watermark)
         self._first_attempts: dict[int, _Attempt] = {}
-        self._idle_since: dict[int, tuple[ProducerEntry, int]] = {}
-        """Each producer's entry as of the last expiry check, and the time when a check first saw that
-        entry."""
 
     def record_first_attempt(self, header: BatchHeader, now_ms: int) -> int:
         """Record an unknown producer's batch, and return the lowest sequence seen in its epoch.
@@ -193,13 +195,12 @@ class ProducerState:
         self.producers.clear()
         self.snapshot = SnapshotContent()
         self._first_attempts.clear()
-        self._idle_since.clear()
         self.ongoing.clear()
         self.unreplicated.transactions.clear()
         assert self.first_unstable_offset is None, "without producers, no transaction holds back consumers"
 
-    def remove_expired(self, now_ms: int, expiration_ms: int) -> None:
-        """Remove producers that have been idle for `expiration_ms` and have no open transaction.
+    def remove_expired(self, now_ms: int, expiration_ms: int) -> Iterator[None]:
+        """Remove producers that have been idle for `expiration_ms` and have no open transaction, in steps.
 
         Record timestamps are ignored, because clients can choose them freely. Instead, a producer's idle time
         is measured from the first call to this method after its last append.
@@ -209,17 +210,20 @@ class ProducerState:
             for producer_id, attempt in self._first_attempts.items()
             if producer_id not in self.producers and now_ms - attempt.sent_at_ms < expiration_ms
         }
-        for producer_id in self._idle_since.keys() - self.producers.keys():  # removed by a truncation
-            del self._idle_since[producer_id]
 
-        for producer_id, entry in list(self.producers.items()):
-            seen, since_ms = self._idle_since.get(producer_id, (None, now_ms))
-            if seen is not entry:
-                self._idle_since[producer_id] = entry, now_ms
-            elif entry.transaction_start == NO_OFFSET and now_ms - since_ms >= expiration_ms:
-                del self.producers[producer_id], self._idle_since[producer_id]
-                self.snapshot.remove(producer_id)
+        for count, entry in enumerate(list(self.producers.values()), 1):
+            if self.producers.get(entry.producer_id) is entry:  # it may have changed between steps
+                self._check_expiry(entry, now_ms, expiration_ms)
+            if count % PRODUCERS_PER_STEP == 0:
+                yield
         assert len(self.ongoing) <= len(self.producers), "producers with an open transaction don't expire"
+
+    def _check_expiry(self, entry: ProducerEntry, now_ms: int, expiration_ms: int) -> None:
+        if entry.idle_since_ms == NO_TIMESTAMP:
+            self._update({entry.producer_id: entry._replace(idle_since_ms=now_ms)})
+        elif entry.transaction_start == NO_OFFSET and now_ms - entry.idle_since_ms >= expiration_ms:
+            del self.producers[entry.producer_id]
+            self.snapshot.remove(entry.producer_id)
 
     def _update(self, entries: dict[int, ProducerEntry]) -> None:
         self.producers.update(entries)
