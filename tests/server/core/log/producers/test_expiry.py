@@ -35,6 +35,12 @@ def restarted(log: PartitionLog, disk: MemoryDisk, ms: int, *, is_clean: bool = 
     )[0]
 
 
+def restarted_with_snapshot_from(log: PartitionLog, disk: MemoryDisk, modified_ms: int) -> PartitionLog:
+    log.close(at())
+    disk.open(f"{FOLDER}/{log.log_end_offset:020}.snapshot").set_modified(at(modified_ms).wall_ms)
+    return opened(disk, clean=True, recovery_point=log.log_end_offset, now=at(HOUR_MS))[0]
+
+
 def delete_all_segments(log: PartitionLog, disk: MemoryDisk) -> None:
     log.roll(at())
     log.advance_log_start(log.log_end_offset)
@@ -124,7 +130,7 @@ def test_an_append_after_a_restart_starts_the_day_again() -> None:
     assert known(log) == [1]
 
 
-@TIMESTAMPS
+@pytest.mark.parametrize("timestamp_ms", [0, -3 * DAY_MS], ids=["now", "old"])
 @pytest.mark.parametrize(("check_ms", "expected"), [(DAY_MS - 1, [1]), (DAY_MS, [])])
 def test_a_producer_that_no_check_has_seen_is_idle_since_its_snapshot_was_written(
     timestamp_ms: int, check_ms: int, expected: list[int]
@@ -132,13 +138,45 @@ def test_a_producer_that_no_check_has_seen_is_idle_since_its_snapshot_was_writte
     """This also applies to all producers in a snapshot from Kafka or from Ottla 0.1.0."""
     log = a_log(disk := MemoryDisk())
     put(log, an_idempotent_batch(b"a", sequence=0, ms=timestamp_ms))
-    log.close(at())
-    disk.open(f"{FOLDER}/{1:020}.snapshot").set_modified(at().wall_ms)
 
-    log, _ = opened(disk, clean=True, recovery_point=1, now=at(HOUR_MS))
+    log = restarted_with_snapshot_from(log, disk, 0)
     check_expiry(log, check_ms)
 
     assert known(log) == expected
+
+
+def test_a_snapshot_with_a_wrong_modification_time_keeps_a_producer_with_recent_timestamps() -> None:
+    log = a_log(disk := MemoryDisk())
+    put(log, an_idempotent_batch(b"a", sequence=0))
+
+    log = restarted_with_snapshot_from(log, disk, -3 * DAY_MS)
+    check_expiry(log, HOUR_MS)
+
+    assert known(log) == [1]
+
+
+def test_a_producer_expires_a_day_after_a_clock_that_was_ahead_is_corrected() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=0))
+    check_expiry(log, 365 * DAY_MS)
+
+    check_expiry(log, 0)
+    assert known(log) == [1]
+    check_expiry(log, DAY_MS)
+    assert known(log) == []
+
+
+def test_a_moved_log_does_not_adopt_entries_that_differ_only_in_their_idle_time() -> None:
+    """Encoding all producers again would block the node."""
+    original, copy = a_log(), a_log()
+    for log in original, copy:
+        put(log, an_idempotent_batch(b"a", sequence=0))
+    check_expiry(original, 0)
+    [before] = copy.producers()
+
+    copy.adopt_producers(original)
+
+    assert copy.producers() == [before]
 
 
 def test_a_check_of_many_producers_pauses_and_keeps_one_that_appends_meanwhile() -> None:

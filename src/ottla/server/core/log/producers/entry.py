@@ -65,6 +65,10 @@ class ProducerEntry(NamedTuple):
                     return batch
         return None
 
+    def differs_from(self, other: "ProducerEntry") -> bool:
+        """Compare all fields but the last, because each log has its own idle times."""
+        return self[:-1] != other[:-1]
+
     def batches_before(self, offset: int) -> tuple[BatchMetadata, ...]:
         return tuple(batch for batch in self.batches if batch.last_offset < offset)
 

@@ -201,7 +201,12 @@ def _producers(
             batches.append(BatchMetadata(*extra[1:]))
             extra = next(extras, None)
 
-        idle_ms = batches.pop().timestamp if batches and batches[-1].last_offset == NO_OFFSET else written_ms
+        idle_ms = NO_TIMESTAMP
+        if batches and batches[-1].last_offset == NO_OFFSET:
+            idle_ms = batches.pop().timestamp
+        elif written_ms != NO_TIMESTAMP:
+            idle_ms = max(written_ms, timestamp)  # copying a file can reset its modification time
+
         if offset >= 0:
             batches.append(BatchMetadata(sequence, offset, delta, timestamp))
         yield ProducerEntry(producer_id, epoch, coordinator_epoch, timestamp, start, tuple(batches), idle_ms)

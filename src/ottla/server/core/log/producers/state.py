@@ -188,7 +188,7 @@ class ProducerState:
         """Adopt the entries from another log with the same records, leaving open transactions alone."""
         for entry in entries:
             own = self.producers.get(entry.producer_id) or ProducerEntry(entry.producer_id)
-            if own != entry and own.transaction_start == entry.transaction_start:
+            if own.differs_from(entry) and own.transaction_start == entry.transaction_start:
                 self._update({entry.producer_id: entry})
 
     def clear(self) -> None:
@@ -219,7 +219,8 @@ class ProducerState:
         assert len(self.ongoing) <= len(self.producers), "producers with an open transaction don't expire"
 
     def _check_expiry(self, entry: ProducerEntry, now_ms: int, expiration_ms: int) -> None:
-        if entry.idle_since_ms == NO_TIMESTAMP:
+        # A time in the future comes from a clock that has since been corrected.
+        if entry.idle_since_ms == NO_TIMESTAMP or entry.idle_since_ms > now_ms:
             self._update({entry.producer_id: entry._replace(idle_since_ms=now_ms)})
         elif entry.transaction_start == NO_OFFSET and now_ms - entry.idle_since_ms >= expiration_ms:
             del self.producers[entry.producer_id]
