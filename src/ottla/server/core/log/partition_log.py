@@ -755,6 +755,7 @@ class PartitionLog(ReadableLog):
         return self._state.record_first_attempt(header, now.wall_ms)
 
     def remove_expired_producers(self, now: Now, expiration_ms: int) -> Iterator[None]:
+        """Return the steps that remove the producers that have been idle for `expiration_ms`."""
         return self._state.remove_expired(now.wall_ms, expiration_ms)
 
     def update_config(self, config: LogConfig) -> None:

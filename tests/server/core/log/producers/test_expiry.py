@@ -1,5 +1,7 @@
 """A producer is forgotten after a day without appends, measured by the broker's clock across restarts."""
 
+from random import Random
+
 import pytest
 
 from ottla.protocol.ids import Offset
@@ -42,7 +44,8 @@ def restarted_with_snapshot_from(log: PartitionLog, disk: MemoryDisk, modified_m
 
 
 def delete_all_segments(log: PartitionLog, disk: MemoryDisk) -> None:
-    log.roll(at())
+    if log.segments.active.size:
+        log.roll(at())
     log.advance_log_start(log.log_end_offset)
     log.delete_before_log_start(at())
     disk.run_later()
@@ -191,3 +194,38 @@ def test_a_check_of_many_producers_pauses_and_keeps_one_that_appends_meanwhile()
 
     assert len(list(steps)) == 1
     assert known(log) == [2_499]
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_a_retry_within_a_day_is_recognized_after_any_history(seed: int) -> None:
+    random = Random(seed)
+    log = a_log(disk := MemoryDisk())
+    now_ms = 0
+    sent: dict[int, tuple[int, int]] = {}  # each producer's last sequence, and when it was appended
+
+    for _ in range(60):
+        match random.choice(["append", "append", "wait", "check", "delete", "truncate", "restart"]):
+            case "append":
+                producer = random.randrange(4)
+                sequence = sent[producer][0] + 1 if producer in sent else 0
+                timestamp_ms = now_ms + random.choice([0, -3 * DAY_MS, 60_000])
+                batch = an_idempotent_batch(b"x", sequence=sequence, producer=producer, ms=timestamp_ms)
+                put(log, batch, at(now_ms))
+                sent[producer] = sequence, now_ms
+            case "wait":
+                now_ms += random.choice([1, 11, 23]) * HOUR_MS
+            case "check":
+                check_expiry(log, now_ms)
+            case "delete":
+                delete_all_segments(log, disk)
+            case "truncate":
+                unreplicated = put(log, a_batch(b"x", ms=now_ms), at(now_ms))
+                log.truncate_to(Offset(unreplicated.first_offset), at(now_ms))
+            case "restart":
+                log = restarted(log, disk, now_ms, is_clean=random.random() < 0.5)
+        disk.run_later()
+
+        for producer, (sequence, appended_ms) in sent.items():
+            if now_ms - appended_ms < DAY_MS:
+                retry = an_idempotent_batch(b"x", sequence=sequence, producer=producer)
+                assert put(log, retry, at(now_ms)).duplicate

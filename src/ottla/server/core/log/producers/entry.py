@@ -66,7 +66,7 @@ class ProducerEntry(NamedTuple):
         return None
 
     def differs_from(self, other: "ProducerEntry") -> bool:
-        """Compare all fields but the last, because each log has its own idle times."""
+        """Compare all fields except `idle_since_ms`, which each log sets for itself."""
         return self[:-1] != other[:-1]
 
     def batches_before(self, offset: int) -> tuple[BatchMetadata, ...]:

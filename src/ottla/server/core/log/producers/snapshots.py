@@ -172,7 +172,10 @@ def decode(data: bytes) -> list[ProducerEntry]:
 
 
 def entries_in(data: bytes, written_ms: int = NO_TIMESTAMP) -> Iterator[ProducerEntry]:
-    """Like `decode`, but parse each entry only when it is needed."""
+    """Like `decode`, but parse each entry only when it is needed.
+
+    `written_ms` is the file's modification time, which applies to the producers without a stored idle time.
+    """
     if len(data) < _PREFIX.size:
         raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
     version, checksum = _PREFIX.unpack_from(data)
