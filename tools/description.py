@@ -1,7 +1,7 @@
 """Prepares text that is shown outside the repository: the package description and release notes.
 
 Relative links would break there. If `OTTLA_REPOSITORY` is set to the repository's URL, such as
-https://example.org/ottla/blob/v0.2.0, they become absolute links. Otherwise, they become plain text and
+https://example.org/ottla/blob/v0.3.0, they become absolute links. Otherwise, they become plain text and
 images are dropped. `python -m tools.description VERSION` prints the release notes.
 """
 

@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 builds all files, tests them, and then publishes them. A run by hand publishes nothing.
+# A tag such as v0.3.0 builds all files, tests them, and then publishes them. A run by hand publishes nothing.
 # The steps are in .ci/release. docs/development/releasing.md says which accounts the owner must connect.
 name: Release
 

@@ -2,7 +2,7 @@
 
 from ottla import compiled
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 KAFKA_VERSION = "4.4.0"
 """The Apache Kafka release that Ottla matches. Kafka's tools print it as their version."""
 
