@@ -20,7 +20,7 @@ from ottla.connect.connectors.object_storage.time_folders import time_in_field
 from ottla.connect.connectors.postgres.transforms.event_router import EventRouter
 from ottla.connect.connectors.sql.parameters import Binding
 from ottla.connect.connectors.sql.source.fields import Fields
-from ottla.connect.converters.values.time_zones import LocalZone
+from ottla.connect.values.time_zones import LocalZone
 from ottla.overview.records.scanning.cursor import ReadRefused
 from ottla.overview.records.scanning.times import parse_time
 from ottla.schemas.avro.types import Type as AvroType

@@ -11,11 +11,11 @@ import pytest
 from ottla.config.settings import definitions
 from ottla.connect import ConfigException, DataError, Header, Predicate, SinkRecord, converters, transforms
 from ottla.connect.converters import simple_header_converter
-from ottla.connect.converters.values import hash_map
-from ottla.connect.converters.values.nulls import field_value
-from ottla.connect.converters.values.parse_string import parse_string
 from ottla.connect.transforms import cast, flatten, insert_header
 from ottla.connect.transforms.shared.hidden_fields import HidesFields
+from ottla.connect.values import hash_map
+from ottla.connect.values.nulls import field_value
+from ottla.connect.values.parse_string import parse_string
 from ottla.java.double import exact_float32
 from tests.support.oracle.apache_kafka import PREVIOUS, run_tool
 from tests.support.oracle.connect_cases import HEADER, Cases, Json

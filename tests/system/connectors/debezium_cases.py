@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
+from ottla.connect.values.debezium import PLACEHOLDER
 
 CONNECTOR: Final = "io.debezium.connector.postgresql.PostgresConnector"
 _UNWRAP: Final = {"transforms": "t", "transforms.t.type": "io.debezium.transforms.ExtractNewRecordState"}

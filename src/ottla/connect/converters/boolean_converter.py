@@ -5,7 +5,7 @@ from typing import Any, Final
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.invalid_value import type_name
+from ottla.connect.values.invalid_value import type_name
 
 _SCHEMA: Final = Schema(Type.BOOLEAN, optional=True)
 _VALUES: Final = {None: None, b"\x00": False, b"\x01": True}

@@ -6,8 +6,8 @@ from typing import Any, ClassVar
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.invalid_value import type_name
-from ottla.connect.converters.values.numbers import FLOATS
+from ottla.connect.values.invalid_value import type_name
+from ottla.connect.values.numbers import FLOATS
 from ottla.java.double import short_float32
 
 

@@ -8,12 +8,12 @@ from typing import Any, Final
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.invalid_value import TOO_DEEP, InvalidValue
-from ottla.connect.converters.values.nulls import field_value
-from ottla.connect.converters.values.parse_string import Typed, parse_string
-from ottla.connect.converters.values.python_types import simplify_value
-from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
-from ottla.connect.converters.values.to_string import to_string
+from ottla.connect.values.invalid_value import TOO_DEEP, InvalidValue
+from ottla.connect.values.nulls import field_value
+from ottla.connect.values.parse_string import Typed, parse_string
+from ottla.connect.values.python_types import simplify_value
+from ottla.connect.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.values.to_string import to_string
 
 _STRING: Final = Schema(Type.STRING)
 

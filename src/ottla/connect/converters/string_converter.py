@@ -7,7 +7,7 @@ from ottla.config.settings import setting
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.to_string import to_string
+from ottla.connect.values.to_string import to_string
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.json_form import from_json, is_json_form
 

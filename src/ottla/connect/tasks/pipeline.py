@@ -22,8 +22,8 @@ from ottla.connect.api.transformation import Predicate, Transformation
 from ottla.connect.config.connector_config import Configured, describe_internal_topic
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.connectors.typed_fields.type_header import logical_type_headers
 from ottla.connect.converters.json.converter import JsonConverter
+from ottla.connect.values.type_header import logical_type_headers
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.topics import topic_name_error
 

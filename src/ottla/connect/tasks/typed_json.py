@@ -8,7 +8,7 @@ from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, Final
 
-from ottla.connect.converters.values.python_types import simplify_value
+from ottla.connect.values.python_types import simplify_value
 
 _READERS: Final[Mapping[str, Callable[[Any], object]]] = {
     "$bytes": b64decode,

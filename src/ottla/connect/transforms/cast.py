@@ -12,16 +12,16 @@ from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.simple_header_converter import format_header_value
-from ottla.connect.converters.values.hash_map import hash_map_with_changes
-from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
-from ottla.connect.converters.values.numbers import BITS, FLOATS, fits, to_float
-from ottla.connect.converters.values.parse_string import BLANKS
-from ottla.connect.converters.values.python_types import simplify_value
-from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.converters.values.times import DAY_MS, to_ms
 from ottla.connect.transforms.shared.checks import split_pair
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map
+from ottla.connect.values.hash_map import hash_map_with_changes
+from ottla.connect.values.invalid_value import InvalidValue, type_name
+from ottla.connect.values.numbers import BITS, FLOATS, fits, to_float
+from ottla.connect.values.parse_string import BLANKS
+from ottla.connect.values.python_types import simplify_value
+from ottla.connect.values.schema_cache import SchemaCache
+from ottla.connect.values.times import DAY_MS, to_ms
 from ottla.java.double import exact_float32, parse_double, short_float32
 
 _TARGETS: Final = (*BITS, *FLOATS, Type.BOOLEAN, Type.STRING)

@@ -8,9 +8,9 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
-from ottla.connect.converters.values.nulls import field_value
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
+from ottla.connect.values.nulls import field_value
 
 _PURPOSE: Final = "field extraction"
 _STEP: Final = re.compile(r"`(.*?)(?<!\\)`(?=\.|\Z)|(?!`)([^.]*)", re.DOTALL)

@@ -7,12 +7,12 @@ from typing import Any, Final
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
-from ottla.connect.converters.values.nulls import field_value
-from ottla.connect.converters.values.python_types import as_dict
-from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import require_map, require_struct, struct_like
+from ottla.connect.values.invalid_value import InvalidValue, type_name
+from ottla.connect.values.nulls import field_value
+from ottla.connect.values.python_types import as_dict
+from ottla.connect.values.schema_cache import SchemaCache
 
 _PURPOSE: Final = "flattening"
 _NAMES_LENGTH_MAX: Final = 16 * 1024 * 1024

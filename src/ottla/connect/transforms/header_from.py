@@ -7,11 +7,11 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema
-from ottla.connect.converters.values.hash_map import hash_map_with_changes
-from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.checks import check_has_entries
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
+from ottla.connect.values.hash_map import hash_map_with_changes
+from ottla.connect.values.schema_cache import SchemaCache
 
 
 class HeaderFrom(KeyOrValue, ReadsFields):

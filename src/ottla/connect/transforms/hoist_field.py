@@ -4,8 +4,8 @@ from typing import Any
 
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.values.schema_cache import SchemaCache
 
 
 class HoistField(KeyOrValue):

@@ -8,11 +8,11 @@ from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record, SinkRecord
 from ottla.connect.api.schema import TIMESTAMP_SCHEMA, Schema, Type
-from ottla.connect.converters.values.hash_map import hash_map_with_changes
-from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.converters.values.times import timestamp_at
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
+from ottla.connect.values.hash_map import hash_map_with_changes
+from ottla.connect.values.schema_cache import SchemaCache
+from ottla.connect.values.times import timestamp_at
 
 _PURPOSE: Final = "field insertion"
 _STRING: Final = Schema(Type.STRING)

@@ -7,15 +7,15 @@ from typing import Any, Final
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.hash_map import copy_capacity, hash_map, hash_map_with_changes
-from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
-from ottla.connect.converters.values.numbers import BITS, parse_decimal, truncate_to_bits
-from ottla.connect.converters.values.python_types import simplify_value
-from ottla.connect.converters.values.times import timestamp_at
 from ottla.connect.transforms.shared.checks import check_names, check_not_blank
 from ottla.connect.transforms.shared.hidden_fields import HidesFields
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import require_map
+from ottla.connect.values.hash_map import copy_capacity, hash_map, hash_map_with_changes
+from ottla.connect.values.invalid_value import InvalidValue, type_name
+from ottla.connect.values.numbers import BITS, parse_decimal, truncate_to_bits
+from ottla.connect.values.python_types import simplify_value
+from ottla.connect.values.times import timestamp_at
 from ottla.java.double import short_float32
 
 _PURPOSE: Final = "mask fields"

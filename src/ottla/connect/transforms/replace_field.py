@@ -7,12 +7,12 @@ from ottla.config.key_rules import renamed
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
-from ottla.connect.converters.values.hash_map import hash_map
-from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.checks import check_no_empty_names, split_pair
 from ottla.connect.transforms.shared.hidden_fields import HidesFields
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import require_map, struct_like
+from ottla.connect.values.hash_map import hash_map
+from ottla.connect.values.schema_cache import SchemaCache
 
 _PURPOSE: Final = "field replacement"
 

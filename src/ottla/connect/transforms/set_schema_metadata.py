@@ -8,9 +8,9 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields
+from ottla.connect.values.schema_cache import SchemaCache
 
 _PURPOSE: Final = "updating schema metadata"
 

@@ -9,14 +9,14 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
-from ottla.connect.converters.values.hash_map import hash_map_with_changes
-from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
-from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.converters.values.time_zones import LocalZone, time_zone
-from ottla.connect.converters.values.times import timestamp_at, to_ms
 from ottla.connect.transforms.shared.date_parser import DateParser
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
+from ottla.connect.values.hash_map import hash_map_with_changes
+from ottla.connect.values.invalid_value import InvalidValue, type_name
+from ottla.connect.values.schema_cache import SchemaCache
+from ottla.connect.values.time_zones import LocalZone, time_zone
+from ottla.connect.values.times import timestamp_at, to_ms
 from ottla.java.date_format import PatternField, compile_pattern, format_date
 
 _PURPOSE: Final = "converting timestamp formats"

@@ -4,8 +4,8 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.converters.values.times import timestamp_at
 from ottla.connect.transforms.shared.key_or_value import PACKAGE
+from ottla.connect.values.times import timestamp_at
 from ottla.java.date_format import compile_pattern, format_date
 
 

@@ -6,11 +6,11 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.hash_map import hash_map
-from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.checks import check_names
 from ottla.connect.transforms.shared.key_or_value import PACKAGE
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map
+from ottla.connect.values.hash_map import hash_map
+from ottla.connect.values.schema_cache import SchemaCache
 
 _PURPOSE: Final = "copying fields from value to key"
 

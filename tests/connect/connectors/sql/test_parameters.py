@@ -8,7 +8,7 @@ from sqlalchemy.dialects import postgresql
 from ottla.connect import DataError
 from ottla.connect.connectors.sql.column_kinds import Kind
 from ottla.connect.connectors.sql.parameters import ACCEPTED, Binding
-from ottla.connect.converters.values.time_zones import LocalZone
+from ottla.connect.values.time_zones import LocalZone
 
 IN_UTC = LocalZone("db.timezone", "UTC")
 

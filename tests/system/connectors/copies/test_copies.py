@@ -18,7 +18,7 @@ from ottla.connect.connectors.postgres import changes, snapshot, stream
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres.inventory.migrations import Migrations
 from ottla.connect.connectors.sql.source.source import SqlSource
-from ottla.connect.connectors.typed_fields import logical_types
+from ottla.connect.values import logical_types
 from ottla.testing.brokers import broker
 from ottla.testing.registries import schema_registry
 from tests.connect.connectors.sql.conftest import Sqlite

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.numbers import float_unless_lossy
+from ottla.connect.values.numbers import float_unless_lossy
 from ottla.schemas.json_text import describe_depth
 
 STRING: Final = Schema(Type.STRING)

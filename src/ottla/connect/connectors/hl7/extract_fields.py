@@ -13,8 +13,8 @@ from ottla.connect.api.records import Record
 from ottla.connect.api.schema import DATE_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.connectors.hl7.data_errors import as_data_error
-from ottla.connect.converters.values.invalid_value import InvalidValue
-from ottla.connect.converters.values.time_zones import LocalZone, time_zone
+from ottla.connect.values.invalid_value import InvalidValue
+from ottla.connect.values.time_zones import LocalZone, time_zone
 from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import Message, parse_path
 from ottla.schemas.hl7.omitted_indexes import misses_segments

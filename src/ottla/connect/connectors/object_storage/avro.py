@@ -15,7 +15,7 @@ from ottla.client.serdes.invalid_data import InvalidData
 from ottla.connect import DataError, Schema, Type
 from ottla.connect.converters.registered.avro import avro_encoder, avro_schema
 from ottla.connect.converters.registered.base import Encoder
-from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.values.schema_cache import SchemaCache
 
 _CACHED_SCHEMAS_MAX: Final = 1_000
 _BLOCK_ROWS: Final = 1_000

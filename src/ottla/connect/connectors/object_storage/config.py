@@ -17,7 +17,7 @@ from ottla.connect.connectors.object_storage.store import SETTING_NAMES, Store, 
 from ottla.connect.connectors.object_storage.time_folders import TimeFolders, check_path, check_pattern
 from ottla.connect.connectors.object_storage.views import Part, View
 from ottla.connect.connectors.proxies import proxy_url
-from ottla.connect.converters.values.time_zones import time_zone
+from ottla.connect.values.time_zones import time_zone
 from ottla.extras import install_advice
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.object_stores.bucket import Bucket

@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.connect import DataError
 from ottla.connect.connectors.object_storage.time_folders import NAME_LENGTH_MAX
-from ottla.connect.converters.values.to_string import to_string
+from ottla.connect.values.to_string import to_string
 
 _UNSAFE: Final = re.compile(r"[^\w.=+:@, -]")
 

@@ -12,8 +12,8 @@ from pyarrow import parquet
 
 from ottla.connect import DataError, Schema, Type
 from ottla.connect.api.schema import DECIMAL_NAME
-from ottla.connect.connectors.typed_fields.logical_types import Convert, decoders, logical_type
-from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.values.logical_types import Convert, decoders, logical_type
+from ottla.connect.values.schema_cache import SchemaCache
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 _CACHED_SCHEMAS_MAX: Final = 1_000

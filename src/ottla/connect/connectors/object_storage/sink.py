@@ -24,7 +24,7 @@ from ottla.connect.connectors.object_storage.config import StorageConfig
 from ottla.connect.connectors.object_storage.field_folders import field_folder
 from ottla.connect.connectors.object_storage.partition_writer import Limits, PartitionWriter, Run
 from ottla.connect.connectors.object_storage.time_folders import NAME_LENGTH_MAX, time_in_field
-from ottla.connect.connectors.typed_fields.type_header import type_of_field
+from ottla.connect.values.type_header import type_of_field
 
 _COMMITS: Final = "_commits+"
 """The folder that holds the commit logs.

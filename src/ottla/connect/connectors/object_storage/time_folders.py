@@ -6,7 +6,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from ottla.connect import DataError
-from ottla.connect.connectors.typed_fields.logical_types import decoders, unchanged, wall_ms_of
+from ottla.connect.values.logical_types import decoders, unchanged, wall_ms_of
 from ottla.java.date_format import compile_pattern
 from ottla.schemas.iso_times import parse_iso_timestamp
 

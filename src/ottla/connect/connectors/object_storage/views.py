@@ -6,7 +6,7 @@ from typing import Any, Final, Literal
 from ottla.connect import DataError, Schema, SinkRecord, Type
 from ottla.connect.connectors.object_storage.formats import Format
 from ottla.connect.converters.simple_header_converter import format_header_value
-from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.values.schema_cache import SchemaCache
 
 Part = Literal["value", "key", "headers"]
 _INFIXES: Final = {"value": "", "key": ".keys", "headers": ".headers"}

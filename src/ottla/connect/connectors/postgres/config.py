@@ -12,8 +12,8 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.snapshot_source import describe_capture_stop
 from ottla.connect.connectors.postgres.values.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.values.types import Codecs
-from ottla.connect.connectors.typed_fields.debezium import DEFAULT_ROUTE_COLUMN, PLACEHOLDER
 from ottla.connect.transforms.shared.checks import check_regexes
+from ottla.connect.values.debezium import DEFAULT_ROUTE_COLUMN, PLACEHOLDER
 from ottla.java.regex import compile_java
 
 _REPACK_SCHEMA: Final = "repack"

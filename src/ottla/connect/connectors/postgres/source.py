@@ -49,7 +49,7 @@ from ottla.connect.connectors.postgres.standby_wait import StandbyWait
 from ottla.connect.connectors.postgres.stream import Stream
 from ottla.connect.connectors.postgres.values.column_masks import MASK_PREFIXES
 from ottla.connect.connectors.postgres.values.events import Events
-from ottla.connect.connectors.typed_fields.type_header import type_headers
+from ottla.connect.values.type_header import type_headers
 
 _Batches = AsyncGenerator[list[SourceRecord], None]
 _REVIEW_INTERVAL_MS: Final = 5_000

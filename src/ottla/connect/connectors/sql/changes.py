@@ -8,8 +8,8 @@ from typing import Any, Final, Literal, NamedTuple
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import SinkRecord
-from ottla.connect.connectors.typed_fields import debezium
-from ottla.connect.connectors.typed_fields.type_header import (
+from ottla.connect.values import debezium
+from ottla.connect.values.type_header import (
     KEY_HEADER,
     VALUE_HEADER,
     WHOLE,

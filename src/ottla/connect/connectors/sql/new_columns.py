@@ -4,7 +4,7 @@ from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, Final
 
-from ottla.connect.connectors.typed_fields.logical_types import family
+from ottla.connect.values.logical_types import family
 from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
 _DIALECTS: Final = ("postgresql", "mysql", "sqlite")

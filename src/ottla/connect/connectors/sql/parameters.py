@@ -18,11 +18,11 @@ import msgspec
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.connectors.sql.column_kinds import Kind, kind_of
-from ottla.connect.connectors.typed_fields.debezium import EPOCH, NOT_FINITE
-from ottla.connect.connectors.typed_fields.logical_types import Bits, Convert, Point, decoders, from_base64
-from ottla.connect.converters.values.invalid_value import InvalidValue
-from ottla.connect.converters.values.numbers import DIGITS_MAX, fits, scale_of
-from ottla.connect.converters.values.time_zones import LocalZone
+from ottla.connect.values.debezium import EPOCH, NOT_FINITE
+from ottla.connect.values.invalid_value import InvalidValue
+from ottla.connect.values.logical_types import Bits, Convert, Point, decoders, from_base64
+from ottla.connect.values.numbers import DIGITS_MAX, fits, scale_of
+from ottla.connect.values.time_zones import LocalZone
 from ottla.java.double import format_double, short_float32
 from ottla.schemas.iso_times import parse_iso_time, parse_iso_timestamp
 

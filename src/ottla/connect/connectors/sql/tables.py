@@ -16,7 +16,7 @@ from ottla.connect.connectors.sql.database import mysql_session
 from ottla.connect.connectors.sql.database.database import Database
 from ottla.connect.connectors.sql.libpq import MONEY_DECIMALS
 from ottla.connect.connectors.sql.new_columns import IN_UTC, column_type
-from ottla.connect.converters.values.invalid_value import InvalidValue
+from ottla.connect.values.invalid_value import InvalidValue
 
 _NAME_BYTES_MAX: Final = 63
 """The maximum length of an identifier. PostgreSQL silently truncates longer names."""

@@ -14,8 +14,8 @@ from ottla.connect.converters.json.reading import ALLOWANCE, Reader, Rules, read
 from ottla.connect.converters.json.schemas import read_schema, write_schema
 from ottla.connect.converters.json.syntax import read_json, write_json
 from ottla.connect.converters.json.writing import Writer, Writers
-from ottla.connect.converters.values.invalid_value import TOO_DEEP
-from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.values.invalid_value import TOO_DEEP
+from ottla.connect.values.schema_cache import SchemaCache
 
 _CACHED_BYTES_MAX: Final = 2 * 1024 * 1024
 

@@ -9,11 +9,11 @@ from typing import Any, Final
 
 from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
 from ottla.connect.converters.json.syntax import FRACTION_PARSERS
-from ottla.connect.converters.values.hash_map import hash_map, typed_hash_map
-from ottla.connect.converters.values.invalid_value import InvalidValue
-from ottla.connect.converters.values.nulls import absent_defaults, for_null
-from ottla.connect.converters.values.numbers import BITS, FLOATS, decimal_from_bytes, fits, to_float
-from ottla.connect.converters.values.times import DAY_MS, timestamp_at
+from ottla.connect.values.hash_map import hash_map, typed_hash_map
+from ottla.connect.values.invalid_value import InvalidValue
+from ottla.connect.values.nulls import absent_defaults, for_null
+from ottla.connect.values.numbers import BITS, FLOATS, decimal_from_bytes, fits, to_float
+from ottla.connect.values.times import DAY_MS, timestamp_at
 from ottla.java.double import short_float32
 
 Reader = Callable[[Any], Any]

@@ -7,7 +7,7 @@ from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.converters.json.reading import Rules, reader_of
 from ottla.connect.converters.json.writing import Writers
-from ottla.connect.converters.values.numbers import truncate_to_bits
+from ottla.connect.values.numbers import truncate_to_bits
 
 _NAMES: Final = {kind: kind.lower() for kind in Type} | {Type.FLOAT32: "float", Type.FLOAT64: "double"}
 _TYPES: Final = {name: kind for kind, name in _NAMES.items()}

@@ -9,7 +9,7 @@ from typing import Any, Final, NoReturn
 import msgspec
 
 from ottla.connect.api.errors import DataError
-from ottla.connect.converters.values.numbers import float_unless_lossy
+from ottla.connect.values.numbers import float_unless_lossy
 
 _encode: Final = msgspec.json.Encoder().encode
 _encode_lines: Final = msgspec.json.Encoder().encode_lines

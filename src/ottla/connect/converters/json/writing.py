@@ -12,14 +12,14 @@ from typing import Any, Final
 from msgspec import Raw
 
 from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
-from ottla.connect.converters.values.invalid_value import (
+from ottla.connect.values.invalid_value import (
     REQUIRED_NULL,
     UNKNOWN_FIELD,
     InvalidValue,
     invalid_type_error,
 )
-from ottla.connect.converters.values.nulls import absent_defaults, for_null
-from ottla.connect.converters.values.numbers import (
+from ottla.connect.values.nulls import absent_defaults, for_null
+from ottla.connect.values.numbers import (
     BITS,
     FLOATS,
     decimal_to_bytes,
@@ -27,8 +27,8 @@ from ottla.connect.converters.values.numbers import (
     format_integer,
     to_float,
 )
-from ottla.connect.converters.values.python_types import as_dict, simplify_value
-from ottla.connect.converters.values.times import DAY_MS, to_ms
+from ottla.connect.values.python_types import as_dict, simplify_value
+from ottla.connect.values.times import DAY_MS, to_ms
 from ottla.java.double import format_double, short_float32
 
 Writer = Callable[[Any], Any]

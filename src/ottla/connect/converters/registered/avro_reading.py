@@ -12,7 +12,7 @@ from ottla.connect.converters.registered.avro_schemas import (
     logical_schema,
     members_of,
 )
-from ottla.connect.converters.values.invalid_value import InvalidValue
+from ottla.connect.values.invalid_value import InvalidValue
 from ottla.schemas.avro.types import Field, Type
 from ottla.schemas.avro.values import is_scalar_of
 

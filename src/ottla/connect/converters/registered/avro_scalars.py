@@ -14,8 +14,8 @@ from ottla.connect.converters.registered.avro_schemas import (
     BIG_DECIMAL,
     logical_schema,
 )
-from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
-from ottla.connect.converters.values.numbers import (
+from ottla.connect.values.invalid_value import InvalidValue, type_name
+from ottla.connect.values.numbers import (
     BITS,
     decimal_from_bytes,
     decimal_to_bytes,
@@ -23,8 +23,8 @@ from ottla.connect.converters.values.numbers import (
     parse_decimal,
     scale_of,
 )
-from ottla.connect.converters.values.python_types import simplify_value
-from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.values.python_types import simplify_value
+from ottla.connect.values.times import DAY_MS, timestamp_at, to_ms
 from ottla.schemas.avro.types import Type
 from ottla.schemas.avro.values import is_scalar_of
 

@@ -26,7 +26,7 @@ from ottla.connect.converters.registered.avro_schemas import (
     members_of,
 )
 from ottla.connect.converters.registered.base import checked
-from ottla.connect.converters.values.invalid_value import REQUIRED_NULL, UNKNOWN_FIELD, InvalidValue
+from ottla.connect.values.invalid_value import REQUIRED_NULL, UNKNOWN_FIELD, InvalidValue
 from ottla.schemas.avro.types import Field, Type
 
 _NOT_NULLABLE: Final = (

@@ -20,9 +20,9 @@ from ottla.connect.api.schema import Schema
 from ottla.connect.converters.json.writing import Writers
 from ottla.connect.converters.registered import foreign_settings
 from ottla.connect.converters.registered.defaults import has_defaults, with_defaults
-from ottla.connect.converters.values.class_schemas import PRIMITIVES, as_connect_value, schema_of_class
-from ottla.connect.converters.values.invalid_value import TOO_DEEP
-from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.values.class_schemas import PRIMITIVES, as_connect_value, schema_of_class
+from ottla.connect.values.invalid_value import TOO_DEEP
+from ottla.connect.values.schema_cache import SchemaCache
 from ottla.schemas.errors import Code
 from ottla.schemas.parsed import Kind
 

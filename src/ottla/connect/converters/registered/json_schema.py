@@ -17,7 +17,7 @@ from ottla.connect.converters.json.syntax import read_json, write_json
 from ottla.connect.converters.json.writing import Writers
 from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
 from ottla.connect.converters.registered.defaults import has_defaults, with_defaults
-from ottla.connect.converters.values.times import ISO_SCHEMAS
+from ottla.connect.values.times import ISO_SCHEMAS
 from ottla.schemas.json_schema.nodes import NOTHING, Node
 
 _JSON_TYPES: Final = {

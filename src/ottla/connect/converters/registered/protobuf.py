@@ -28,16 +28,16 @@ from ottla.connect.converters.registered.protobuf_schemas import (
     null_flags,
     oneof_name,
 )
-from ottla.connect.converters.values.invalid_value import InvalidValue
-from ottla.connect.converters.values.numbers import (
+from ottla.connect.values.invalid_value import InvalidValue
+from ottla.connect.values.numbers import (
     decimal_from_bytes,
     decimal_to_bytes,
     format_decimal,
     parse_decimal,
     scale_of,
 )
-from ottla.connect.converters.values.python_types import as_dict, simplify_value
-from ottla.connect.converters.values.times import timestamp_at, to_ms
+from ottla.connect.values.python_types import as_dict, simplify_value
+from ottla.connect.values.times import timestamp_at, to_ms
 from ottla.schemas.errors import Code
 
 _INT64_MAX: Final = 2**63 - 1

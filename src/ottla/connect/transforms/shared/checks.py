@@ -1,6 +1,6 @@
 """Validators for settings, which raise ValueError with the same messages as Kafka."""
 
-from ottla.connect.converters.values.parse_string import BLANKS
+from ottla.connect.values.parse_string import BLANKS
 from ottla.java.regex import compile_java
 
 

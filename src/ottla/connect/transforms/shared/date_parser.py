@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from typing import Final
 
-from ottla.connect.converters.values.times import DAY_MS, to_ms
+from ottla.connect.values.times import DAY_MS, to_ms
 from ottla.java.date_format import FRACTION, MONTHS, NUMBERS, WEEKDAYS, PatternField
 
 _ZONE_HOURS: Final = {

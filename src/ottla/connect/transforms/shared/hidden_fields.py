@@ -6,10 +6,10 @@ from typing import Final
 from ottla.config.settings import setting
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.records import Record, SourceRecord
-from ottla.connect.converters.values.invalid_value import type_name
-from ottla.connect.converters.values.python_types import as_dict
 from ottla.connect.transforms.shared.checks import check_no_empty_names
 from ottla.connect.transforms.shared.structs import ReadsFields
+from ottla.connect.values.invalid_value import type_name
+from ottla.connect.values.python_types import as_dict
 
 _CHANGE_EVENT: Final = frozenset({"before", "after", "op"})
 

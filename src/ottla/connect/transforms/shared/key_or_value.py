@@ -9,7 +9,7 @@ from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.converters.values.invalid_value import TOO_DEEP
+from ottla.connect.values.invalid_value import TOO_DEEP
 
 PACKAGE: Final = "org.apache.kafka.connect.transforms"
 Typed = tuple[Schema | None, Any]

@@ -6,9 +6,9 @@ from typing import Any
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.converters.values.invalid_value import type_name
-from ottla.connect.converters.values.nulls import field_value
-from ottla.connect.converters.values.python_types import as_dict
+from ottla.connect.values.invalid_value import type_name
+from ottla.connect.values.nulls import field_value
+from ottla.connect.values.python_types import as_dict
 
 _ADVICE = "Use a converter that yields fields, such as JsonConverter, or wrap the value with HoistField."
 

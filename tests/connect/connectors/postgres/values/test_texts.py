@@ -7,7 +7,7 @@ from ottla.connect import ConnectError
 from ottla.connect.connectors.postgres.inventory.progress import CaptureProgress, KeyPart, from_debezium
 from ottla.connect.connectors.postgres.values import text_format
 from ottla.connect.connectors.postgres.values.pgoutput import parse_copy_row
-from ottla.connect.connectors.typed_fields.debezium import EPOCH
+from ottla.connect.values.debezium import EPOCH
 
 
 @given(strategies.datetimes())

@@ -4,7 +4,7 @@ import pytest
 
 from ottla.connect import ConfigException, ConnectError, DataError
 from ottla.connect.connectors.sql.sink.sink import SqlSink
-from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
+from ottla.connect.values.debezium import PLACEHOLDER
 from ottla.testing import SinkDriver, check_sink
 from tests.connect.connectors.sql.conftest import Sqlite
 

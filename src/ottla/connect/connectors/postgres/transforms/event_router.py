@@ -16,10 +16,10 @@ from ottla.connect.api.java_worker import USE_JAVA
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.connectors.typed_fields.debezium import DEFAULT_ROUTE_COLUMN, is_event
-from ottla.connect.converters.values.times import to_ms
 from ottla.connect.transforms.regex_router import RegexRouter
 from ottla.connect.transforms.shared.checks import check_regex
+from ottla.connect.values.debezium import DEFAULT_ROUTE_COLUMN, is_event
+from ottla.connect.values.times import to_ms
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 _log: Final = logging.getLogger("ottla.connect")

@@ -10,10 +10,10 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.typed_fields.debezium import is_event
-from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.checks import check_no_empty_names
 from ottla.connect.transforms.shared.structs import ReadsFields
+from ottla.connect.values.debezium import is_event
+from ottla.connect.values.schema_cache import SchemaCache
 
 _ENVELOPE_FIELDS: Final = ("op", "ts_ms", "ts_us", "ts_ns")
 _TRANSACTION_FIELDS: Final = ("id", "total_order", "data_collection_order")

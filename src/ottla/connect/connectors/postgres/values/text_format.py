@@ -9,7 +9,7 @@ from datetime import date, datetime, timedelta
 from decimal import Decimal
 from typing import Any, Final
 
-from ottla.connect.connectors.typed_fields.debezium import EPOCH
+from ottla.connect.values.debezium import EPOCH
 
 DAY_US: Final = 86_400_000_000
 _MONTH_US: Final = 2_629_800_000_000

@@ -13,7 +13,7 @@ import msgspec
 
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.connectors.postgres.values import text_format
-from ottla.connect.connectors.typed_fields.debezium import EPOCH, NOT_FINITE, time_of_day
+from ottla.connect.values.debezium import EPOCH, NOT_FINITE, time_of_day
 
 
 class PgType(NamedTuple):

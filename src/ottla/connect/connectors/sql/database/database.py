@@ -18,7 +18,7 @@ from ottla.connect.connectors.sql.database.mysql_options import pymysql_argument
 from ottla.connect.connectors.sql.database.urls import Address, parse_url
 from ottla.connect.connectors.sql.errors import translated
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options
-from ottla.connect.converters.values.time_zones import time_zone
+from ottla.connect.values.time_zones import time_zone
 from ottla.extras import install_advice
 
 

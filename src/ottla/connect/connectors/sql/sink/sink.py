@@ -29,8 +29,8 @@ from ottla.connect.connectors.sql.sink.foreign_keys import Blocked, execute_reor
 from ottla.connect.connectors.sql.sink.offset_table import OffsetTable
 from ottla.connect.connectors.sql.sink.statements import Statement, Write, execute
 from ottla.connect.connectors.sql.tables import Columns, TableName, Tables, find_column
-from ottla.connect.connectors.typed_fields import debezium
-from ottla.connect.converters.values.time_zones import LocalZone
+from ottla.connect.values import debezium
+from ottla.connect.values.time_zones import LocalZone
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import is_restored
 

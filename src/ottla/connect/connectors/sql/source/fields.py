@@ -11,9 +11,9 @@ from sqlalchemy.dialects import postgresql
 
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.connectors.sql.column_kinds import Kind, kind_of
-from ottla.connect.connectors.typed_fields.debezium import EPOCH, time_of_day
-from ottla.connect.connectors.typed_fields.logical_types import BITS, MICRO_INSTANT, NANO_INSTANT, unchanged
-from ottla.connect.converters.values.time_zones import LocalZone
+from ottla.connect.values.debezium import EPOCH, time_of_day
+from ottla.connect.values.logical_types import BITS, MICRO_INSTANT, NANO_INSTANT, unchanged
+from ottla.connect.values.time_zones import LocalZone
 from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
 _IN_UTC: Final = LocalZone("db.timezone", "UTC")

@@ -9,8 +9,8 @@ import sqlalchemy as sa
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
 from ottla.connect.connectors.sql.tables import find_column
-from ottla.connect.connectors.typed_fields.debezium import EPOCH
-from ottla.connect.converters.values.time_zones import LocalZone
+from ottla.connect.values.debezium import EPOCH
+from ottla.connect.values.time_zones import LocalZone
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 Condition = sa.ColumnElement[bool]

@@ -18,8 +18,8 @@ from ottla.connect.connectors.sql.source.config import SourceConfig
 from ottla.connect.connectors.sql.source.fields import Fields
 from ottla.connect.connectors.sql.source.table_reader import TableReader
 from ottla.connect.connectors.sql.tables import TableName
-from ottla.connect.connectors.typed_fields.type_header import type_headers
-from ottla.connect.converters.values.time_zones import LocalZone
+from ottla.connect.values.time_zones import LocalZone
+from ottla.connect.values.type_header import type_headers
 
 
 class SqlSource(Source, SelfReconnecting, SourceConfig):

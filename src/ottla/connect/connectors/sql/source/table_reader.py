@@ -30,7 +30,7 @@ from ottla.connect.connectors.sql.source.open_transactions import (
 )
 from ottla.connect.connectors.sql.source.positions import Condition, Order
 from ottla.connect.connectors.sql.tables import TableName, reflect, result_types
-from ottla.connect.converters.values.invalid_value import InvalidValue
+from ottla.connect.values.invalid_value import InvalidValue
 
 _MYSQL_DELAY_MS: Final = 30_000
 """Covers a statement that has taken its id or timestamp, but is waiting for a lock to write its row."""

@@ -6,7 +6,7 @@ from functools import cached_property
 from zoneinfo import ZoneInfo
 
 from ottla.connect.api.errors import ConnectError
-from ottla.connect.converters.values.invalid_value import InvalidValue
+from ottla.connect.values.invalid_value import InvalidValue
 
 
 def time_zone(name: str) -> tzinfo:

@@ -9,7 +9,7 @@ from uuid import UUID
 
 from msgspec import Struct, structs
 
-from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
+from ottla.connect.values.invalid_value import InvalidValue, type_name
 
 
 def as_dict(value: object) -> dict[Any, Any] | None:

@@ -6,7 +6,7 @@ from functools import lru_cache
 from typing import Final
 
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.invalid_value import InvalidValue
+from ottla.connect.values.invalid_value import InvalidValue
 
 BITS: Final = {Type.INT8: 8, Type.INT16: 16, Type.INT32: 32, Type.INT64: 64}
 FLOATS: Final = (Type.FLOAT32, Type.FLOAT64)

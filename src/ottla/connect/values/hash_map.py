@@ -9,7 +9,7 @@ from datetime import date, time
 from typing import Any, Final
 
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.times import to_ms
+from ottla.connect.values.times import to_ms
 from ottla.java.hash_order import hash_order, string_hash
 
 _ORDERS_MAX: Final = 256

@@ -12,9 +12,9 @@ from urllib.parse import parse_qsl, urlencode
 
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.typed_fields.debezium import ENVELOPE
-from ottla.connect.connectors.typed_fields.logical_types import is_logical, logical_type
-from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.values.debezium import ENVELOPE
+from ottla.connect.values.logical_types import is_logical, logical_type
+from ottla.connect.values.schema_cache import SchemaCache
 
 Types = Mapping[str, str]
 """Logical types by field name. A key that isn't a struct is listed under the name `WHOLE`."""

@@ -21,15 +21,15 @@ from ottla.connect.api.schema import (
     Type,
     decimal_schema,
 )
-from ottla.connect.connectors.typed_fields.debezium import (
+from ottla.connect.values.debezium import (
     EPOCH,
     INFINITE_DATES,
     INFINITE_TIMESTAMPS,
     time_of_day,
 )
-from ottla.connect.converters.values.invalid_value import InvalidValue
-from ottla.connect.converters.values.numbers import decimal_from_bytes
-from ottla.connect.converters.values.times import DAY_MS, ISO_SCHEMAS
+from ottla.connect.values.invalid_value import InvalidValue
+from ottla.connect.values.numbers import decimal_from_bytes
+from ottla.connect.values.times import DAY_MS, ISO_SCHEMAS
 from ottla.java.double import short_float32
 
 Convert = Callable[[Any], Any]

@@ -6,10 +6,10 @@ from decimal import Decimal
 from typing import Any
 
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.values.invalid_value import TOO_DEEP, InvalidValue
-from ottla.connect.converters.values.numbers import format_decimal, format_integer
-from ottla.connect.converters.values.python_types import simplify_value
-from ottla.connect.converters.values.times import timestamp_at, to_ms
+from ottla.connect.values.invalid_value import TOO_DEEP, InvalidValue
+from ottla.connect.values.numbers import format_decimal, format_integer
+from ottla.connect.values.python_types import simplify_value
+from ottla.connect.values.times import timestamp_at, to_ms
 from ottla.java.double import format_double, short_float32
 
 

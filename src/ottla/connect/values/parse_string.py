@@ -7,7 +7,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
-from ottla.connect.converters.values.numbers import BITS, FLOATS, fits, parse_decimal, scale_of
+from ottla.connect.values.numbers import BITS, FLOATS, fits, parse_decimal, scale_of
 from ottla.java.double import exact_float32, short_float32
 
 Typed = tuple[Schema | None, Any]

@@ -14,7 +14,7 @@ from msgspec import Struct, structs
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
-from ottla.connect.converters.values.python_types import simplify_value
+from ottla.connect.values.python_types import simplify_value
 
 PRIMITIVES: Final = {
     str: Schema(Type.STRING),

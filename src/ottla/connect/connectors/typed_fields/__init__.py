@@ -1,1 +1,0 @@
-"""Logical types, which tell sinks and database sources what a field's number or string means."""
