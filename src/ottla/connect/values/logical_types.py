@@ -2,14 +2,16 @@
 
 A logical type says what a number or string means. It is identified by a name such as `int32`, `timestamp-us`,
 `decimal:2` (which includes the scale) or `date[]`, and comes either from the field's schema or from a header
-(see `type_header.py`).
+(see `type_header.py`). Ask `meaning` about a name, instead of taking it apart.
 """
 
+import re
 from base64 import b64decode
 from collections.abc import Callable, Mapping
 from datetime import UTC, time, timedelta
 from decimal import Decimal
-from typing import Any, Final
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
 from uuid import UUID
 
 from ottla.connect.api.schema import (
@@ -80,6 +82,25 @@ _BY_SCHEMA_NAME: Final[dict[str | None, str]] = {
     **{f"google.protobuf.{name}": "json" for name in ("Struct", "Value", "ListValue")},
 }
 _NANOSECONDS: Final = {"ms": 1_000_000, "us": 1000, "ns": 1}
+_TEMPORAL: Final = frozenset({"date", "time", "timestamp", "instant", "zoned", "zonedtime"})
+
+
+class Meaning(NamedTuple):
+    """What a field's number or string means."""
+
+    family: str
+    """The type without its scale or unit, such as `timestamp` for `timestamp-us`, or `array`."""
+    unit_ns: int | None = None
+    """The unit in which an integer counts a date, a time or a duration. None if the type has no such unit."""
+    scale: int | None = None
+    """The number of digits after the point, for a decimal that is stored as its unscaled bytes."""
+    is_local: bool | None = None
+    """Whether a date or time has no zone. None for other types, and if only each value's text can tell."""
+
+    @property
+    def is_temporal(self) -> bool:
+        """Whether this is a date, a time of day or a timestamp."""
+        return self.family in _TEMPORAL
 
 
 class Bits(bytes):
@@ -106,9 +127,19 @@ def is_logical(schema: Schema) -> bool:
     return schema.name == DECIMAL_NAME or schema.name in _BY_SCHEMA_NAME
 
 
-def family(logical: str) -> str:
-    """Return a logical type without its scale or unit, such as `timestamp` for `timestamp-us`."""
-    return "array" if logical.endswith("[]") else logical.partition(":")[0].partition("-")[0]
+@lru_cache(256)
+def meaning(logical: str) -> Meaning:
+    """Return what a logical type means. An unknown name, as a header may hold, is a family of its own."""
+    if logical.endswith("[]"):
+        return Meaning("array")
+    if scaled := re.fullmatch(r"decimal:([+-]?[0-9]{1,9})", logical):
+        return Meaning("decimal", scale=int(scaled[1]))
+
+    family, _, form = logical.partition("-")
+    unit_ns = DAY_MS * 1_000_000 if logical == "date" else _NANOSECONDS.get(form)
+    if family not in _TEMPORAL or (form == "text" and family != "date"):
+        return Meaning(family, unit_ns)
+    return Meaning(family, unit_ns, is_local=family in ("date", "time", "timestamp"))
 
 
 def decoders(logical: str) -> Mapping[type, Convert]:
@@ -117,16 +148,16 @@ def decoders(logical: str) -> Mapping[type, Convert]:
     For example, a `date` can arrive as an `int` that counts days. Values of any other class don't need
     decoding, because a converter or transformation has already done it.
     """
-    name = family(logical)
+    name, unit_ns, scale, _ = meaning(logical)
     if name == "array":
         inner = decoders(logical.removesuffix("[]"))
         return {list: lambda items: [inner.get(type(item), unchanged)(item) for item in items]}
-    if logical.startswith("decimal:"):
-        schema = decimal_schema(int(logical.partition(":")[2]))
+    if scale is not None:
+        schema = decimal_schema(scale)
         return {str: lambda text: decimal_from_bytes(from_base64(text), schema)}
     if logical.endswith("-iso"):  # Debezium appends a Z, although the value has no zone
         return {str: lambda text: text.removesuffix("Z")}
-    if name in _WITH_UNIT and (unit_ns := _NANOSECONDS.get(logical.partition("-")[2])):
+    if name in _WITH_UNIT and unit_ns:
         return {int: lambda count: INFINITE_TIMESTAMPS.get(count) or _WITH_UNIT[name](_span(count * unit_ns))}
     return _WITHOUT_UNIT.get(name, {})
 
@@ -136,10 +167,10 @@ def wall_ms_of(number: int, logical: str) -> int:
 
     Raises ValueError for a time of day, a duration or a year.
     """
-    name, _, unit = logical.partition("-")
+    name, unit_ns, _, _ = meaning(logical)
     if name in ("time", "duration", "year"):
         raise ValueError("It has no date.")
-    return number * (DAY_MS * 1_000_000 if name == "date" else _NANOSECONDS.get(unit, 1_000_000)) // 1_000_000
+    return number * (unit_ns or 1_000_000) // 1_000_000
 
 
 def unchanged(value: Any) -> Any:

@@ -7,7 +7,7 @@ Base64. To remove the ambiguity, sources add a header such as `id=int32&seen=tim
 import re
 from collections.abc import Mapping
 from functools import lru_cache, partial
-from typing import Final
+from typing import Final, TypeVar
 from urllib.parse import parse_qsl, urlencode
 
 from ottla.connect.api.records import Header, Record
@@ -23,6 +23,7 @@ KEY_HEADER: Final = "__ottla.key.types"
 VALUE_HEADER: Final = "__ottla.value.types"
 _STRING: Final = Schema(Type.STRING)
 _CACHE_SIZE: Final = 1000
+AnyRecord = TypeVar("AnyRecord", bound=Record)
 
 
 def type_headers(record: Record) -> tuple[Header, ...]:
@@ -52,6 +53,12 @@ def field_types(record: Record, schema: Schema | None, header_name: str) -> Type
         if name == header_name and isinstance(text, str):
             return _parse(text)
     return {}
+
+
+def with_types(record: AnyRecord, header_name: str, types: Types) -> AnyRecord:
+    """Return a record whose header lists these types instead. Without any types, it has no such header."""
+    others = tuple(header for header in record.headers if header.key != header_name)
+    return record.replace(headers=(*others, _header(header_name, types)) if types else others)
 
 
 def type_of_field(record: Record, path: str) -> str:

@@ -4,7 +4,7 @@ from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, Final
 
-from ottla.connect.values.logical_types import family
+from ottla.connect.values.logical_types import meaning
 from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
 _DIALECTS: Final = ("postgresql", "mysql", "sqlite")
@@ -62,8 +62,12 @@ def column_type(logical: str | None, value: Any, dialect: Any, *, is_key: bool) 
     elif "-text" in logical:
         logical = _type_of_iso_text(logical, value)
 
-    name = family(logical)
-    if dialect.name == "postgresql" and name == "array" and (element := _TYPES.get(family(logical[:-2]))):
+    name = meaning(logical).family
+    if (
+        dialect.name == "postgresql"
+        and name == "array"
+        and (element := _TYPES.get(meaning(logical[:-2]).family))
+    ):
         return f"{element[0]}[]"
     if dialect.name == "mysql" and is_key and name in ("bytes", "bits"):
         return "VARBINARY(255)"
@@ -78,10 +82,10 @@ def _type_of_iso_text(logical: str, value: Any) -> str:
     if logical.endswith("[]"):
         return _type_of_iso_text(logical[:-2], next(filter(None, value or ()), None)) + "[]"
     if value is None:
-        return "zoned" if family(logical) == "timestamp" else logical
+        return "zoned" if meaning(logical).family == "timestamp" else logical
 
     try:
-        match family(logical):
+        match meaning(logical).family:
             case "timestamp":
                 return "zoned" if parse_iso_timestamp(value).tzinfo else logical
             case "time":
