@@ -9,7 +9,6 @@ from typing import Any, Final
 from fastavro import schemaless_reader, schemaless_writer
 
 from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, Schema, decimal_schema
-from ottla.connect.converters.json.writing import LOGICAL_NAMES, Writers
 from ottla.connect.converters.registered.avro_schemas import (
     BIG_DECIMAL,
     logical_schema,
@@ -25,6 +24,7 @@ from ottla.connect.values.numbers import (
 )
 from ottla.connect.values.python_types import simplify_value
 from ottla.connect.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.values.validation import LOGICAL_NAMES, Validators
 from ottla.schemas.avro.types import Type
 from ottla.schemas.avro.values import is_scalar_of
 
@@ -68,7 +68,7 @@ def scalar_writer(type_: Type, origin: Schema | None = None) -> Convert:
     kind = type_.kind
     logical = logical_schema(type_)
     unchanged, limit = _unchanged_values(type_, origin)
-    check = None if origin is None else Writers(replaces_null=False, has_numeric_decimals=False).of(origin)
+    check = None if origin is None else Validators(replaces_null=False).of(origin)
 
     def write_scalar(value: Any) -> Any:
         if value.__class__ is unchanged and (not limit or -limit <= value < limit):

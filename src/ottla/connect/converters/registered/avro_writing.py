@@ -11,7 +11,6 @@ from typing import Any, Final
 from ottla.client.schemas.avro_plain import label_of
 from ottla.connect.api.schema import Schema
 from ottla.connect.api.schema import Type as ConnectType
-from ottla.connect.converters.json.writing import as_builtin
 from ottla.connect.converters.registered.avro_reading import DatumReaders
 from ottla.connect.converters.registered.avro_scalars import (
     Convert,
@@ -27,6 +26,7 @@ from ottla.connect.converters.registered.avro_schemas import (
 )
 from ottla.connect.converters.registered.base import checked
 from ottla.connect.values.invalid_value import REQUIRED_NULL, UNKNOWN_FIELD, InvalidValue
+from ottla.connect.values.validation import as_builtin
 from ottla.schemas.avro.types import Field, Type
 
 _NOT_NULLABLE: Final = (

@@ -17,12 +17,12 @@ from ottla.config.settings import Secret, definitions, setting
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import ConnectError, DataError, Retry, SchemaRefused
 from ottla.connect.api.schema import Schema
-from ottla.connect.converters.json.writing import Writers
 from ottla.connect.converters.registered import foreign_settings
 from ottla.connect.converters.registered.defaults import has_defaults, with_defaults
 from ottla.connect.values.class_schemas import PRIMITIVES, as_connect_value, schema_of_class
 from ottla.connect.values.invalid_value import TOO_DEEP
 from ottla.connect.values.schema_cache import SchemaCache
+from ottla.connect.values.validation import Validators
 from ottla.schemas.errors import Code
 from ottla.schemas.parsed import Kind
 
@@ -230,12 +230,12 @@ def _readable(registered: ResolvedSchema) -> ResolvedSchema:
 
 
 def checked(encode: Callable[[Any], _Encoded], schema: Schema, kind: Kind) -> Callable[[Any], _Encoded]:
-    """Wrap an encoder so that it validates values the same way as `JsonConverter`.
+    """Wrap an encoder so that it applies the schema's defaults, and validates values.
 
     Otherwise Protobuf would write 0 for a null, and Avro would truncate a date.
     """
     needs_defaults = has_defaults(schema)
-    check = None if kind == "JSON" else Writers(False, False).of(schema)
+    check = None if kind == "JSON" else Validators(replaces_null=False).of(schema)
 
     def encode_checked(value: Any) -> _Encoded:
         value = with_defaults(value, schema, value) if needs_defaults else value
