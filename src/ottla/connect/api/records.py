@@ -99,6 +99,11 @@ class SourceRecord(Record, frozen=True, kw_only=True):
 
     If so, a missing or forbidden topic counts as an invalid record rather than a task failure.
     """
+    partition_key: bytes | None = None
+    """Chooses the partition as a key would, if the transformed record has no key. It is never written.
+
+    :meta private:
+    """
 
 
 class SinkRecord(Record, frozen=True, kw_only=True):

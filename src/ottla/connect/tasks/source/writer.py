@@ -3,7 +3,7 @@
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Hashable, Iterable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from inspect import iscoroutine
 from typing import Final, NamedTuple, cast
@@ -34,6 +34,7 @@ from ottla.protocol.errors import (
     RecordTooLarge,
     UnknownTopicOrPartition,
 )
+from ottla.protocol.murmur2 import partition_for_key
 
 _INBOX_BYTES_MAX: Final = 1_048_576
 _RECORD_BYTES: Final = 2_048
@@ -350,6 +351,8 @@ class SourceWriter:
             if encoded is None:
                 self._drop(outgoing)
                 continue
+            if record is not None and record.partition_key is not None and outgoing.error is None:
+                outgoing.encoded = encoded = await self._with_partition(outgoing, record.partition_key)
 
             try:
                 batch = append(*encoded)
@@ -368,6 +371,18 @@ class SourceWriter:
             if outgoing.error is None and not outgoing.is_receipt:
                 self.progress.topics.add(encoded[0])
         await self._handle_refused()
+
+    async def _with_partition(self, outgoing: Outgoing, partition_key: bytes) -> Encoded:
+        """Return the record with a partition, unless it already has one, or has a key."""
+        assert outgoing.encoded is not None, "the record must not have been written yet"
+        topic, value, key, headers, partition, timestamp_ms = outgoing.encoded
+        if key is None and partition is None:
+            if topic not in self._known_topics:
+                with suppress(ApiError, DataError):  # `_append` reports the error
+                    await self._find(topic, is_from_sender=outgoing.is_topic_from_sender)
+            if count := self._known_topics.get(topic, (None, 0))[1]:
+                partition = partition_for_key(partition_key, count)
+        return topic, value, key, headers, partition, timestamp_ms
 
     async def _recover(self, outgoing: Outgoing, record: SourceRecord, error: StageError) -> Encoded | None:
         """Retry encoding. Return the record, its dead letter, or None to drop it. Raises ConnectError."""

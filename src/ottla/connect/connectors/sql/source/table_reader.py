@@ -1,7 +1,7 @@
 """Reads new rows from one table, or from the configured query."""
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import partial
@@ -128,7 +128,7 @@ class TableReader:
         id_name = None
         if "incrementing" in config.mode:
             ids = mapped(config.incrementing_column_mapping) or [config.incrementing_column_name]
-            id_name = ids[0] or self._primary_key(connection)
+            id_name = ids[0] or self._default_id(connection)
 
         timestamps = []
         if "timestamp" in config.mode:
@@ -166,12 +166,32 @@ class TableReader:
                 "incrementing.ids.ascend=true."
             )
 
-    def _primary_key(self, connection: sa.Connection) -> str:
+    def _default_id(self, connection: sa.Connection) -> str:
+        key = self._primary_key(connection)
+        if len(key) != 1:
+            raise ConnectError("Set incrementing.column.name.")
+        return key[0]
+
+    def _primary_key(self, connection: sa.Connection) -> list[str]:
         if self._table is not None:
-            key = sa.inspect(connection).get_pk_constraint(self._table.name, self._table.schema)
-            if len(key["constrained_columns"]) == 1:
-                return key["constrained_columns"][0]
-        raise ConnectError("Set incrementing.column.name.")
+            with suppress(
+                sa.exc.NoSuchTableError
+            ):  # a query can find a table that the catalog spells differently
+                key = sa.inspect(connection).get_pk_constraint(self._table.name, self._table.schema)
+                return key["constrained_columns"]
+        return []
+
+    def _identity(self, connection: sa.Connection, names: list[str]) -> list[int] | None:
+        """Return the positions of the columns that choose a row's partition, or None if any will do.
+
+        All versions of a row must share a partition, or an old version could overwrite a newer one
+        downstream. If no column identifies a row, all rows share one.
+        """
+        ids = [self._order.id_name] if self._order and self._order.id_name else []
+        identity = self._primary_key(connection) or ids
+        if self._config.mode == "incrementing" and identity == ids:
+            return None  # each row is only read once
+        return [names.index(name) for name in identity if name in names]
 
     def _new_barrier(
         self, connection: sa.Connection, order: Order, offset: Position, now_s: float
@@ -313,6 +333,7 @@ class TableReader:
         labels = [term.label(f"ottla_{index}") for index, term in enumerate(terms)]
         query = self._select(*selected, *labels).where(*conditions).order_by(*terms)
         size = self._config.batch_max_rows
+        identity = self._identity(connection, names)
 
         def rows() -> Rows:
             with connection.execute(query.execution_options(yield_per=size)) as result:
@@ -328,6 +349,7 @@ class TableReader:
                 rejection=rejection,
                 source_partition=self.partition,
                 source_offset=offset,
+                partition_key=None if identity is None else _joined(row, identity),
             )
 
         with closing(with_offsets(rows)) as pairs:
@@ -378,6 +400,11 @@ def _value(
                 "the column to text in a query or a view."
             )
     return value, None
+
+
+def _joined(row: Sequence[Any], positions: list[int]) -> bytes:
+    """Return a row's partition key. Changing this format would move rows to other partitions."""
+    return ",".join([str(row[at]) for at in positions]).encode()
 
 
 def _clock(connection: sa.Connection) -> datetime:
